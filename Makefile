@@ -3,6 +3,8 @@ SHELL := /bin/bash -euo pipefail
 .DEFAULT_GOAL := help
 UV := .tools/bin/uv
 PY := .venv/bin/python
+# The system's Python where it is one that we support: the operator's image runs it, and a build without PGO, as pyenv makes them, takes half as long again.
+PYTHON ?= $(firstword $(wildcard /usr/bin/python3.1[123]) $(shell command -v python3))
 # Workers of pytest on two cores: one more than cores, since workers wait for servers a third of their time, and a tenth of the suite's time is gained.
 JOBS ?= 3
 # What Python has read once is kept, wherever a container forbids it: else each worker and each process of a test reads all of it anew.
@@ -65,7 +67,7 @@ clean:  ## what make made in this checkout
 
 .venv/.ready: .tools/bin/uv locks/dev.txt pyproject.toml
 	@echo "python environment: installing from locks/dev.txt"
-	@[ -x .venv/bin/python ] || $(UV) venv -q --python "$$(command -v python3)" .venv
+	@[ -x .venv/bin/python ] || $(UV) venv -q --python "$(PYTHON)" .venv
 	@$(UV) pip sync -q --compile-bytecode --python .venv --require-hashes locks/dev.txt
 	@$(UV) pip install -q --python .venv --no-deps -e .
 	@touch $@

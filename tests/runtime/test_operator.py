@@ -490,6 +490,6 @@ async def test_something_besides_the_api_server_wakes_a_key(client: Client) -> N
         await until(lambda: ready(client, "w"))
         await until(lambda: operator.controllers[ROOM.name].queue.working() == {})
         before = len(passes)
-        operator.world.counting(lambda: None).wake(WIDGETS, Key("default", "w"))
+        operator.world.of_pass(lambda: None).wake(WIDGETS, Key("default", "w"))
         await until(lambda: len(passes) > before)
     operator.world.wake(WIDGETS, Key("default", "w"))

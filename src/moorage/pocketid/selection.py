@@ -138,7 +138,7 @@ def selector_faults(selector: LabelSelector | None) -> Iterator[FieldError]:
 def same_instance(one: JsonObject, other: JsonObject) -> bool:
     """Whether two wire objects of one namespace certainly belong to one instance: both bound to it, or neither bound elsewhere and one selector
     for both. For admission, which sees no instances."""
-    here, there = _bound_key(one), _bound_key(other)
+    here, there = bound_key(one), bound_key(other)
     if here is not None and there is not None:
         return here == there
     return bool(one["spec"].get("instanceSelector") == other["spec"].get("instanceSelector"))
@@ -146,7 +146,7 @@ def same_instance(one: JsonObject, other: JsonObject) -> bool:
 
 def home(obj: JsonObject, instances: Iterable[JsonObject]) -> JsonObject | None:
     """The instance that a wire object is bound to, else the one that it selects; None when there is none or more than one."""
-    bound = _bound_key(obj)
+    bound = bound_key(obj)
     if bound is None:
         return _selected(obj, instances)
     return next((item for item in instances if key_of(item) == bound), None)
@@ -160,7 +160,7 @@ def counts_at(obj: JsonObject, instance: JsonObject | None) -> bool:
     """
     if instance is None or not admits(instance, obj["metadata"]["namespace"]):
         return False
-    return _bound_key(obj) == key_of(instance) or bool(_matching(obj["spec"].get("instanceSelector") or {}, [instance]))
+    return bound_key(obj) == key_of(instance) or bool(_matching(obj["spec"].get("instanceSelector") or {}, [instance]))
 
 
 def one_server(here: JsonObject, there: JsonObject, *ids: str) -> bool:
@@ -228,7 +228,8 @@ def _selected(obj: JsonObject, instances: Iterable[JsonObject]) -> JsonObject | 
     return open_to_it[0] if len(open_to_it) == 1 else None
 
 
-def _bound_key(obj: JsonObject) -> Key | None:
+def bound_key(obj: JsonObject) -> Key | None:
+    """The instance that the status of a wire object names, None before it is bound."""
     bound = (obj.get("status") or {}).get("instance")
     return Key(bound["namespace"], bound["name"]) if bound else None
 

@@ -14,6 +14,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from itertools import starmap
 
 import structlog
 
@@ -33,9 +34,13 @@ _MESSAGE = 1024
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
-    """`waiting`: Events in memory at most. An object may say `burst` at once, then one each `refill` seconds."""
+    """`waiting`: Events in memory at most. An object may say `burst` at once, then one each `refill` seconds.
+
+    `at_once`: Events that are written side by side; one writer alone falls behind passes that run side by side.
+    """
 
     waiting: int = 1000
+    at_once: int = 128
     burst: int = 25
     refill: float = 30.0
     objects: int = 4096
@@ -90,9 +95,21 @@ class Recorder:
             await self._wake.wait()
             self._wake.clear()
             while self._waiting:
-                (regarding, event), count = self._waiting.popitem(last=False)
-                await self._write(regarding, event, count)
+                await asyncio.gather(*starmap(self._write_all, self._oldest().items()))
             self._idle.set()
+
+    def _oldest(self) -> dict[Ref, list[tuple[Event, int]]]:
+        """Take what is written next, by object."""
+        taken: dict[Ref, list[tuple[Event, int]]] = {}
+        for _ in range(min(len(self._waiting), self._bounds.at_once)):
+            (regarding, event), count = self._waiting.popitem(last=False)
+            taken.setdefault(regarding, []).append((event, count))
+        return taken
+
+    async def _write_all(self, regarding: Ref, events: list[tuple[Event, int]]) -> None:
+        """Those of one object, in the order in which they were told."""
+        for event, count in events:
+            await self._write(regarding, event, count)
 
     async def drain(self, seconds: float = 5.0) -> None:
         """Wait until all that was told is written, at most `seconds`."""

@@ -74,7 +74,11 @@ class Walk:
         if seen is None:
             return Done()
         writes = _Counter()
-        answer, seen = await self._rounds(self.world.counting(writes), seen)
+        world = self.world.of_pass(writes)
+        try:
+            answer, seen = await self._rounds(world, seen)
+        finally:
+            world.turns.end()
         if isinstance(answer, Released):
             self._announce(obj, answer.events, changed=True)
             await self._without_finalizer(obj)

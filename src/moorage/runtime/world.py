@@ -19,6 +19,7 @@ from moorage.kube.errors import Conflict, NotFound
 from .drift import APPLIED, contains, fingerprint
 from .ownership import ForeignObject, refuse_foreign
 from .reflector import Reflector
+from .turns import Turns
 
 if TYPE_CHECKING:
     from moorage.net.sessions import Sessions
@@ -84,6 +85,7 @@ class World:
         leading: raises when this process may not write (any more); rooms ask it before they write to other servers.
         wrote: called by rooms when they write to another server, so that the pass tells of it.
         wakers: by kind, how a key gets into the queue of its controller after some seconds; controllers put theirs in.
+        turns: for `apply`, where passes over several objects must not decide at once.
     """
 
     client: Client
@@ -94,6 +96,7 @@ class World:
     leading: Callable[[], None] = lambda: None
     wrote: Callable[[], None] = lambda: None
     wakers: dict[ResourceType, Callable[[Key, float], None]] = field(default_factory=dict, repr=False)
+    turns: Turns = field(default_factory=Turns, repr=False)
     _settled: dict[tuple[ResourceType, Key], tuple[str, str]] = field(default_factory=dict, init=False, repr=False)
 
     def now(self) -> datetime:
@@ -105,12 +108,12 @@ class World:
         if waker := self.wakers.get(rt):
             waker(key, after)
 
-    def counting(self, guard: Callable[[], None]) -> World:
-        """The same world, whose writes ask `guard` too."""
+    def of_pass(self, guard: Callable[[], None]) -> World:
+        """The same world for the plans of one pass: its writes ask `guard` too, and its turns are its own."""
         twin = object.__new__(World)
         twin.__dict__.update(self.__dict__)
         twin.client = self.client.fenced(guard)
-        twin.wrote = guard
+        twin.wrote, twin.turns = guard, self.turns.beside()
         return twin
 
     # --- children

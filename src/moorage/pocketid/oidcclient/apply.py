@@ -16,27 +16,12 @@ from moorage.runtime.world import World
 from . import apply_client, apply_features, apply_secret, metrics
 from .plans import (
     ChangeSecrets,
-    CreateClient,
-    CreateScim,
     DeleteClient,
-    DeleteLogo,
-    DeleteScim,
-    DeleteSecret,
-    HoldForGroups,
     LeaveInstance,
     Look,
     LookThere,
-    MarkInstance,
     Plan,
-    PushLogo,
-    RefreshMetadata,
-    RemoveAnnotation,
-    RemoveGrant,
-    SetGrant,
-    SetGroups,
-    UpdateClient,
-    UpdateScim,
-    WriteSecret,
+    TakeTurn,
 )
 from .secrets import Mint
 from .seen import Seen
@@ -48,7 +33,7 @@ PERMANENT: Final = (Refused, Forbidden, Unauthorized, Nonsense)
 
 async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
     """Perform one plan. The session of the client is fenced by leadership."""
-    if not isinstance(plan, Look | LookThere):
+    if not isinstance(plan, Look | LookThere | TakeTurn):
         world.wrote()
     seen = seen.after(done=(*seen.done, plan))
     try:
@@ -92,19 +77,8 @@ def _wait(error: PocketIDError, seen: Seen) -> float | None:
 
 
 async def _perform(world: World, seen: Seen, plan: Plan) -> Seen:
-    match plan:
-        case (
-            Look()
-            | CreateClient()
-            | UpdateClient()
-            | SetGroups()
-            | DeleteClient()
-            | LeaveInstance()
-            | LookThere()
-            | RefreshMetadata()
-        ):
-            return await apply_client.perform(world, seen, plan)
-        case ChangeSecrets() | WriteSecret() | DeleteSecret() | MarkInstance() | RemoveAnnotation() | HoldForGroups():
-            return await apply_secret.perform(world, seen, plan)
-        case PushLogo() | DeleteLogo() | CreateScim() | UpdateScim() | DeleteScim() | SetGrant() | RemoveGrant():
-            return await apply_features.perform(world, seen, plan)
+    if isinstance(plan, apply_client.ClientPlan):
+        return await apply_client.perform(world, seen, plan)
+    if isinstance(plan, apply_secret.SecretPlan):
+        return await apply_secret.perform(world, seen, plan)
+    return await apply_features.perform(world, seen, plan)

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import TypeAlias
 
 from moorage.core.meta import JsonObject, Key
-from moorage.kube.errors import AlreadyExists
+from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.instance.types import KIND as INSTANCE
 from moorage.pocketid.reach import Lists, lists_of
@@ -21,15 +21,19 @@ from moorage.runtime.world import World
 
 from . import metrics
 from .lookups import Absent
-from .plans import ChangeSecrets, DeleteSecret, HoldForGroups, MarkInstance, RemoveAnnotation, WriteSecret
+from .observe_secrets import confirm_stored, last_rotation
+from .plans import ChangeSecrets, DeleteSecret, HoldForGroups, MarkInstance, RemoveAnnotation, TakeTurn, WriteSecret
 from .render import mark_of, stored
 from .rotation import stamp
+from .secret_facts import rotation_of
 from .secret_snapshot import Secrets
 from .secrets import Delete, Discard, Made, Mint, Push, Trigger
 from .seen import Seen
 from .types import GROUP_FINALIZER, KIND, REFRESH
 
-SecretPlan: TypeAlias = ChangeSecrets | WriteSecret | DeleteSecret | MarkInstance | RemoveAnnotation | HoldForGroups
+SecretPlan: TypeAlias = (
+    ChangeSecrets | WriteSecret | DeleteSecret | TakeTurn | MarkInstance | RemoveAnnotation | HoldForGroups
+)
 
 
 async def perform(world: World, seen: Seen, plan: SecretPlan) -> Seen:
@@ -45,6 +49,8 @@ async def perform(world: World, seen: Seen, plan: SecretPlan) -> Seen:
             return await _write(world, seen, plan.manifest)
         case DeleteSecret():
             return await _remove(world, seen, plan.name)
+        case TakeTurn():
+            return await _in_turn(world, seen)
         case MarkInstance():
             assert seen.instance is not None
             body = {"status": {"lastRotatedClientSecret": stamp(plan.at)}}
@@ -56,6 +62,16 @@ async def perform(world: World, seen: Seen, plan: SecretPlan) -> Seen:
             return await _held(world, seen, held=plan.held)
 
 
+async def _in_turn(world: World, seen: Seen) -> Seen:
+    assert seen.instance is not None
+    assert seen.secrets is not None
+    instance, secrets = seen.instance, seen.secrets
+    await world.turns.take((INSTANCE.resource, instance.key))
+    seen = seen.after(now=world.now())  # the window may have closed meanwhile
+    last = last_rotation(world, instance.key, seen.now)
+    return seen.after(secrets=secrets.after(rotation=rotation_of(seen, seen.history, last)))
+
+
 # --- at the server
 
 
@@ -65,6 +81,8 @@ async def _change(world: World, seen: Seen, plan: ChangeSecrets) -> Seen:
     assert seen.secrets is not None
     remote, id = seen.remote, seen.found.id
     lists = lists_of(world, remote.url)
+    if isinstance(plan.step, Delete | Discard):
+        await confirm_stored(world, seen)
     try:
         seen = await _step(seen, remote, id, plan)
         _remembered(lists, seen, plan)
@@ -119,7 +137,7 @@ async def _gone(remote: PocketID, id: str, secret: str) -> None:
 
 
 async def _write(world: World, seen: Seen, manifest: JsonObject) -> Seen:
-    """Created or replaced, guarded by the resourceVersion that the manifest has; a Secret that appeared meanwhile is looked at anew."""
+    """Created or replaced, guarded by the resourceVersion that the manifest has; a Secret that appeared or changed meanwhile is looked at anew."""
     key = Key(seen.key.namespace, manifest["metadata"]["name"])
     world.cache.writing.add((SECRETS, key))  # it does not wake this pass again, whether event or answer comes first
     try:
@@ -127,7 +145,7 @@ async def _write(world: World, seen: Seen, manifest: JsonObject) -> Seen:
             answer = await world.create(SECRETS, manifest)
         else:
             answer = await world.replace(SECRETS, manifest)
-    except AlreadyExists:
+    except Conflict:
         await world.refresh(SECRETS, key)
         raise
     finally:

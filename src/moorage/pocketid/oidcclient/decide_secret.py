@@ -8,17 +8,17 @@ from __future__ import annotations
 
 from typing import Final
 
-from moorage.core.outcome import Failed, Waiting
+from moorage.core.outcome import Waiting
 from moorage.core.secret import SecretText
 from moorage.pocketid.rest_types import Client
 
 from . import render
-from .plans import ChangeSecrets, DeleteSecret, MarkInstance, Part, RemoveAnnotation, WriteSecret
+from .plans import ChangeSecrets, DeleteSecret, MarkInstance, Part, RemoveAnnotation, TakeTurn, WriteSecret
 from .rotation import Deferral, Deferred, forward, happened
 from .rule import Answer, Rule, told, worked
 from .secret_snapshot import Mode, Secrets, mode_of
-from .secret_steps import ignored_request, step
-from .secrets import Delete, Discard, Impossible, Mint, Push, Store
+from .secret_steps import ignored_request, step, trigger
+from .secrets import Delete, Discard, Impossible, Mint, Push, Store, Trigger
 from .seen import Seen
 from .seen_parts import Fault
 from .types import REGENERATE
@@ -56,6 +56,13 @@ def a_rename_comes_first(seen: Seen) -> Answer:
     return credentials_are_written(seen) or former_secret_is_gone(seen)
 
 
+def it_is_its_turn(seen: Seen) -> Answer:
+    """Clients that are due together have all seen the spacing pass: one after the other asks again."""
+    if seen.instance is None or not seen.instance.least_spacing or seen.secrets is None or TakeTurn() in seen.done:
+        return None
+    return TakeTurn() if trigger(seen.secrets) is Trigger.SCHEDULED else None
+
+
 def secrets_are_right(seen: Seen) -> Answer:
     """Make room, mint or push, discard, store, retire: one step."""
     client, secrets = seen.found, seen.secrets
@@ -64,8 +71,8 @@ def secrets_are_right(seen: Seen) -> Answer:
     match step(secrets):
         case Mint() | Push() | Discard() | Delete() as found:
             return ChangeSecrets(found, Part.DECLARED if isinstance(found, Push) else Part.SECRET)
-        case Store(value, trigger):
-            history = seen.history.after(trigger, seen.now)
+        case Store(value, why):
+            history = seen.history.after(why, seen.now)
             return _written(seen, client, secrets.after(stored=value, altered=False), history)
         case Impossible(message):
             return Waiting(Part.SECRET.reason, message, after=seen.settings.resync)
@@ -141,16 +148,8 @@ def rotation_is_understood(seen: Seen) -> Answer:
     return None
 
 
-def _retried(seen: Seen) -> Answer:
-    failure = seen.failures.get(Part.DECLARED)
-    if failure is None:
-        return None
-    if failure.after is None:
-        return Failed(Part.DECLARED.reason, failure.message)
-    return Waiting(Part.DECLARED.reason, failure.message, after=failure.after)
-
-
 SECRET_RULES: Final[tuple[Rule, ...]] = (
-    secret_that_was_not_stored_is_dropped, worked(Part.SECRET), _retried, secret_is_ours, a_rename_comes_first, secrets_are_right,
-    credentials_are_written, former_secret_is_gone, instance_remembers, request_is_done, declared_secret_is_usable, rotation_is_understood,
+    secret_that_was_not_stored_is_dropped, worked(Part.SECRET), worked(Part.DECLARED), secret_is_ours, a_rename_comes_first,
+    it_is_its_turn, secrets_are_right, credentials_are_written, former_secret_is_gone, instance_remembers, request_is_done,
+    declared_secret_is_usable, rotation_is_understood,
 )  # fmt: skip

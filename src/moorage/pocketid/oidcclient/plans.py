@@ -207,6 +207,13 @@ class DeleteSecret:
 
 
 @dataclass(frozen=True, slots=True)
+class TakeTurn:
+    """Wait until no other client of the instance rotates on schedule, and look again when the last one did."""
+
+    part: Part = Part.SECRET
+
+
+@dataclass(frozen=True, slots=True)
 class MarkInstance:
     """Move the instance's time of the last scheduled rotation forward."""
 
@@ -217,7 +224,7 @@ class MarkInstance:
 Plan: TypeAlias = (
     Look | LookThere | HoldForGroups | LeaveInstance | CreateClient | DeleteClient | RemoveAnnotation | RefreshMetadata | UpdateClient | SetGroups
     | PushLogo | DeleteLogo | CreateScim | UpdateScim | DeleteScim | SetGrant | RemoveGrant | ChangeSecrets | WriteSecret | DeleteSecret
-    | MarkInstance
+    | TakeTurn | MarkInstance
 )  # fmt: skip
 
 NEEDS_LOOK: Final = (UpdateClient, SetGroups, PushLogo, DeleteLogo, ChangeSecrets)

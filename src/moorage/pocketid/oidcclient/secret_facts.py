@@ -13,8 +13,8 @@ from typing import Final
 from moorage.core.secret import SecretText
 from moorage.pocketid.rest_types import Client, ClientSecret
 
-from .render import DIGEST, mark_of, stored
-from .rotation import NEVER, anchor_of, due, spacing_of, span_of
+from .render import DIGEST, History, mark_of, stored
+from .rotation import NEVER, Verdict, anchor_of, due, spacing_of, span_of
 from .secret_snapshot import Mode, Secrets, mode_of, stores
 from .secrets import Made, alive, newest, prefix, present
 from .seen import Seen
@@ -56,17 +56,16 @@ def with_secrets(seen: Seen, client: Client, server_now: datetime) -> Seen:
         altered=mode is Mode.OWN and _is_altered(value, marks, client, server_now),
         marked=told.id,
         known=told.id if _is_certain(told, mode, version, held=_is_held(value, told.id, marks, client)) else "",
-        rotation=due(
-            seen.now,
-            anchor_of(found.history.rotated_at, resource.metadata.creation_timestamp or "", seen.now),
-            spec.client_secret_rotation,
-            seen.settings.zone,
-            spacing_of(
-                instance.last_rotated if instance else None, instance.least_spacing if instance else None, seen.now
-            ),
-        ),
+        rotation=rotation_of(seen, found.history, instance.last_rotated if instance else None),
     )
     return seen.after(secrets=secrets, history=found.history)
+
+
+def rotation_of(seen: Seen, history: History, last: str | None) -> Verdict:
+    """Whether the secret is rotated now; `last` is the latest scheduled rotation of any client of the instance."""
+    anchor = anchor_of(history.rotated_at, seen.client.metadata.creation_timestamp or "", seen.now)
+    spacing = spacing_of(last, seen.instance.least_spacing if seen.instance else None, seen.now)
+    return due(seen.now, anchor, seen.client.spec.client_secret_rotation, seen.settings.zone, spacing)
 
 
 def _is_pending(seen: Seen, client: Client, *, settled: bool) -> bool:

@@ -1,0 +1,52 @@
+"""Second looks at credentials Secrets, before a step that cannot be taken back; writes nothing.
+
+Enters: the world and a snapshot. Leaves: when a client of the instance last rotated; an error when the stored secret is not the one that the
+pass believes. Source: seed 004, Client Secret Rotation; spec/pocketid.md 3.11.7; ADR 0023.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime
+
+from moorage.core.cron import EPOCH
+from moorage.core.meta import Key, controlled_by
+from moorage.kube.errors import Conflict
+from moorage.kube.resources import SECRETS
+from moorage.pocketid.instance.types import KIND as INSTANCE
+from moorage.pocketid.reach import facts_of
+from moorage.pocketid.selection import bound_key
+from moorage.runtime.world import World
+
+from .render import SCHEDULED_AT, stored
+from .rotation import happened
+from .seen import Seen
+from .types import KIND
+
+
+async def confirm_stored(world: World, seen: Seen) -> None:
+    """Ask the API server itself: a write that it did not answer may be stored, and the cache behind.
+
+    Raises:
+        Conflict: applications read another secret than the snapshot says; the pass is run again.
+    """
+    key = Key(seen.key.namespace, seen.client.secret_name)
+    live = await world.refresh(SECRETS, key)
+    if stored(seen.client, live).value != stored(seen.client, seen.kept.live).value:
+        raise Conflict(409, "Conflict", f"Secret {key} changed while the client was looked at")
+
+
+def last_rotation(world: World, instance: Key, now: datetime) -> str | None:
+    """The latest scheduled rotation of any client of an instance, as a status holds it; None when there was none."""
+    return max(_rotations(world, instance), key=lambda text: happened(text, now) or EPOCH, default=None)
+
+
+def _rotations(world: World, instance: Key) -> Iterator[str | None]:
+    """By the instance, and by the Secrets themselves: a pass may have ended between its Secret and its word to the instance."""
+    if (obj := world.cache.get(INSTANCE.resource, instance)) is not None:
+        yield facts_of(obj).last_rotated
+    for client in world.cache.list(KIND.resource):
+        if bound_key(client) == instance and (recorded := client["status"].get("credentials")):
+            secret = world.cache.get(SECRETS, Key(client["metadata"]["namespace"], recorded["secretName"]))
+            if secret is not None and controlled_by(secret, client["metadata"]["uid"]):
+                yield (secret["metadata"].get("annotations") or {}).get(SCHEDULED_AT)
