@@ -114,18 +114,27 @@ async def machine(data: Path) -> AsyncIterator[Path]:
         line = (await process.stdout.readline()).decode().strip()
         if not line.startswith("kubeconfig: "):
             raise SystemExit(f"moorage up did not start: {line}")
-        pump = asyncio.create_task(_pump(process.stdout))
-        yield Path(line.removeprefix("kubeconfig: "))
-        pump.cancel()
+        pump = asyncio.create_task(_pump(process.stdout, asyncio.current_task()))
+        try:
+            yield Path(line.removeprefix("kubeconfig: "))
+        except asyncio.CancelledError:
+            if pump.done() and await process.wait():
+                raise SystemExit(f"moorage up has ended, with status {process.returncode}") from None
+            raise
+        finally:
+            pump.cancel()
     finally:
         if process.returncode is None:
             process.send_signal(signal.SIGINT)
             await process.wait()
 
 
-async def _pump(stream: asyncio.StreamReader) -> None:
+async def _pump(stream: asyncio.StreamReader, demo: asyncio.Task[Any] | None) -> None:
+    """Pass on what `moorage up` says; the demo does not outlive it."""
     async for line in stream:
         say(f"  moorage: {line.decode().rstrip()}")
+    if demo is not None and not demo.cancelling():
+        demo.cancel()
 
 
 class Cloud:

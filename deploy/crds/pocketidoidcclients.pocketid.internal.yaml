@@ -824,6 +824,9 @@ spec:
                 description: 'Clients of this resource at other instances than `instance`, as long as it moves: each is deleted
                   there once the client is at its new home.'
                 x-kubernetes-list-type: atomic
+              heldBackBy:
+                type: string
+                description: '`namespace/name` of the resource that has the client which this one claims.'
               name:
                 type: string
                 description: Name in Pocket-ID.
@@ -895,6 +898,10 @@ spec:
               scimProviderID:
                 type: string
                 description: Id of the SCIM provider.
+              scimGeneration:
+                type: integer
+                format: int64
+                description: Generation up to which every SCIM provider that this resource made is accounted for.
               lastRotatedAt:
                 type: string
                 description: When the client secret was last made.

@@ -54,3 +54,8 @@ def test_output_that_finds_no_room_is_told_in_one_sentence(call: list[str]) -> N
         )  # fmt: skip
     assert done.stderr == "error: reading or writing failed: no space left on device\n"
     assert done.returncode == 3
+
+
+def test_the_exit_code_is_the_same_where_standard_error_is_closed() -> None:
+    closed = ["/bin/sh", "-c", '"$0" -m moorage.cli lint no-such-file 2>&-', sys.executable]
+    assert subprocess.run(closed, check=False, timeout=60).returncode == 2

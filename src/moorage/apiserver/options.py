@@ -61,6 +61,7 @@ def list_options(request: Request) -> ListOptions:
     query = request.query
     version, match = query.get("resourceVersion", ""), query.get("resourceVersionMatch", "")
     token, limit = query.get("continue", ""), _number(query.get("limit", ""))
+    _number(query.get("timeoutSeconds", ""))  # a list waits for nothing, but the parameter must be a number
     errors = _match_errors(version, match, token)
     if "sendInitialEvents" in query:
         errors.append(forbidden("sendInitialEvents", "sendInitialEvents is forbidden for list"))
@@ -207,4 +208,4 @@ def timeout_of(request: Request, default: float) -> float:
     """Seconds that a watch may last."""
     text = request.query.get("timeoutSeconds", "")
     seconds = _number(text)
-    return float(seconds) if seconds > 0 else default
+    return max(0.0, seconds) if seconds else default

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import gc
 import inspect
+import os
 import sys
 from importlib import import_module
 
@@ -110,6 +111,8 @@ _state = {"debug": False}
 def main() -> None:
     """Entry point: runs the command and turns foreseen errors into one line and an exit code."""
     gc.set_threshold(20_000)  # start-up makes many objects that stay; looking through them less often saves a tenth
+    if sys.stderr is None:  # closed by the caller, who reads the exit code alone
+        sys.stderr = open(os.devnull, "w")  # noqa: SIM115
     root = build()
     try:
         with root.make_context("moorage", sys.argv[1:]) as context:

@@ -144,3 +144,13 @@ def _multiples(moment: datetime, origin: datetime, every: timedelta) -> Iterator
     while True:
         count += 1
         yield (origin + count * every).astimezone(UTC)
+
+
+@lru_cache(maxsize=4096)
+def moment(text: str | None) -> datetime | None:
+    """A time as annotations and status hold it, in UTC, 1970 at the earliest; None for one that is absent or cannot be read."""
+    try:
+        found = datetime.fromisoformat((text or "").replace("Z", "+00:00"))
+        return None if found.tzinfo is None else max(found.astimezone(UTC), EPOCH)
+    except (ValueError, OverflowError):
+        return None

@@ -14,7 +14,7 @@ from typing import Any, Final, TypeAlias
 
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.core.unseen import has_controls, has_unseen
-from moorage.pocketid.references import Claim
+from moorage.pocketid.references import REPLACING, Claim
 from moorage.pocketid.selection import same_instance, selector_faults
 from moorage.schema.fielderror import FieldError, duplicate, invalid
 from moorage.schema.kind import Kind, R
@@ -41,7 +41,8 @@ def asked_by(*annotations: str) -> Check[Any]:
 
     def words(obj: Any, _review: Review) -> Iterator[Finding]:
         for name in annotations:
-            if (value := (obj.metadata.annotations or {}).get(name)) not in (None, "true", "false"):
+            value = (obj.metadata.annotations or {}).get(name, "false")
+            if value not in ("true", "false") and not value.startswith(REPLACING):
                 yield f'metadata.annotations[{name}]: asks for nothing as it stands, {value!r}: write "true"'
 
     return words

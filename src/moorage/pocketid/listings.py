@@ -19,6 +19,8 @@ QUIET: Final = timedelta(seconds=2)
 """How long a failed fetch answers for the others of its reader: a server in trouble is not asked by every object in turn."""
 LONG: Final = timedelta(seconds=30)
 """The same for a list that is too much: to find that out takes long."""
+OVERTAKEN: Final = timedelta(seconds=30)
+"""How far a list may be ahead of a pass, because a later pass fetched it; beyond that the clock was set back."""
 KNOWN: Final = timedelta(days=1)
 """How long a reader is remembered that asks no more: its key was exchanged, or its instance is gone."""
 
@@ -51,6 +53,7 @@ class Listing(Generic[T]):
     _fetched: dict[str, datetime] = field(default_factory=dict)
     _failures: dict[str, tuple[PocketIDError, datetime]] = field(default_factory=dict)
     _noted: dict[str, T | None] | None = None
+    _expiries: int = 0
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     async def get(
@@ -66,12 +69,16 @@ class Listing(Generic[T]):
         """
         async with self._lock:
             fetched, failure = self._fetched.get(reader), self._failures.get(reader)
-            if fetched is not None and timedelta(0) <= now - fetched < timedelta(seconds=max_age):
+            if fetched is not None and -OVERTAKEN <= now - fetched < timedelta(seconds=max_age):
                 return self._items
             if failure is not None and now < failure[1]:
                 raise failure[0]
             await self._fetch(reader, fetch, now)
             return self._items
+
+    def age(self, reader: str, now: datetime) -> float:
+        """Seconds since the reader's last fetch; 0 when the next `get` fetches anyway."""
+        return max(0.0, (now - self._fetched.get(reader, now)).total_seconds())
 
     def named(self, name: str) -> tuple[T, ...]:
         """Items that are called so, of the last `get` and what was noted since."""
@@ -82,7 +89,7 @@ class Listing(Generic[T]):
         return tuple(item for item in self._items.values() if wanted(item))
 
     async def _fetch(self, reader: str, fetch: Callable[[], Awaitable[Iterable[T]]], now: datetime) -> None:
-        self._noted = {}
+        self._noted, expiries = {}, self._expiries
         self._failures = {who: failure for who, failure in self._failures.items() if now < failure[1]}
         try:
             found = {item.id: item for item in await fetch()}
@@ -94,7 +101,9 @@ class Listing(Generic[T]):
         finally:
             noted, self._noted = self._noted or {}, None
         self._items, self._named = {}, {}
-        self._fetched = {who: then for who, then in self._fetched.items() if now - then < KNOWN} | {reader: now}
+        self._fetched = {who: then for who, then in self._fetched.items() if now - then < KNOWN}
+        if expiries == self._expiries:  # else the answer may be older than the write that nobody knows the end of
+            self._fetched[reader] = now
         for id, item in {**found, **noted}.items():
             self._put(id, item)
 
@@ -113,6 +122,7 @@ class Listing(Generic[T]):
     def expire(self) -> None:
         """Fetch it anew for the next who asks: a write was sent, and nobody knows what became of it."""
         self._fetched.clear()
+        self._expiries += 1
 
     def let_go(self) -> None:
         """Keep nothing, and answer with nothing that was kept."""

@@ -87,7 +87,8 @@ class Lists:
     `skew`: how far its clock is ahead of ours. `lacks`: features that the server of `version` turned out not to have, and when. `refused`: logo URLs that it refused, and until
     when they are not tried again. `narrowed`: grants by client and API. `takers`: uid and key of the resource whose pass
     makes or adopts a client, by its id or name, from then until its status tells: of two passes at once the second one must not take it, too. `pushed`: by
-    uid the mark of the declared secret that was pushed last; a digest of what a person chose is nowhere but here.
+    uid the mark of the declared secret that was pushed last; a digest of what a person chose is nowhere but here. `restricted`: by uid the clients that
+    had groups, and since when they have none.
     """
 
     clients: Listing[Client] = field(default_factory=lambda: Listing(lambda client: nfc(client.name), as_it_was_kept))
@@ -101,6 +102,7 @@ class Lists:
     narrowed: dict[tuple[str, str], Narrowed] = field(default_factory=dict)
     takers: dict[str, tuple[str, Key]] = field(default_factory=dict)
     pushed: dict[str, str] = field(default_factory=dict, repr=False)
+    restricted: dict[str, datetime | None] = field(default_factory=dict)
     scale: Scale = field(default_factory=lambda: Weights().of(""), repr=False)
 
     def lacking(self, version: Version | None, now: datetime) -> dict[Feature, datetime]:

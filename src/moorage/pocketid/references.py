@@ -13,6 +13,8 @@ from moorage.schema.rule import Column, Rule
 
 GROUP: Final = "pocketid.internal"
 VERSION: Final = "v1alpha1"
+REPLACING: Final = "true, replacing "
+"""How a request for a new secret begins once a pass has accepted it."""
 LEAVE: Final = f"{GROUP}/leave-objects"
 """Annotation of the instance: with `true` its deletion waits for nothing, and what is at the server stays there."""
 READY: Final = "Ready"

@@ -248,7 +248,7 @@ class Connection(asyncio.Protocol):
             self.transport.write(b"%b%bcontent-length: %d\r\n\r\n%b" % (head, more, len(answer.body), body))
         if closing or self._ends_with(exchange):
             self._waiting.clear()
-            self.transport.close()
+            self._close()
 
     def _ends_with(self, exchange: Exchange) -> bool:
         return not exchange.keep_alive or (self._last and not self._waiting)
@@ -296,21 +296,26 @@ class Connection(asyncio.Protocol):
         if self._task is None or self._full:
             head = _head(status, content_type, True)
             self.transport.write(b"%bcontent-length: %d\r\n\r\n%b" % (head, len(why), why.encode()))
-            self.transport.close()
+            self._close()
         self._last = True
+
+    def _close(self) -> None:
+        """Once: in Debian's Python 3.11.2 a TLS transport that was closed twice cannot be aborted any more."""
+        if not self.transport.is_closing():
+            self.transport.close()
 
     def finish(self) -> None:
         """Close as soon as no answer is under way."""
         self._last = True
         if self._task is None:
-            self.transport.close()
+            self._close()
 
     def check(self, now: float) -> None:
         """Give up a client that has been idle, or sending, for too long."""
         if self._task is not None or now - self._since <= (BODY_SECONDS if self.receiving else IDLE_SECONDS):
             return
         if not self.receiving or self._dispatched or not self._exchange.method:
-            self.transport.close()
+            self._close()
         else:
             self._exchange.keep_alive = False
             self._dispatch("late")

@@ -66,3 +66,8 @@ cases:
   - {do: GET /api/v1/configmaps/a, name: one object without namespace}
   - {do: POST /api/v1/configmaps, body: {apiVersion: v1, kind: ConfigMap, metadata: {name: b, namespace: "${ns}"}}, name: creating without namespace in the path}
   - {do: DELETE /api/v1/configmaps}
+- case: time limits that are none
+  steps:
+  - {do: "GET configmaps?timeoutSeconds=abc"}
+  - {do: "GET secrets?timeoutSeconds=-1", at: kind}
+  - {do: "GET secrets?watch=1&timeoutSeconds=-1"}

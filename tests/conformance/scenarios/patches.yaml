@@ -68,3 +68,8 @@ cases:
   - {do: STRATEGIC deployments/a, raw: "[]", but: [message]}
   - {do: STRATEGIC deployments/a, raw: "nonsense", but: [message]}
   - {do: STRATEGIC configmaps/none, body: {data: {k: v}}}
+- case: the directive merge
+  steps:
+  - {do: CREATE services/a, body: {spec: {selector: {a: b}, ports: [{port: 80}]}}, at: kind}
+  - {do: STRATEGIC services/a, body: {spec: {selector: {$patch: merge, c: d}}}}
+  - {do: STRATEGIC services/a, body: {spec: {ports: [{port: 80, $patch: merge}]}}}

@@ -89,3 +89,13 @@ cases:
   - {do: CREATE cronjobs/xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx, body: {spec: {schedule: "@daily", jobTemplate: {spec: {template: {spec: {restartPolicy: Never, containers: [{name: c, image: i}]}}}}}}, name: a name too long for its Jobs}
   - {do: MERGE cronjobs/a, body: {spec: {suspend: true, schedule: "0 0 * * *"}}}
   - {do: MERGE cronjobs/a/status, body: {status: {lastScheduleTime: "2020-01-01T00:00:00Z"}}}
+- case: ports that stand twice
+  steps:
+  - do: "CREATE deployments/a-${i}"
+    body: {spec: {selector: {matchLabels: {app: a}}, template: {metadata: {labels: {app: a}}, spec: {containers: "${item}"}}}}
+    at: kind
+    each:
+    - [{name: c, image: i, ports: [{containerPort: 80}, {containerPort: 80}, {containerPort: 80}]}]
+    - [{name: c, image: i, ports: [{containerPort: 80}, {containerPort: 80, protocol: UDP}]}]
+    - [{name: c, image: i, ports: [{containerPort: 80}]}, {name: d, image: i, ports: [{containerPort: 80}]}]
+    - [{name: c, image: i, ports: [{containerPort: 80, hostPort: 81}, {containerPort: 80, hostPort: 82}]}]

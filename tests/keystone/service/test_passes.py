@@ -15,13 +15,14 @@ from tests.keystone.service.machine import Machine, again, machine, served
 
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.backend.types import KIND as BACKEND
-from moorage.keystone.service import keys
+from moorage.keystone.service import keys, pods
 from moorage.keystone.service.seen import (
     CONFIG_MAP,
     DEPLOYMENT,
     JOB,
     NETWORK_POLICY,
     OWNED,
+    POD,
     SECRET,
     SERVICE,
     mounted,
@@ -271,6 +272,51 @@ async def test_credential_keys_rotate_only_after_everything_is_encrypted_anew(m:
     assert (after["1"], after["2"]) == (before["1"], before["0"])
     jobs = [j["metadata"]["name"] for j in (await m.client.list(JOB, m.namespace)).items]
     assert "keystone-credential-migrate" not in jobs
+
+
+@pytest.mark.parametrize("word", ["Fernet", "Credential"])
+async def test_keys_that_were_deleted_are_not_made_anew_in_silence(m: Machine, word: str) -> None:
+    await m.drive()
+    await m.client.delete(SECRET, Key(m.namespace, f"keystone-{word.lower()}-keys"))
+    await m.drive()
+    assert [event.reason for event in m.told if event.type == "Warning"] == [f"{word}KeysLost"]
+
+
+@pytest.mark.parametrize("text", ["yesterday", "2026-01-01", "0001-01-01T00:00:00+10:00"])
+async def test_a_time_of_rotation_that_cannot_be_read_holds_up_nothing(m: Machine, text: str) -> None:
+    await m.drive()
+    noted = {"metadata": {"annotations": {keys.ROTATED_AT: text}}}
+    await m.client.patch(SECRET, Key(m.namespace, "keystone-fernet-keys"), noted)
+    await attach(m)
+    await m.drive()
+    assert await domains_secret(m) is not None
+
+
+async def test_another_database_gets_an_administrator(m: Machine) -> None:
+    await m.drive()
+    key = Key(m.namespace, "keystone-bootstrap")
+    before = await m.client.get(JOB, key)
+    await m.client.patch(KIND.resource, m.key, {"spec": {"database": {"port": 3307}}})
+    await m.drive()
+    assert (await m.client.get(JOB, key))["metadata"]["uid"] != before["metadata"]["uid"]
+
+
+async def test_an_api_is_not_called_healthy_while_none_of_its_pods_starts(m: Machine) -> None:
+    """And it is again with the first one that is ready, though the rollout has not ended."""
+    await m.drive()
+    m.pods_ready = False
+    waiting = {"name": "keystone", "state": {"waiting": {"reason": "ImagePullBackOff", "message": "no such image"}}}
+    pod = {
+        "metadata": {"name": "keystone-1", "labels": pods.api_selector("keystone")},
+        "spec": {"containers": [{"name": "keystone", "image": "keystone"}]},
+        "status": {"containerStatuses": [waiting]},
+    }
+    await m.put(POD, pod)
+    for ready, said in ((0, ("False", "NoReplicaReady")), (1, ("True", "APIHealthy"))):
+        status = {"readyReplicas": ready, "availableReplicas": 0, "updatedReplicas": 0}
+        await m.client.patch(DEPLOYMENT, m.key, {"status": status}, subresource="status")
+        await m.drive()
+        assert (await m.conditions())["KeystoneAPIReady"] == said
 
 
 async def test_keys_that_were_mangled_are_never_replaced(m: Machine) -> None:

@@ -294,6 +294,7 @@ async def test_an_id_that_was_seen_through_a_tenants_own_instance_of_the_same_ad
     await here.settle()
     assert (await here.ready())[0] == "True/Reconciled"
     await here.proven()
+    assert said(await looked(here)) == "False/Conflict"
 
 
 async def test_a_client_that_a_tenants_instance_for_the_same_server_found_is_not_taken_over_by_a_move(

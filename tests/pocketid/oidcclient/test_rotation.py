@@ -9,6 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from moorage.core import cron
 from moorage.core.cron import EPOCH, read
 from moorage.pocketid.oidcclient import rotation as rotations
 from moorage.pocketid.oidcclient.render import History
@@ -163,7 +164,7 @@ def test_the_time_of_the_instance_moves_forward_only_and_is_restored_from_the_se
     assert rotations.forward(None, earlier) == earlier
     assert rotations.forward(later, earlier) is None
     assert rotations.forward(later, later) is None
-    assert rotations.forward(later, rotations.moment("nonsense")) is None
+    assert rotations.forward(later, cron.moment("nonsense")) is None
 
 
 def test_a_rotation_that_is_off_is_never_due() -> None:

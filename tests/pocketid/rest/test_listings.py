@@ -128,3 +128,22 @@ async def test_nobody_fails_by_the_key_of_another() -> None:
     with pytest.raises(Forbidden):
         await listing.get("digest of a stranger's key", refused, NOW, 60.0)
     await fetched(listing, NOW, ONE)
+
+
+async def test_a_list_that_was_on_its_way_when_an_answer_was_lost_is_fetched_again() -> None:
+    """Else the client whose create got no answer is made a second time."""
+    listing: Listing[Item] = Listing(lambda item: item.name)
+
+    async def overtaken() -> tuple[Item, ...]:
+        listing.expire()
+        return ()
+
+    await listing.get(US, overtaken, NOW, 1.0)
+    await fetched(listing, NOW, OTHER)
+    assert listing.named("wiki") == (OTHER,)
+
+
+async def test_a_pass_that_began_earlier_takes_the_list_of_a_later_one() -> None:
+    listing = await kept(OTHER)
+    await fetched(listing, NOW - timedelta(seconds=2))
+    assert listing.named("wiki") == (OTHER,)

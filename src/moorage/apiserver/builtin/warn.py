@@ -8,6 +8,8 @@ from __future__ import annotations
 import base64
 import binascii
 import re
+from collections.abc import Iterable, Iterator
+from itertools import islice
 from typing import Any
 
 from moorage.core.meta import JsonObject, ResourceType
@@ -23,6 +25,8 @@ _TEMPLATES = {
 _BYTES = frozenset({"memory", "ephemeral-storage", "storage"})
 _LONG = 18
 """Digits beyond which Kubernetes keeps a number in another form."""
+_TOLD = 32
+"""Pairs of ports at most: their number is the square of what was sent."""
 _PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----")
 
 
@@ -46,10 +50,22 @@ def _pod(path: str, obj: Any) -> tuple[str, ...]:
             for part in ("limits", "requests"):
                 asked = (container.get("resources") or {}).get(part)
                 found += _fractions(f"{path}.{name}[{index}].resources.{part}", asked)
+    found += islice(_ports_twice(path, obj.get("containers") or ()), _TOLD)
     if isinstance(grace, int) and grace < 0:
         why = "must be >= 0; negative values are invalid and will be treated as 1"
         found.append(f"{path}.terminationGracePeriodSeconds: {why}")
     return tuple(found)
+
+
+def _ports_twice(path: str, containers: Iterable[JsonObject]) -> Iterator[str]:
+    """Each pair of ports that are one and the same."""
+    earlier: dict[tuple[Any, ...], list[str]] = {}
+    for index, container in enumerate(containers):
+        for number, port in enumerate(container.get("ports") or ()):
+            here = f"{path}.containers[{index}].ports[{number}]"
+            same = earlier.setdefault(tuple(map(port.get, ("containerPort", "protocol", "hostIP", "hostPort"))), [])
+            yield from (f"{here}: duplicate port definition with {there}" for there in same)
+            same.append(here)
 
 
 def _fractions(path: str, amounts: JsonObject | None) -> list[str]:

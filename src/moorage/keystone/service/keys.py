@@ -91,14 +91,13 @@ def next_rotation(schedule: str, since: datetime) -> datetime:
 
 
 def rotated_at(secret: JsonObject) -> datetime:
-    """When a repository was last rotated, else made.
-
-    Raises:
-        ValueError: neither time can be read.
-    """
+    """When a repository was last rotated, else made. A note that is no time counts as none: the next rotation writes it anew."""
     meta = secret["metadata"]
-    text = (meta.get("annotations") or {}).get(ROTATED_AT) or meta.get("creationTimestamp") or ""
-    return datetime.fromisoformat(text.replace("Z", "+00:00"))
+    return (
+        cron.moment((meta.get("annotations") or {}).get(ROTATED_AT))
+        or cron.moment(meta.get("creationTimestamp"))
+        or cron.EPOCH
+    )
 
 
 def version_of(secret: JsonObject) -> str:

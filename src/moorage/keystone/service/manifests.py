@@ -130,11 +130,15 @@ def disruption_budget(keystone: Keystone) -> JsonObject:
 
 def db_sync(keystone: Keystone, config: str) -> JsonObject:
     """The Job that brings the schema up to date. Attaching a backend does not change its gate (C15)."""
-    database = keystone.spec.database
-    where = [database.engine, database.host, database.effective_port, database.database, database.embedded is not None]
     options = (keystone.spec.extra_config or {}).get("database", {})
-    gate = json_digest([keystone.spec.image.reference, where, options])
+    gate = json_digest([keystone.spec.image.reference, _where(keystone), options])
     return _job(keystone, "db-sync", gate, pods.manage_template(keystone, config, ["db_sync"]))
+
+
+def _where(keystone: Keystone) -> list[object]:
+    """Which database it is: another one may have neither schema nor administrator."""
+    database = keystone.spec.database
+    return [database.engine, database.host, database.effective_port, database.database, database.embedded is not None]
 
 
 def credential_migrate(keystone: Keystone, config: str, version: str) -> JsonObject:
@@ -163,7 +167,7 @@ def bootstrap(keystone: Keystone, config: str, version: str) -> JsonObject:
     ref = {"name": f"{keystone.metadata.name}-bootstrap", "key": "password"}
     env = [{"name": "OS_BOOTSTRAP_PASSWORD", "valueFrom": {"secretKeyRef": ref}}]
     template = pods.manage_template(keystone, config, argv, env)
-    return _job(keystone, "bootstrap", json_digest([argv, version]), template)
+    return _job(keystone, "bootstrap", json_digest([argv, version, _where(keystone)]), template)
 
 
 def trust_flush(keystone: Keystone, config: str) -> JsonObject | None:

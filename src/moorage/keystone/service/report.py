@@ -22,6 +22,7 @@ from .decide import GROUPS, SHOWN, Answer, answers
 from .met import Met
 from .plan import Plan
 from .seen import DEPLOYMENT, Seen
+from .troubles import API
 
 REQUIRED: Final = (
     "SecretsReady", "FernetKeysReady", "CredentialKeysReady", "NetworkPolicyReady", "DatabaseReady",
@@ -46,7 +47,7 @@ REASONS: Final = {
     "BootstrapReady": ("BootstrapComplete", "BootstrapInProgress", "BootstrapFailed", "AdminSecretInvalid"),
     "KeystoneAPIReady": (
         "APIHealthy", "APIUnhealthy", "EndpointNotReady", "HealthCheckTimeout", "ConnectionFailed", "HealthCheckFailed",
-        "DatabaseUnavailable",
+        "DatabaseUnavailable", "NoReplicaReady",
     ),
     "TrustFlushReady": ("TrustFlushReady", "TrustFlushNotRequired"),
     "IdentityBackendsReady": (
@@ -63,7 +64,8 @@ _WARNED: Final = frozenset(
 """Reasons that also make a Warning event when they come up: a person is needed, or somebody else's object is in the way."""
 EVENTS: Final = (
     "IdentityBackendSkipped", "FederationProxyImageMissing", "FederationMetadataStale", "SAMLEntityIDChanged",
-    "SAMLKeyPairSwitched", "SAMLKeyPairLost", "OIDCPassphraseLost", "ExtraConfigOwnedKeyOverride", "FernetKeysRotated", "CredentialKeysRotated", *sorted(_WARNED),
+    "SAMLKeyPairSwitched", "SAMLKeyPairLost", "OIDCPassphraseLost", "FernetKeysLost", "CredentialKeysLost",
+    "ExtraConfigOwnedKeyOverride", "FernetKeysRotated", "CredentialKeysRotated", *sorted(_WARNED),
 )  # fmt: skip
 """Every event reason, for the reference."""
 _STEPS: Final = {
@@ -96,9 +98,20 @@ def _parts(seen: Seen, outcome: Outcome) -> list[Condition]:
     for type_ in dict.fromkeys(order):
         if type_ == refused and isinstance(outcome, Failed):
             found.append(false(type_, outcome.reason, outcome.message))
-        elif condition := _condition(type_, asked[type_], find(seen.stored, type_)):
+        elif condition := _condition(type_, asked[type_], _standing(seen, type_)):
             found.append(condition)
     return sorted(found, key=lambda item: REQUIRED.index(item.type))
+
+
+def _standing(seen: Seen, type_: str) -> Condition | None:
+    """What counts where the pass does not come: what was said before, but an API is not healthy whose every pod is in trouble."""
+    before = find(seen.stored, type_)
+    if type_ != "KeystoneAPIReady" or before is None or not (before.is_true or before.reason == "NoReplicaReady"):
+        return before
+    if ((seen.child(DEPLOYMENT, seen.name) or {}).get("status") or {}).get("readyReplicas"):
+        return before if before.is_true else true(type_, "APIHealthy")
+    said = seen.troubles.get(API)
+    return false(type_, "NoReplicaReady", f"no replica is ready; {said}") if said else before
 
 
 def _condition(type_: str, said: list[Answer | None], before: Condition | None) -> Condition | None:

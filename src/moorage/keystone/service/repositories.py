@@ -31,8 +31,8 @@ from .keys import (
 )
 from .manifests import credential_migrate, gate_of
 from .met import Met
-from .plan import CommitKeys, MakeKeys, Plan, Remove, StageKeys
-from .seen import JOB, SECRET, Seen, Step, job_state
+from .plan import CommitKeys, MakeKeys, Plan, Remove, StageKeys, Tell
+from .seen import DEPLOYMENT, JOB, SECRET, Seen, Step, job_state
 
 __all__ = ["credential_keys", "credential_rotation", "fernet_keys", "rotations", "version_of"]
 
@@ -112,7 +112,7 @@ def _without_job(seen: Seen, found: _Repository) -> Plan | None:
 def _usable(seen: Seen, found: _Repository) -> Plan | Stalled | None:
     """A repository that cannot serve is never replaced: its keys may be all that opens what is stored."""
     if found.live is None:
-        return Plan(found.step, (MakeKeys(found.secret),))
+        return Plan(found.step, (MakeKeys(found.secret), *_lost(seen, found)))
     if why := problem(keys_of(found.live)):
         text = f'Secret "{found.secret}": {why}. Restore it from a backup; to start anew, delete it'
         return Stalled(f"{found.word}KeysInvalid", text)
@@ -122,6 +122,15 @@ def _usable(seen: Seen, found: _Repository) -> Plan | Stalled | None:
                 f"{found.word}KeysInvalid", f'Secret "{secret["metadata"]["name"]}" belongs to another object'
             )
     return None
+
+
+def _lost(seen: Seen, found: _Repository) -> tuple[Tell, ...]:
+    """A word about keys that were there before: no Deployment is made without them."""
+    if seen.child(DEPLOYMENT, seen.name) is None:
+        return ()
+    harm = "tokens of before are refused" if found.word == "Fernet" else "stored credentials cannot be read"
+    text = f'Secret "{found.secret}" was gone, so new keys were made: {harm} until it is restored from a backup'
+    return (Tell(f"{found.word}KeysLost", text),)
 
 
 def _foreign(seen: Seen, secret: JsonObject) -> bool:

@@ -52,7 +52,7 @@ def server_answers(seen: Seen) -> Answer:
         case Unknown(Trouble.UNREACHABLE, message, 0.0):
             return Waiting("Unreachable", message, after=UNREACHABLE_POLL)
         case Unknown(Trouble.UNREACHABLE, message, after):
-            return Waiting("Unreachable", message, after=after)
+            return Waiting("Unreachable", message, after=after, keep=True)  # busy, which is not down
         case Unknown(Trouble.FORBIDDEN, message, _):
             return Waiting("NotAdministrator", _not_administrator(seen, message), after=REFUSED_POLL)
         case Unknown(_, message, _):

@@ -45,6 +45,8 @@ def report(seen: Seen, outcome: Outcome) -> Report:
     here = seen.deployed
     if isinstance(outcome, Waiting) and outcome.reason == BLOCKED:
         return _leaving(seen, outcome, status)
+    if isinstance(outcome, Waiting) and outcome.keep and (before := _ready_before(seen)) is not None:
+        return Report((before,), status, here.notes if here is not None else ())
     if here is not None:
         return _deployed(seen, here, outcome, status)
     if isinstance(outcome, Done) and seen.instance.metadata.deletion_timestamp:
@@ -54,6 +56,14 @@ def report(seen: Seen, outcome: Outcome) -> Report:
         return Report((conditions.true(READY, "Ready", said),), status, (Event("Normal", "ServerAttached", said),))
     told = Event("Warning", outcome.reason, outcome.message)
     return Report((conditions.false(READY, outcome.reason, outcome.message),), status, (told,))
+
+
+def _ready_before(seen: Seen) -> conditions.Condition | None:
+    """Ready, if it is True, and of this very declaration."""
+    status = seen.instance.status
+    ready = conditions.find(conditions.from_wire(item.to_wire() for item in status.conditions), READY)
+    current = status.observed_generation == seen.instance.metadata.generation
+    return ready if current and ready is not None and ready.is_true else None
 
 
 def _leaving(seen: Seen, outcome: Waiting, status: JsonObject) -> Report:

@@ -22,17 +22,33 @@ from moorage.runtime.world import World
 from . import metrics
 from .lookups import Absent
 from .observe_secrets import confirm_stored, last_rotation
-from .plans import ChangeSecrets, DeleteSecret, HoldForGroups, MarkInstance, RemoveAnnotation, TakeTurn, WriteSecret
+from .plans import (
+    AcceptRequest,
+    ChangeSecrets,
+    DeleteSecret,
+    HoldForGroups,
+    MarkInstance,
+    RemoveAnnotation,
+    TakeTurn,
+    WriteSecret,
+)
 from .render import mark_of, stored
 from .rotation import stamp
 from .secret_facts import rotation_of
 from .secret_snapshot import Secrets
 from .secrets import Delete, Discard, Made, Mint, Push, Trigger
 from .seen import Seen
-from .types import GROUP_FINALIZER, KIND, REFRESH
+from .types import GROUP_FINALIZER, KIND, REFRESH, REGENERATE
 
 SecretPlan: TypeAlias = (
-    ChangeSecrets | WriteSecret | DeleteSecret | TakeTurn | MarkInstance | RemoveAnnotation | HoldForGroups
+    ChangeSecrets
+    | WriteSecret
+    | DeleteSecret
+    | AcceptRequest
+    | TakeTurn
+    | MarkInstance
+    | RemoveAnnotation
+    | HoldForGroups
 )
 
 
@@ -49,6 +65,9 @@ async def perform(world: World, seen: Seen, plan: SecretPlan) -> Seen:
             return await _write(world, seen, plan.manifest)
         case DeleteSecret():
             return await _remove(world, seen, plan.name)
+        case AcceptRequest(text):
+            await _annotate(world, seen, REGENERATE, text)
+            return seen.after(annotations={**seen.annotations, REGENERATE: text})
         case TakeTurn():
             return await _in_turn(world, seen)
         case MarkInstance():
@@ -186,8 +205,16 @@ async def _remove(world: World, seen: Seen, name: str) -> Seen:
 # --- our own object
 
 
+async def _annotate(world: World, seen: Seen, name: str, text: str | None) -> None:
+    """What a person wrote there since the pass looked stays, and has woken the next one."""
+    meta = (world.cache.get(KIND.resource, seen.key) or {"metadata": {}})["metadata"]
+    if (meta.get("annotations") or {}).get(name) == seen.annotations[name]:
+        body = {"metadata": {"resourceVersion": meta["resourceVersion"], "annotations": {name: text}}}
+        await world.patch(KIND.resource, seen.key, body)
+
+
 async def _without_request(world: World, seen: Seen, plan: RemoveAnnotation) -> Seen:
-    await world.patch(KIND.resource, seen.key, {"metadata": {"annotations": {plan.name: None}}})
+    await _annotate(world, seen, plan.name, None)
     left = {name: text for name, text in seen.annotations.items() if name != plan.name}
     seen = seen.after(annotations=left, refreshing=plan.name == REFRESH and not plan.why)
     if seen.secrets is not None and plan.name != REFRESH:

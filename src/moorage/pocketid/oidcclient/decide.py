@@ -111,8 +111,11 @@ def _summed(answers: list[Answer], seen: Seen) -> Outcome:
 
 
 def _next_look(seen: Seen) -> float:
-    """Seconds: the resync, or sooner when a secret retires or a rotation comes."""
-    secrets, resync = seen.secrets, seen.settings.resync
+    """Seconds: the resync, or sooner when a secret retires or a rotation comes.
+
+    The resync counts from the shared list, not from this pass: else a change at the server could wait for two.
+    """
+    secrets, resync = seen.secrets, seen.settings.resync - int(seen.list_age)
     if secrets is None:
         return resync
     times: list[float] = []

@@ -10,11 +10,11 @@ from typing import Final
 
 from moorage.core.outcome import Failed, Stalled, Waiting
 
-from .lookups import Absent, Ambiguous, Found, Unknown
+from .lookups import Absent, Ambiguous, Found
 from .moves import stop_of
 from .plans import CreateClient, HoldForGroups, LeaveInstance, Look, LookThere, Part, RefreshMetadata, RemoveAnnotation
 from .powers import overreach
-from .rule import Answer, Rule, told, worked
+from .rule import Answer, Rule, not_known, told, worked
 from .secret_snapshot import Mode, mode_of
 from .seen import Seen
 from .seen_parts import Fault
@@ -80,14 +80,9 @@ def groups_hold_it(seen: Seen) -> Answer:
 
 def look_worked(seen: Seen) -> Answer:
     """A failed look is not a fact."""
-    match seen.look:
-        case Unknown(message, None):
-            return Failed(Part.LOOK.reason, message)
-        case Unknown(message, after):
-            return Waiting(Part.LOOK.reason, message, after=after)
-        case None:
-            return Failed(Part.LOOK.reason, "Pocket-ID was not asked")
-    return None
+    if seen.look is None:
+        return Failed(Part.LOOK.reason, "Pocket-ID was not asked")
+    return not_known(Part.LOOK.reason, seen.look)
 
 
 def it_may_be_had(seen: Seen) -> Answer:

@@ -33,8 +33,8 @@ def groups_are_set(seen: Seen) -> Answer:
 
 def groups_are_resolved(seen: Seen) -> Answer:
     """A reference that leads nowhere changes nothing and is told."""
-    if seen.groups.faults:
-        return told(seen.groups.faults[0], seen)
+    if faults := seen.groups.faults or seen.groups.unready:
+        return told(faults[0], seen)
     if seen.groups.pending and not seen.groups.ids:
         names = ", ".join(seen.groups.pending)
         message = f"PocketIDUserGroup {names} lists this client and is not in Pocket-ID yet; until then the restriction stays as it is"
@@ -46,6 +46,14 @@ def groups_are_resolved(seen: Seen) -> Answer:
         )
         return Waiting("UserGroupNotFound", message, after=seen.settings.resync)
     return None
+
+
+def nothing_opens_in_passing(seen: Seen) -> Answer:
+    """One apply is many writes: a client that goes from one group's list to another's stands in none between two of them."""
+    if not seen.groups.opens_in:
+        return None
+    message = "no group is named any more: in a few seconds everybody may use the client, unless one is named by then"
+    return Waiting("Opening", message, after=seen.groups.opens_in)
 
 
 def settings_are_current(seen: Seen) -> Answer:
@@ -115,4 +123,9 @@ CONFIG_RULES: Final[tuple[Rule, ...]] = (
     keys_are_public,
     server_has_the_features,
 )
-GROUP_RULES: Final[tuple[Rule, ...]] = (worked(Part.GROUPS), groups_are_set, groups_are_resolved)
+GROUP_RULES: Final[tuple[Rule, ...]] = (
+    worked(Part.GROUPS),
+    groups_are_set,
+    groups_are_resolved,
+    nothing_opens_in_passing,
+)

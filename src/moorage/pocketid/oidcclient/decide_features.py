@@ -8,12 +8,11 @@ from __future__ import annotations
 
 from typing import Final
 
-from moorage.core.outcome import Failed, Waiting
+from moorage.core.outcome import Waiting
 from moorage.pocketid.rest_types import Access, Grant
 
-from .lookups import Unknown
 from .plans import CreateScim, DeleteScim, Part, RemoveGrant, SetGrant, UpdateScim
-from .rule import Answer, Rule, told, worked
+from .rule import Answer, Rule, not_known, told, worked
 from .seen import Seen
 
 # --- SCIM
@@ -23,16 +22,7 @@ def scim_is_known(seen: Seen) -> Answer:
     """A token that cannot be read changes nothing, nor does a look that failed: that one is tried again soon."""
     if seen.scim.fault:
         return Waiting(Part.SCIM.reason, seen.scim.fault, after=seen.settings.resync)
-    return _not_known(Part.SCIM, seen.scim.look)
-
-
-def _not_known(part: Part, look: object) -> Answer:
-    match look:
-        case Unknown(message, None):
-            return Failed(part.reason, message)
-        case Unknown(message, after):
-            return Waiting(part.reason, message, after=after)
-    return None
+    return not_known(Part.SCIM.reason, seen.scim.look)
 
 
 def scim_is_as_declared(seen: Seen) -> Answer:
@@ -60,7 +50,7 @@ SCIM_RULES: Final[tuple[Rule, ...]] = (worked(Part.SCIM), scim_is_known, scim_is
 
 def grants_are_known(seen: Seen) -> Answer:
     """A look that failed is not a fact."""
-    return _not_known(Part.ACCESS, seen.apis.grants)
+    return not_known(Part.ACCESS.reason, seen.apis.grants)
 
 
 def grants_are_as_declared(seen: Seen) -> Answer:

@@ -12,8 +12,17 @@ from moorage.core.outcome import Waiting
 from moorage.core.secret import SecretText
 from moorage.pocketid.rest_types import Client
 
-from . import render
-from .plans import ChangeSecrets, DeleteSecret, MarkInstance, Part, RemoveAnnotation, TakeTurn, WriteSecret
+from . import regeneration, render
+from .plans import (
+    AcceptRequest,
+    ChangeSecrets,
+    DeleteSecret,
+    MarkInstance,
+    Part,
+    RemoveAnnotation,
+    TakeTurn,
+    WriteSecret,
+)
 from .rotation import Deferral, Deferred, forward, happened
 from .rule import Answer, Rule, told, worked
 from .secret_snapshot import Mode, Secrets, mode_of
@@ -54,6 +63,13 @@ def a_rename_comes_first(seen: Seen) -> Answer:
     if seen.kept.former is None or seen.secrets is None or seen.secrets.fresh is not None:
         return None
     return credentials_are_written(seen) or former_secret_is_gone(seen)
+
+
+def request_is_accepted(seen: Seen) -> Answer:
+    """Before a secret is made for it: else every pass that fails before the request is removed would make another."""
+    if seen.secrets is None or seen.secrets.mode is not Mode.OWN or not regeneration.is_new(seen.annotations):
+        return None
+    return AcceptRequest(regeneration.accepted(seen.history))
 
 
 def it_is_its_turn(seen: Seen) -> Answer:
@@ -135,7 +151,7 @@ def instance_remembers(seen: Seen) -> Answer:
 
 def request_is_done(seen: Seen) -> Answer:
     """A request to regenerate is taken away once it is followed, or with a word why it is not."""
-    if seen.annotations.get(REGENERATE) != "true":
+    if not regeneration.stands(seen.annotations):
         return None
     return RemoveAnnotation(REGENERATE, ignored_request(mode_of(seen.client)) or "")
 
@@ -150,6 +166,6 @@ def rotation_is_understood(seen: Seen) -> Answer:
 
 SECRET_RULES: Final[tuple[Rule, ...]] = (
     secret_that_was_not_stored_is_dropped, worked(Part.SECRET), worked(Part.DECLARED), secret_is_ours, a_rename_comes_first,
-    it_is_its_turn, secrets_are_right, credentials_are_written, former_secret_is_gone, instance_remembers, request_is_done,
+    request_is_accepted, it_is_its_turn, secrets_are_right, credentials_are_written, former_secret_is_gone, instance_remembers, request_is_done,
     declared_secret_is_usable, rotation_is_understood,
 )  # fmt: skip

@@ -9,6 +9,7 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final, Literal
 
+from moorage.core.cron import moment
 from moorage.core.durations import parse_duration
 from moorage.core.meta import Key
 from moorage.pocketid import metrics as shared
@@ -16,7 +17,7 @@ from moorage.pocketid.metrics import PREFIX
 from moorage.runtime.series import Labels, Series
 
 from .powers import adopts
-from .rotation import Deferral, Deferred, happened, moment, opening
+from .rotation import Deferral, Deferred, happened, opening
 from .secrets import Retired, Trigger
 from .seen import Seen
 from .types import KIND

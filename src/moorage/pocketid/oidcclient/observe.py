@@ -28,7 +28,7 @@ from .observe_references import apis_of, groups_of, listing_groups
 from .observe_server import look, look_aside
 from .powers import is_another, overreach
 from .render import foreign, owned
-from .rivals import BY_CLAIM, claims, has_client, rival_of
+from .rivals import BY_CLAIM, BY_HOLDER, claims, has_client, rival_of
 from .secret_facts import with_secrets
 from .secrets import declared_fault, source_version
 from .seen import Seen
@@ -115,7 +115,8 @@ def _with_rival(world: World, seen: Seen, obj: JsonObject) -> Seen:
     rival = rival_of(obj, others.values(), world.cache.list(INSTANCE.resource))
     seen = seen.after(claimed=partial(_claimant, world, seen, obj))
     if rival is None:
-        return seen
+        waiting = world.cache.list(KIND.resource, index=BY_HOLDER, value=str(seen.key))
+        return seen.after(rival=str(min(map(key_of, waiting)))) if waiting else seen
     if rival.first and seen.instance is not None:
         lists_of(world, seen.instance.url).release(seen.client.metadata.uid)
     return seen.after(rival=str(rival.key), held_back=rival.first)
@@ -210,7 +211,7 @@ async def _asked(world: World, seen: Seen, remote: PocketID) -> Seen:
     refused = frozenset(url for url, until in lists.refused.items() if until > seen.now)
     seen = seen.after(refused_logos=refused)
     seen = seen.after(groups=await groups_of(world, seen, lists))
-    seen = seen.after(look=await look(seen, remote, lists))
+    seen = seen.after(look=await look(seen, remote, lists), list_age=lists.clients.age(remote.reader, seen.now))
     found = seen.found
     if found is None:
         return _doubting(world, seen)
@@ -226,6 +227,8 @@ async def _asked(world: World, seen: Seen, remote: PocketID) -> Seen:
         lists.release(seen.client.metadata.uid)
     else:
         lists.takers[found.id] = seen.client.metadata.uid, seen.key
+    if seen.groups.restricted and found.group_ids != frozenset(seen.groups.ids):
+        seen = seen.after(groups=await groups_of(world, seen, lists, fresh=True))
     seen = await look_aside(world, seen, remote)
     seen = seen.after(last_pushed=lists.pushed.get(seen.client.metadata.uid, ""))
     return with_secrets(seen, found, lists.clock(remote, seen.now))

@@ -6,7 +6,7 @@ checked at the server, since Pocket-ID drops ids that it does not know. Source: 
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Final
 
@@ -21,6 +21,7 @@ from moorage.pocketid.selection import admits, counts_at, trusts
 from moorage.pocketid.usergroup.types import KIND as USER_GROUP
 from moorage.runtime.world import World
 
+from .observe_server import unknown
 from .seen import Seen
 from .seen_parts import ApiNeed, Apis, Fault, Groups
 from .types import GROUP_FINALIZER
@@ -28,6 +29,10 @@ from .types_access import ApiAccess, GroupRef
 
 BY_LISTED: Final = "pocketid-group-by-client"
 NOT_FOUND: Final = "UserGroupNotFound"
+MOMENT: Final = 1.0
+"""Seconds that a list may be old when groups are written from it: clients that are edited together share one."""
+GRACE: Final = 10.0
+"""Seconds that a client stays restricted after its last group was taken away."""
 
 
 def listing_groups(world: World, seen: Seen) -> Groups:
@@ -61,26 +66,68 @@ def _are_gone(world: World, seen: Seen, here: JsonObject | None) -> bool:
     return not recorded or not known.issuperset(recorded)
 
 
-async def groups_of(world: World, seen: Seen, lists: Lists) -> Groups:
-    """The union of both directions, each group proven to be on the server."""
+async def groups_of(world: World, seen: Seen, lists: Lists, *, fresh: bool = False) -> Groups:
+    """The union of both directions, each group proven to be on the server.
+
+    Args:
+        fresh: it is about to be written, so the shared list must be of this moment: a group may have been made anew under its name.
+    """
     refs, listing = seen.client.spec.allowed_user_groups or (), seen.groups.lists_us
     if not refs and not listing:
-        return seen.groups
+        return replace(seen.groups, opens_in=wait) if (wait := _opens_in(seen, lists)) else seen.groups
     assert seen.remote is not None
+    lists.restricted[seen.client.metadata.uid] = None
+    age = MOMENT if fresh else seen.settings.resync
     try:
-        known = await lists.groups.get(seen.remote.reader, seen.remote.list_user_groups, seen.now, seen.settings.resync)
+        known = await lists.groups.get(seen.remote.reader, seen.remote.list_user_groups, seen.now, age)
         search = _Search(seen.remote, dict(known), lists)
         direct = [await _direct(world, seen, ref, search) for ref in refs]
         reverse = [(name, await _reverse(world, seen, name, search)) for name in listing]
     except PocketIDError as error:
-        return replace(seen.groups, faults=(Fault("ReconcileError", f"groups cannot be looked up: {error}"),))
+        look = replace(unknown(error), message=f"groups cannot be looked up: {error}")
+        return replace(seen.groups, faults=(Fault("ReconcileError", look.message, look),))
     ids = {item for item in direct if isinstance(item, str)} | {id for _, id in reverse if id}
     return replace(
         seen.groups,
         ids=tuple(sorted(ids)),
         faults=tuple(item for item in direct if isinstance(item, Fault)),
+        unready=tuple(_unready(world, seen)),
         pending=tuple(name for name, id in reverse if not id),
     )
+
+
+def _opens_in(seen: Seen, lists: Lists) -> float:
+    """Seconds that are left of the grace, which begins when this process first finds the client without the groups that it had."""
+    uid = seen.client.metadata.uid
+    if uid not in lists.restricted:
+        return 0.0
+    since = lists.restricted[uid] = lists.restricted[uid] or seen.now
+    passed = (seen.now - since).total_seconds()
+    if 0 <= passed < GRACE and not seen.groups.vanished:
+        return GRACE - passed
+    del lists.restricted[uid]
+    return 0.0
+
+
+def _unready(world: World, seen: Seen) -> Iterator[Fault]:
+    """Told, and no reason to leave the client open: a group is not Ready while one of its members is unknown."""
+    for ref in seen.client.spec.allowed_user_groups or ():
+        group = world.cache.get(USER_GROUP.resource, _key(ref, seen))
+        if group is not None and not _is_ready(group):
+            yield _not_ready(key_of(group))
+
+
+def _key(ref: GroupRef, seen: Seen) -> Key:
+    return Key(ref.namespace or seen.key.namespace, ref.name or "")
+
+
+def _not_ready(group: Key) -> Fault:
+    return Fault("ReconcileError", f"PocketIDUserGroup {group} is not ready")
+
+
+def _is_ready(obj: JsonObject) -> bool:
+    ready = conditions.find(conditions.from_wire((obj.get("status") or {}).get("conditions")), READY)
+    return ready is not None and ready.is_true
 
 
 class _Search:
@@ -117,8 +164,7 @@ async def _direct(world: World, seen: Seen, ref: GroupRef, search: _Search) -> s
     if ref.group_name is not None:
         id = await search.named(ref.group_name)
         return id or Fault(NOT_FOUND, f"Pocket-ID has no group with the name {ref.group_name!r}")
-    key = Key(ref.namespace or seen.key.namespace, ref.name or "")
-    return await _declared_group(world, seen, key, search)
+    return await _declared_group(world, seen, _key(ref, seen), search)
 
 
 async def _declared_group(world: World, seen: Seen, key: Key, search: _Search) -> str | Fault:
@@ -127,10 +173,8 @@ async def _declared_group(world: World, seen: Seen, key: Key, search: _Search) -
         return Fault(NOT_FOUND, f"PocketIDUserGroup {key} does not exist")
     if (why := _elsewhere(group, seen.instance)) is not None:
         return Fault("ReconcileError", f"PocketIDUserGroup {key} {why}")
-    status = group.get("status") or {}
-    ready, id = conditions.find(conditions.from_wire(status.get("conditions")), READY), status.get("groupID")
-    if not id or ready is None or not ready.is_true:
-        return Fault("ReconcileError", f"PocketIDUserGroup {key} is not ready")
+    if not (id := (group.get("status") or {}).get("groupID")):
+        return _not_ready(key)
     if not await search.has(id):
         return Fault(NOT_FOUND, f"the group of PocketIDUserGroup {key} is gone from Pocket-ID")
     return str(id)
@@ -190,13 +234,12 @@ def _need(key: Key, api: JsonObject | None, entry: ApiAccess, instance: Facts | 
     if (why := _elsewhere(api, instance)) is not None:
         return Fault("APIAccessReconcileError", f"PocketIDAPI {key} {why}")
     status = api.get("status") or {}
-    ready = conditions.find(conditions.from_wire(status.get("conditions")), READY)
-    if not status.get("apiID") or ready is None or not ready.is_true:
+    if not status.get("apiID") or not _is_ready(api):
         return Fault("APIAccessReconcileError", f"PocketIDAPI {key} is not ready")
     ids = {item["key"]: item["id"] for item in status.get("permissions") or ()}
     wanted = (*(entry.delegated_permissions or ()), *(entry.client_permissions or ()))
-    if unknown := sorted({name for name in wanted if name not in ids}):
-        return Fault("APIAccessReconcileError", f"PocketIDAPI {key} has no permission {', '.join(unknown)}")
+    if missing := sorted({name for name in wanted if name not in ids}):
+        return Fault("APIAccessReconcileError", f"PocketIDAPI {key} has no permission {', '.join(missing)}")
     delegated, own = (
         frozenset(ids[name] for name in names or ())
         for names in (entry.delegated_permissions, entry.client_permissions)

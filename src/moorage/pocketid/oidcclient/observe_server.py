@@ -10,6 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Final
 
+from moorage.core.cron import moment
 from moorage.core.meta import Key
 from moorage.core.secret import SecretText
 from moorage.kube.errors import NotFound as NoObject
@@ -20,8 +21,8 @@ from moorage.pocketid.rest_errors import SHORTEST_WAIT
 from moorage.runtime.world import World
 
 from .lookups import Absent, Ambiguous, Found, Lookup, Place, Unknown
+from .plans import Part
 from .powers import is_another, is_proven
-from .rotation import moment
 from .seen import Seen
 from .seen_parts import Apis, Scim
 from .wanted import drawn_id, is_newborn, own_id
@@ -48,9 +49,10 @@ async def look(seen: Seen, remote: PocketID, lists: Lists) -> Lookup:
 
 
 def _must_be_fresh(seen: Seen, client: Client) -> bool:
-    """Groups are in no list; and what says that a client is ours is not taken from a list of a moment ago."""
+    """Groups are in no list; and what says that a client is ours is not taken from a list of a moment ago, nor a readback that is still owed."""
     strange = is_another(seen.after(look=Found(client)))
-    return strange or seen.groups.restricted is not False or is_newborn(seen, client)
+    owed = any(item.reason == Part.LOOK.reason for item in seen.client.status.conditions)
+    return strange or owed or seen.groups.restricted is not False or is_newborn(seen, client)
 
 
 def unknown(error: PocketIDError) -> Unknown:
@@ -182,7 +184,7 @@ def _narrowed(seen: Seen, client: Client, lists: Lists) -> dict[str, tuple[Acces
 async def _scim(world: World, seen: Seen, remote: PocketID) -> Scim:
     """The provider; asked when one is declared, was made by us, or may be left from a pass that was cut short."""
     spec, status = seen.client.spec, seen.client.status
-    if spec.scim is None and not status.scim_provider_id and (_is_told(seen) or seen.known_id is None):
+    if spec.scim is None and not status.scim_provider_id and not _may_have_left_one(seen):
         return Scim()
     assert isinstance(seen.look, Found)
     token, fault = await _token(world, seen)
@@ -193,9 +195,14 @@ async def _scim(world: World, seen: Seen, remote: PocketID) -> Scim:
     return Scim(True, provider, token, fault)
 
 
-def _is_told(seen: Seen) -> bool:
-    """Whether a pass over this declaration came to its end: Ready, of this generation. Before, one may have been cut short."""
-    return seen.told is not None and seen.told.is_true
+def _may_have_left_one(seen: Seen) -> bool:
+    """Whether there was a generation that may have declared a provider, and whose pass did not tell what became of it; any other provider is a person's."""
+    if seen.known_id is None:
+        return False
+    settled = seen.client.status.scim_generation
+    if settled is None:
+        return seen.told is None or not seen.told.is_true
+    return (seen.client.metadata.generation or 0) > settled + 1
 
 
 async def _token(world: World, seen: Seen) -> tuple[SecretText, str]:

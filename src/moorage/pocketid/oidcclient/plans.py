@@ -207,6 +207,14 @@ class DeleteSecret:
 
 
 @dataclass(frozen=True, slots=True)
+class AcceptRequest:
+    """Write into the request for a new secret which one it replaces."""
+
+    text: str
+    part: Part = Part.SECRET
+
+
+@dataclass(frozen=True, slots=True)
 class TakeTurn:
     """Wait until no other client of the instance rotates on schedule, and look again when the last one did."""
 
@@ -224,7 +232,7 @@ class MarkInstance:
 Plan: TypeAlias = (
     Look | LookThere | HoldForGroups | LeaveInstance | CreateClient | DeleteClient | RemoveAnnotation | RefreshMetadata | UpdateClient | SetGroups
     | PushLogo | DeleteLogo | CreateScim | UpdateScim | DeleteScim | SetGrant | RemoveGrant | ChangeSecrets | WriteSecret | DeleteSecret
-    | TakeTurn | MarkInstance
+    | AcceptRequest | TakeTurn | MarkInstance
 )  # fmt: skip
 
 NEEDS_LOOK: Final = (UpdateClient, SetGroups, PushLogo, DeleteLogo, ChangeSecrets)

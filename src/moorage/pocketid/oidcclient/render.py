@@ -15,13 +15,13 @@ from datetime import datetime
 from typing import Final
 
 from moorage.calling import wire
-from moorage.core.cron import EPOCH
+from moorage.core.cron import EPOCH, moment
 from moorage.core.digest import concealed_digest
 from moorage.core.meta import JsonObject, Key, Ref, controlled_by, owner_reference, owners_of
 from moorage.core.secret import SecretText
 from moorage.pocketid.references import GROUP, MANAGED_BY, OPERATOR
 
-from .rotation import moment, stamp
+from .rotation import stamp
 from .secrets import Trigger
 from .types import KIND, PocketIDOIDCClient
 from .types_access import ApiAccess

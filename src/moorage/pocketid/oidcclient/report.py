@@ -24,7 +24,7 @@ from .decide_logos import resolved
 from .decide_secret import facts_of
 from .lookups import Absent, Found
 from .moves import stop_of
-from .plans import Side
+from .plans import Part, SetGrant, Side
 from .powers import adopts, overreach
 from .render import recorded
 from .rotation import Deferred, happened, stamp
@@ -38,7 +38,7 @@ from .types_status import Elsewhere
 REASONS: Final = {
     READY: (
         "Reconciled", "DeletionBlocked", "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError", "Conflict",
-        "NotPermitted", "Creating", "MetadataRefreshError", "GetError", "UserGroupNotFound", "AwaitingFirstAuthorization", "PublicKeyError", "UnsupportedVersion",
+        "NotPermitted", "Creating", "Opening", "MetadataRefreshError", "GetError", "UserGroupNotFound", "AwaitingFirstAuthorization", "PublicKeyError", "UnsupportedVersion",
         "ReconcileError", "SCIMReconcileError", "APIAccessReconcileError", "ClientSecretSyncError", "SecretReconcileError", "ForeignSecret",
         "TooManySteps", "Deleting",
     )
@@ -66,7 +66,8 @@ def report(seen: Seen, outcome: Outcome) -> Report:
     if seen.terminating:
         return _leaving(seen, outcome)
     ready = _ready(seen, outcome)
-    return Report((ready,), _status(seen, lasting=ready.reason != "Creating"), _events(seen, ready))
+    status = _status(seen, lasting=ready.reason != "Creating") | {"heldBackBy": seen.rival if seen.held_back else None}
+    return Report((ready,), status, _events(seen, ready))
 
 
 def _ready(seen: Seen, outcome: Outcome) -> Condition:
@@ -283,14 +284,18 @@ def _logo(seen: Seen, side: Side, names: tuple[str, str]) -> JsonObject:
 
 
 def _scim(seen: Seen) -> JsonObject:
-    """A look that failed leaves what was known."""
-    if not seen.scim.asked:
-        return {}
-    return {"scimProviderID": seen.scim.provider.id if seen.scim.provider is not None else None}
+    """A look that failed leaves what was known; a write that failed may have made a provider."""
+    scim, generation = seen.scim, seen.client.metadata.generation
+    if not scim.asked:
+        return {"scimGeneration": generation} if scim.look is None else {}
+    return {
+        "scimProviderID": scim.provider.id if scim.provider is not None else None,
+        "scimGeneration": None if Part.SCIM in seen.failures else generation,
+    }
 
 
 def _apis(seen: Seen) -> JsonObject:
-    """What we granted and is still granted; forgotten once the last of it is taken back."""
+    """What we granted and is still granted, or may be since the write got no answer; forgotten once the last of it is taken back."""
     grants = seen.apis.grants
     if not isinstance(grants, tuple):
         return {}
@@ -299,8 +304,9 @@ def _apis(seen: Seen) -> JsonObject:
     if not seen.client.owns_access:
         own = []
     permissions = {id for item in own for id in item.access.user_delegated_permissions | item.access.client_permissions}
+    unanswered = {plan.api_id for plan in seen.done if isinstance(plan, SetGrant) and plan.part in seen.failures}
     return {
-        "managedAPIs": sorted(item.api.id for item in own) or None,
+        "managedAPIs": sorted({item.api.id for item in own} | unanswered) or None,
         "managedAPIPermissionIDs": sorted(permissions) or None,
         "cimdGrantedAPIs": sorted(given) or None,
     }

@@ -16,6 +16,7 @@ from moorage.pocketid.rest_types import nfc
 from moorage.pocketid.selection import home, is_ready, one_server, trusts
 
 BY_CLAIM: Final = "pocketid-client-by-claim"
+BY_HOLDER: Final = "pocketid-client-by-holder"
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +33,12 @@ def claims(obj: JsonObject) -> Iterator[str]:
     yield from (f"id:{id}" for id in sorted(_ids(obj)))
     if not spec.get("clientID") and (not known or _moving(obj)):
         yield f"name:{shown_name(obj)}"
+
+
+def holder(obj: JsonObject) -> tuple[str, ...]:
+    """The resource by which it is held back, for an index: who has a client claims its id, and would not hear of one that claims its name."""
+    named = (obj.get("status") or {}).get("heldBackBy")
+    return (named,) if named and not is_terminating(obj) else ()
 
 
 def shown_name(obj: JsonObject) -> str:

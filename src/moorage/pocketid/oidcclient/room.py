@@ -24,7 +24,7 @@ from .observe import observe
 from .observe_references import BY_LISTED
 from .plans import Plan
 from .report import report
-from .rivals import BY_CLAIM, claims
+from .rivals import BY_CLAIM, BY_HOLDER, claims, holder
 from .seen import Seen
 from .types import FINALIZER, KIND
 
@@ -47,6 +47,8 @@ def _apis_of(client: JsonObject) -> Iterable[JsonObject]:
 _LISTING: Final = names_index(USER_GROUP.resource, BY_LISTED, _clients_of)
 _NAMING: Final = names_index(KIND.resource, BY_GROUP, _groups_of)
 _USING: Final = names_index(KIND.resource, BY_API, _apis_of)
+_WAITING: Final = Index(KIND.resource, BY_HOLDER, holder)
+_HOLDER: Final = named_keys(_WAITING)
 _OWNER: Final = owned(KIND)
 _NAMED_BY: Final = by_index(KIND.resource, _NAMING.name, own_key)
 _LISTED_BY: Final = named_keys(_LISTING)
@@ -71,6 +73,7 @@ def _read(obj: JsonObject) -> object:
 
 def _rivals(client: JsonObject, caches: Caches) -> Iterable[Key]:
     """Others that claim the same client: one that goes frees it."""
+    yield from _HOLDER(client, caches)
     for claim in claims(client):
         for item in caches.list(KIND.resource, index=BY_CLAIM, value=claim):
             if item["metadata"].get("uid") != client["metadata"].get("uid"):
@@ -84,7 +87,7 @@ def _claim_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
 def _claims(obj: JsonObject) -> object:
     """What `claims` follows from, and whether it is given up."""
     meta, status = obj["metadata"], obj.get("status") or {}
-    has = status.get("clientID"), status.get("moving")
+    has = status.get("clientID"), status.get("moving"), status.get("heldBackBy")
     return meta.get("uid"), meta.get("generation"), has, bool(meta.get("deletionTimestamp"))
 
 
@@ -120,6 +123,7 @@ ROOM: Final[Room[Seen, Plan]] = Room(
         _NAMING,
         _USING,
         _LISTING,
+        _WAITING,
     ),
     rounds=80,
 )

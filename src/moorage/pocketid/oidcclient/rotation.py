@@ -17,10 +17,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, tzinfo
 from enum import StrEnum
-from functools import lru_cache
 from typing import Final
 
 from moorage.core import cron
+from moorage.core.cron import moment
 from moorage.core.durations import parse_duration
 from moorage.core.errors import InputError
 from moorage.pocketid.oidcclient.types_secret import Rotation, RotationWindow
@@ -201,16 +201,6 @@ def span_of(text: str | None) -> timedelta:
 def spacing_of(last: str | None, least: str | None, now: datetime) -> Spacing:
     """What an instance says, from its status and its `OIDCClientRotation.minSpacing`."""
     return Spacing(happened(last, now), span_of(least))
-
-
-@lru_cache(maxsize=4096)
-def moment(text: str | None) -> datetime | None:
-    """A time as annotations and status hold it, in UTC, 1970 at the earliest; None for one that is absent or cannot be read."""
-    try:
-        found = datetime.fromisoformat((text or "").replace("Z", "+00:00"))
-        return None if found.tzinfo is None else max(found.astimezone(UTC), cron.EPOCH)
-    except (ValueError, OverflowError):
-        return None
 
 
 def happened(text: str | None, now: datetime) -> datetime | None:

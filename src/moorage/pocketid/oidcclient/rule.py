@@ -11,6 +11,7 @@ from typing import Final, TypeAlias, cast
 from moorage.core.outcome import Failed, Outcome, Waiting
 from moorage.runtime.room import Released
 
+from .lookups import Unknown
 from .plans import Part, Plan
 from .seen import Seen
 from .seen_parts import Fault
@@ -54,6 +55,13 @@ def worked(part: Part) -> Rule:
     return last_write_worked
 
 
-def told(fault: Fault, seen: Seen) -> Waiting:
+def not_known(reason: str, look: object) -> Failed | Waiting | None:
+    """A look that failed is tried again soon; None for any other."""
+    if not isinstance(look, Unknown):
+        return None
+    return Failed(reason, look.message) if look.after is None else Waiting(reason, look.message, after=look.after)
+
+
+def told(fault: Fault, seen: Seen) -> Failed | Waiting:
     """A declaration that cannot be used now: nothing wakes us for sure, so it is looked at again at the resync."""
-    return Waiting(fault.reason, fault.message, after=seen.settings.resync)
+    return not_known(fault.reason, fault.look) or Waiting(fault.reason, fault.message, after=seen.settings.resync)

@@ -13,12 +13,12 @@ from typing import Final
 from moorage.core.secret import SecretText
 from moorage.pocketid.rest_types import Client, ClientSecret
 
+from . import regeneration
 from .render import DIGEST, History, mark_of, stored
 from .rotation import NEVER, Verdict, anchor_of, due, spacing_of, span_of
 from .secret_snapshot import Mode, Secrets, mode_of, stores
 from .secrets import Made, alive, newest, prefix, present
 from .seen import Seen
-from .types import REGENERATE
 from .types_status import ClientSecretMark
 from .wanted import is_newborn, own_id
 
@@ -51,7 +51,7 @@ def with_secrets(seen: Seen, client: Client, server_now: datetime) -> Seen:
         first=told.first or "",
         overwritten=mode is Mode.KEPT and foreign is not None and _mark(told) == mark_of(told.id, foreign),
         changed=version not in (told.source or status.client_secret_source_version, seen.pushed_version),
-        asked=seen.annotations.get(REGENERATE) == "true",
+        asked=regeneration.is_open(seen.annotations, found.history),
         pending=pending,
         altered=mode is Mode.OWN and _is_altered(value, marks, client, server_now),
         marked=told.id,

@@ -48,6 +48,7 @@ class Seen(Snapshot):
         api_fault: why there is no API client.
         rival: another resource that claims the same client; `held_back`: it is the other's.
         claimed: which other resource has the client of an id, at the selected instance or at the one of a key; for looks only.
+        list_age: seconds since the shared list of clients was fetched.
         identities: federated identities with their keys read, as the server takes them, or why not.
         another: the recorded client is gone, and somebody made this one under its id.
         created: the client was made in this pass.
@@ -71,6 +72,7 @@ class Seen(Snapshot):
     held_back: bool = False
     claimed: Callable[..., str | None] = field(default=lambda _id, _at=None: None, repr=False, compare=False)
     look: Lookup = None
+    list_age: float = 0.0
     groups: Groups = Groups()  # noqa: RUF009 - frozen
     identities: tuple[JsonObject, ...] | Fault = ()
     apis: Apis = Apis()  # noqa: RUF009 - frozen

@@ -17,10 +17,11 @@ from .lookups import Unknown
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """Something declared that cannot be used now. `reason`: of Ready."""
+    """Something declared that cannot be used now. `reason`: of Ready. `look`: nobody could tell, which passes by itself."""
 
     reason: str
     message: str
+    look: Unknown | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,16 +31,20 @@ class Groups:
     Args:
         ids: sorted, without duplicates.
         faults: references of the client itself that lead nowhere now.
+        unready: groups that the client names, which are at the server and count, and whose resource is not Ready.
         pending: groups that list the client and are not on the server yet.
         lists_us: there is a PocketIDUserGroup that lists the client and stays.
         vanished: those that listed it are gone, and nobody has said since who may use it.
+        opens_in: seconds for which it stays restricted, though its last group was taken away.
     """
 
     ids: tuple[str, ...] = ()
     faults: tuple[Fault, ...] = ()
+    unready: tuple[Fault, ...] = ()
     pending: tuple[str, ...] = ()
     lists_us: tuple[str, ...] = ()
     vanished: bool = False
+    opens_in: float = 0.0
 
     @property
     def restricted(self) -> bool | None:
@@ -48,7 +53,7 @@ class Groups:
             return None
         if self.ids:
             return True
-        return None if self.pending or self.vanished else False
+        return None if self.pending or self.vanished or self.opens_in else False
 
 
 @dataclass(frozen=True, slots=True)

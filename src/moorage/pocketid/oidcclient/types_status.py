@@ -76,6 +76,9 @@ class Status(Model):
         doc="Clients of this resource at other instances than `instance`, as long as it moves: each is deleted there once the client is at its new home.",
         list_type="atomic",
     )
+    held_back_by: str | None = field(
+        None, doc="`namespace/name` of the resource that has the client which this one claims."
+    )
     name: str | None = field(None, doc="Name in Pocket-ID.")
     client_type: Literal["standard", "cimd"] | None = field(
         None, doc="Whether Pocket-ID holds it as provisioned (standard) or from a metadata document (cimd)."
@@ -120,6 +123,9 @@ class Status(Model):
         None, doc="Whether Pocket-ID could fetch the dark logo; absent when there is none."
     )
     scim_provider_id: str | None = field(None, alias="scimProviderID", doc="Id of the SCIM provider.")
+    scim_generation: int | None = field(
+        None, doc="Generation up to which every SCIM provider that this resource made is accounted for."
+    )
     last_rotated_at: str | None = field(None, doc="When the client secret was last made.", format="date-time")
     client_secret_source_version: str | None = field(
         None, doc="The declared secret that was pushed last: `<name>/<key>@<resourceVersion>`."

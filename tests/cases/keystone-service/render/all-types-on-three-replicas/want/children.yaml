@@ -1044,7 +1044,7 @@ metadata:
     controller: true
     blockOwnerDeletion: true
   annotations:
-    cobaltcore.c5c3.io/pod-spec-hash: 87951f7acc1d4a59
+    cobaltcore.c5c3.io/pod-spec-hash: c58283c0dec2a5bd
 spec:
   backoffLimit: 4
   template:

@@ -460,7 +460,7 @@ metadata:
     controller: true
     blockOwnerDeletion: true
   annotations:
-    cobaltcore.c5c3.io/pod-spec-hash: d95943ea00201844
+    cobaltcore.c5c3.io/pod-spec-hash: d0db873e25a597ce
 spec:
   backoffLimit: 4
   template:

@@ -455,7 +455,7 @@ metadata:
     controller: true
     blockOwnerDeletion: true
   annotations:
-    cobaltcore.c5c3.io/pod-spec-hash: d0967715c390d9a0
+    cobaltcore.c5c3.io/pod-spec-hash: 4b4936ec3a6076da
 spec:
   backoffLimit: 4
   template:

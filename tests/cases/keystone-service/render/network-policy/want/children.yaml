@@ -502,7 +502,7 @@ metadata:
     controller: true
     blockOwnerDeletion: true
   annotations:
-    cobaltcore.c5c3.io/pod-spec-hash: d0967715c390d9a0
+    cobaltcore.c5c3.io/pod-spec-hash: 3d0b5cdd50204701
 spec:
   backoffLimit: 4
   template:

@@ -472,7 +472,7 @@ metadata:
     controller: true
     blockOwnerDeletion: true
   annotations:
-    cobaltcore.c5c3.io/pod-spec-hash: d0967715c390d9a0
+    cobaltcore.c5c3.io/pod-spec-hash: ba881242d2a91781
 spec:
   backoffLimit: 4
   template:

@@ -600,7 +600,7 @@ metadata:
     controller: true
     blockOwnerDeletion: true
   annotations:
-    cobaltcore.c5c3.io/pod-spec-hash: 87951f7acc1d4a59
+    cobaltcore.c5c3.io/pod-spec-hash: d04569193c2b9df2
 spec:
   backoffLimit: 4
   template:

@@ -472,7 +472,7 @@ metadata:
     controller: true
     blockOwnerDeletion: true
   annotations:
-    cobaltcore.c5c3.io/pod-spec-hash: b722885e87d65fa3
+    cobaltcore.c5c3.io/pod-spec-hash: 27a12c8a3ab28e29
 spec:
   backoffLimit: 4
   template:
