@@ -40,7 +40,7 @@ class Bounds:
     """
 
     waiting: int = 1000
-    at_once: int = 128
+    at_once: int = 32
     burst: int = 25
     refill: float = 30.0
     objects: int = 4096
