@@ -304,7 +304,7 @@ spec:
                       maxLength: 50
                     description:
                       type: string
-                      description: What the key is for.
+                      description: What the key is for. Pocket-ID gets its first 200 characters, and a mark of the operator.
                       maxLength: 255
                     expiresAt:
                       type: string
@@ -555,6 +555,16 @@ spec:
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
+              managedAPIKeyIDs:
+                type: array
+                items:
+                  type: string
+                description: Ids of the keys that this resource made and has not deleted yet, whether a Secret holds them
+                  or not.
+              pendingAPIKeyMark:
+                type: string
+                description: 'While keys are being made: what their descriptions end with, by which one whose answer was lost
+                  is found.'
     subresources:
       status: {}
     additionalPrinterColumns:

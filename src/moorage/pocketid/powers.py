@@ -14,7 +14,7 @@ from typing import Any, Final
 
 from moorage.core.meta import Key
 
-from .sibling import Answer, Record, Sibling
+from .sibling import Sibling
 
 _MARKS: Final = uuid.UUID("2b0f6a52-7f0e-4a57-9c1d-3a1c6f1f7d04")
 """Space of the birthmarks; any constant would do."""
@@ -70,17 +70,6 @@ def taken_over(seen: Sibling[Any, Any], birth: Birth) -> str:
         return ""
     asked = f"{birth.word} {there.name!r} exists already, and would be taken over"
     return not_trusted(seen, asked, taken_back(birth.field))
-
-
-def id_is_written_down(seen: Sibling[Any, Any], birth: Birth) -> Answer:
-    """Before the birthmark goes: from then on the id says that it is ours."""
-    there = seen.found
-    if there is None or not is_newborn(seen, birth):
-        return None
-    recorded = seen.resource.status.to_wire().get(birth.field)
-    return (
-        None if recorded == there.id else Record(((birth.field, there.id),), "its id, by which it is known from now on")
-    )
 
 
 def is_newborn(seen: Sibling[Any, Any], birth: Birth) -> bool:

@@ -12,6 +12,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Final, TypeVar
 
+from moorage.core.secret import SecretText
+
 from .rest_errors import Nonsense, TooLarge, Unreachable
 from .rest_reading import list_of, object_of, unique
 from .rest_requests import Call, Caller
@@ -27,12 +29,13 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class Paged:
-    """Which list: the operation that is counted, its path, the column it is sorted by, what is searched for."""
+    """Which list: the operation that is counted, its path, the column it is sorted by, what is searched for, in whose session."""
 
     operation: str
     path: str
     sort: str
     search: str = ""
+    session: SecretText | None = None
 
     @property
     def name(self) -> str:
@@ -45,7 +48,13 @@ class Paged:
             ("pagination[page]", str(number)), ("pagination[limit]", str(rows)),
             ("sort[column]", self.sort), ("sort[direction]", "asc"),
         ]  # fmt: skip
-        return Call(self.operation, "GET", self.path, params + ([("search", self.search)] if self.search else []))
+        return Call(
+            self.operation,
+            "GET",
+            self.path,
+            params + ([("search", self.search)] if self.search else []),
+            session=self.session,
+        )
 
 
 async def every(
@@ -72,7 +81,7 @@ async def every(
     except TimeoutError:
         raise Unreachable(f"GET {listing.path}", f"the list was not whole after {SECONDS_LIMIT:.0f} seconds") from None
     finally:
-        caller.scale.ends(listing.name, kept=whole and not listing.search)
+        caller.scale.ends(listing.name, kept=whole and not listing.search and listing.session is None)
     raise Nonsense(f"GET {listing.path}", f"the list changed during each of {WALKS} walks")
 
 

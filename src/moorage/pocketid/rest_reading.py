@@ -208,12 +208,16 @@ def user_of(answer: Any) -> User:
     )
 
 
+def api_key_of(answer: Any) -> ApiKey:
+    """An API key, without its token."""
+    item = object_of("API key", answer, "id", "name")
+    return ApiKey(item["id"], item["name"], time_of(item.get("expiresAt")), _text(item, "description"))
+
+
 def made_api_key_of(answer: Any) -> MadeApiKey:
     """An API key just created, with its token."""
     whole = object_of("API key", answer, "token")
-    item = object_of("API key", whole.get("apiKey"), "id", "name")
-    key = ApiKey(item["id"], item["name"], time_of(item.get("expiresAt")), _text(item, "description"))
-    return MadeApiKey(key, SecretText(whole["token"]))
+    return MadeApiKey(api_key_of(whole.get("apiKey")), SecretText(whole["token"]))
 
 
 # --- APIs

@@ -15,9 +15,9 @@ from moorage.core.secret import SecretText
 
 from .rest_errors import Nonsense
 from .rest_pages import Paged, every, pattern
-from .rest_reading import claims_of, made_api_key_of, object_of, user_of
+from .rest_reading import api_key_of, claims_of, made_api_key_of, object_of, user_of
 from .rest_requests import Call, Caller, quoted
-from .rest_types import Claim, MadeApiKey, User
+from .rest_types import ApiKey, Claim, MadeApiKey, User
 
 _USERS: Final = "/api/users"
 _KEYS: Final = "/api/api-keys"
@@ -107,6 +107,16 @@ class Users(Caller):
         body = {"name": name, "expiresAt": expires_at.isoformat(), "description": description or None}
         call = Call("create_api_key_for_user", "POST", _KEYS, body=body, session=session)
         return made_api_key_of(await self.ask(call))
+
+    async def list_api_keys(self, user_id: str) -> tuple[ApiKey, ...]:
+        """Every API key of that user, after a login as with their creation.
+
+        Raises:
+            Forbidden: the user is disabled.
+            NotFound: there is no such user.
+        """
+        session = await self._session_of(user_id)
+        return await every(self, Paged("list_api_keys", _KEYS, "name", session=session), api_key_of)
 
     async def delete_api_key(self, user_id: str, id: str) -> None:
         """Delete an API key of that user. Three requests, as with its creation.

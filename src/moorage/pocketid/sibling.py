@@ -18,9 +18,10 @@ from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.runtime.room import Event, Released, Report
 
-from .references import LEAVE, READY, BoundInstance
+from .references import READY, BoundInstance
 
 if TYPE_CHECKING:
+    from .listings import Identified
     from .rest import PocketID
 
 REFUSED_POLL: Final = 300.0
@@ -96,9 +97,16 @@ class Mark:
     on: bool
 
 
-SharedPlan: TypeAlias = Record | Mark
+@dataclass(frozen=True, slots=True)
+class Take:
+    """Write the id of the counterpart into the status, unless another resource was quicker."""
+
+    id: str
+
+
+SharedPlan: TypeAlias = Record | Mark | Take
 R = TypeVar("R")
-S = TypeVar("S")
+S = TypeVar("S", bound="Identified")
 
 
 @dataclass(frozen=True)
@@ -109,6 +117,7 @@ class Sibling(Generic[R, S]):
         known: id at the server, as the status remembers it; None after a move to another instance.
         found: the counterpart; None: there is none, or it was not asked for (`look` then says why).
         fresh: `found` was read in this pass, not taken from the shared list.
+        born: this pass created it.
         lost: the status knows an id that the server does not.
         look: why the server could not be asked.
         referring: PocketIDOIDCClients that name the resource and stay.
@@ -123,6 +132,7 @@ class Sibling(Generic[R, S]):
     known: str | None = None
     found: S | None = None
     fresh: bool = False
+    born: bool = False
     lost: bool = False
     gone: bool = False
     look: Trouble | None = None
@@ -131,6 +141,17 @@ class Sibling(Generic[R, S]):
     failed: tuple[tuple[Any, Trouble], ...] = ()
     tried: tuple[Any, ...] = ()
     happened: tuple[Event, ...] = ()
+
+    @property
+    def had(self) -> S | None:
+        """The counterpart, once it is that of this resource and of no other."""
+        return self.found if self.found is not None and self.found.id == self.known and not self.rival else None
+
+    @property
+    def retains(self) -> bool:
+        """Whether the counterpart is to outlive the resource."""
+        resource: Any = self.resource
+        return bool(resource.spec.deletion_policy == "Retain")
 
     def with_found(self, found: S, *events: Event) -> Self:
         """The snapshot with the counterpart as the server answered."""
@@ -237,6 +258,11 @@ def bound_first(*forget: str) -> Rule:
     return it_is_bound
 
 
+def it_is_taken(seen: Sibling[Any, Any]) -> Answer:
+    """Before anything is written to a counterpart, and before its birthmark goes: from then on the id says whose it is."""
+    return Take(seen.found.id) if seen.found is not None and seen.had is None else None
+
+
 def marked(finalizer: str) -> Rule:
     """The rule that the finalizer stands exactly while a client refers to the object."""
 
@@ -247,53 +273,6 @@ def marked(finalizer: str) -> Rule:
         return Mark(finalizer, on)
 
     return it_is_marked
-
-
-# --- rules of deletion
-
-
-def no_client_refers(seen: Sibling[Any, Any]) -> Answer:
-    """The object stays whole until the last client lets go."""
-    if not seen.referring:
-        return None
-    message = f"deletion waits until these PocketIDOIDCClients name it no more: {', '.join(seen.referring)}"
-    return Waiting(BLOCKED, message, after=BLOCKED_POLL, keep=True)
-
-
-def may_be_unfinished(seen: Sibling[Any, Any]) -> bool:
-    """Whether a counterpart may be there although the status has no id: the instance is written down before anything is made."""
-    bound = seen.resource.status.instance is not None and seen.bond.instance is not None
-    return bound and seen.known is None and not (seen.bond.leaves or seen.gone or _is_retained(seen))
-
-
-def what_was_begun_is_known(seen: Sibling[Any, Any]) -> Answer:
-    """Before a deletion lets go the server is asked once."""
-    if not may_be_unfinished(seen):
-        return None
-    return instance_is_ready(seen) or server_can_be_asked(seen) or look_worked(seen)
-
-
-def nothing_is_left_there(seen: Sibling[Any, Any]) -> Answer:
-    """No counterpart was made, or its instance is gone, or it is gone itself."""
-    return Released(seen.happened) if seen.known is None or seen.bond.instance is None or seen.gone else None
-
-
-def retained(seen: Sibling[Any, Any]) -> Answer:
-    """The counterpart stays by policy."""
-    if not _is_retained(seen):
-        return None
-    return Released((Event("Normal", "Retained", f"{seen.known} stays in Pocket-ID, as deletionPolicy says"),))
-
-
-def _is_retained(seen: Sibling[Any, Any]) -> bool:
-    return bool(seen.resource.spec.deletion_policy == "Retain")
-
-
-def instance_leaves_it(seen: Sibling[Any, Any]) -> Answer:
-    """The counterpart stays with all that hangs on it, as the instance says."""
-    if not seen.bond.leaves:
-        return None
-    return Released((Event("Normal", "Retained", f"{seen.known} stays in Pocket-ID, as {LEAVE} of its instance says"),))
 
 
 # --- what a person reads

@@ -20,12 +20,12 @@ from .holding import age, has_it
 from .instance.types import KIND as INSTANCE
 from .listings import Identified, Listing
 from .oidcclient.types import KIND as CLIENT
-from .powers import Birth, is_newborn
-from .reach import NotReachable, facts_of, reach
+from .reach import Lists, NotReachable, facts_of, reach
 from .references import BoundInstance
 from .rest import Forbidden, NotFound, PocketIDError, RateLimited, ServerFailed, Unauthorized, Unreachable
 from .selection import NotSelected, bound_instance, counts_at, select, trusts
-from .sibling import REFUSED_POLL, Bond, Sibling, Trouble, may_be_unfinished
+from .sibling import REFUSED_POLL, Bond, Sibling, Trouble
+from .sibling_deletion import may_be_unfinished
 
 _DIRECTORY: Final = ("ldap_user_update", "ldap_user_group_update")
 T = TypeVar("T", bound=Identified)
@@ -123,12 +123,13 @@ def _noted(search: Search[T], item: T) -> T:
 
 @dataclass(frozen=True, slots=True)
 class Noun:
-    """How a kind's counterpart is called: in sentences, in event reasons; where the status keeps its id; what it is shown by, and for what."""
+    """How a kind's counterpart is called: in sentences, in event reasons; where the status keeps its id; which shared list has it; what it is shown by, and for what."""
 
     kind: Kind[Any]
     word: str
     reason: str
     field: str
+    listed: Callable[[Lists], Listing[Any]]
     shown: str = "name"
     purpose: str = ""
 
@@ -145,21 +146,17 @@ def remembered(seen: Seen, id: str | None, noun: Noun) -> Seen:
 
 
 def recognised(world: World, seen: Seen, noun: Noun) -> Seen:
-    """The snapshot with what there is to say of a counterpart that was found or lost: gone, somebody else's, or adopted just now."""
+    """The snapshot with what there is to say of a counterpart that was found or lost: gone, or somebody else's."""
     if seen.look is not None:
         return seen
     if seen.lost:
         seen = replace(seen, known=None, happened=(*seen.happened, _lost(seen, noun)))
-    if seen.found is None:
-        return seen
-    if rival := _rival(world, seen, noun):
-        return replace(seen, rival=rival)
-    if seen.known is not None:
-        return seen
-    return replace(seen, happened=(*seen.happened, became(noun, seen.found, "adopted")))
+    return seen if seen.found is None else replace(seen, rival=rival_of(world, seen, noun))
 
 
-async def unfinished(world: World, seen: Seen, search: Search[Any], noun: Noun, birth: Birth) -> Seen:
+async def unfinished(
+    world: World, seen: Seen, search: Search[Any], noun: Noun, is_ours: Callable[[Seen], bool]
+) -> Seen:
     """The snapshot of a resource on its way out, with the counterpart whose making was not answered: what can only be ours is known from now on.
 
     What may be ours or anybody's is told.
@@ -171,8 +168,8 @@ async def unfinished(world: World, seen: Seen, search: Search[Any], noun: Noun, 
     there = seen.found
     if there is None:
         return seen
-    rival = _rival(world, seen, noun)
-    if is_newborn(seen, birth) and not rival:
+    rival = rival_of(world, seen, noun)
+    if is_ours(seen) and not rival:
         return replace(seen, known=there.id)
     seen = replace(seen, found=None)
     if rival or not seen.bond.trusts:
@@ -199,18 +196,23 @@ def became(noun: Noun, item: Any, what: Literal["created", "adopted"]) -> Event:
     return Event("Normal", f"{noun.reason}{what.capitalize()}", text)
 
 
-def _rival(world: World, seen: Sibling[Any, Any], noun: Noun) -> str:
+def rival_of(world: World, seen: Sibling[Any, Any], noun: Noun) -> str:
     """Why a counterpart is not ours: another resource of the kind has it in its status, and had it first; "" when none does."""
-    resource, id = seen.resource, seen.found.id if seen.found else ""
-    instances = world.cache.list(INSTANCE.resource)
-    here = bound_instance(seen.bond.instance, instances)
-    mine = (resource.metadata.creation_timestamp or "", resource.metadata.uid)
-    for other in world.cache.list(noun.kind.resource):
-        if here is None or key_of(other) == resource.key or not has_it(other, noun.field, here, instances, id):
-            continue
-        if seen.known != id or age(other) < mine:
+    meta, id = seen.resource.metadata, seen.found.id if seen.found else ""
+    for other in others_having(world, seen, noun, id):
+        if seen.known != id or age(other) < (meta.creation_timestamp or "", meta.uid):
             return f"{noun.kind.kind} {key_of(other)} has it already; name another one here, or delete one of the two"
     return ""
+
+
+def others_having(world: World, seen: Sibling[Any, Any], noun: Noun, id: str) -> list[JsonObject]:
+    """Other resources of the kind that stay and have this counterpart in their status."""
+    instances = world.cache.list(INSTANCE.resource)
+    here = bound_instance(seen.bond.instance, instances)
+    if here is None:
+        return []
+    having = (item for item in world.cache.list(noun.kind.resource) if has_it(item, noun.field, here, instances, id))
+    return [item for item in having if key_of(item) != seen.resource.key]
 
 
 def clients_naming(world: World, bond: Bond, index: str, key: Key) -> tuple[str, ...]:

@@ -234,4 +234,4 @@ async def test_every_crash_point_ends_in_the_same_api(tmp_path: Path) -> None:
         api = only(here)
         return api.name, api.resource, api.cimd, permissions(api), ready(await here.stored(KIND, NAME))
 
-    assert await every_crash_point(fresh, drive, state) == 6
+    assert await every_crash_point(fresh, drive, state) == 7

@@ -138,15 +138,16 @@ async def test_a_group_whose_answer_was_lost_is_found_by_its_name(here: Scene) -
 
 
 async def test_only_members_that_we_added_are_taken_out(here: Scene) -> None:
-    """Those of others stay, and so do ours while somebody else declared cannot be found."""
+    """Those of others stay, and so do ours while a PocketIDUser, which may be any of them, cannot be found."""
     ada, bob, eve = user(here, "ada"), user(here, "bob"), user(here, "eve")
     group = await settled(here, users={"usernames": ["ada", "bob"]})
     group.users.add(eve)
-    await here.edit(KIND, NAME, users={"usernames": ["bob", "nobody"]})
+    await here.edit(KIND, NAME, users={"usernames": ["bob"], "userRefs": [{"name": "nobody"}]})
     outcome = await here.settle(NAME)
-    assert outcome == Waiting("UserNotFound", "spec.users: Pocket-ID has no user named 'nobody'", after=120.0)
+    told = "spec.users: PocketIDUser pocket-id/nobody does not exist; until each of userRefs is found or removed, nobody is taken out (1 would be)"
+    assert outcome == Waiting("UserNotFound", told, after=120.0)
     assert group.users == {ada, bob, eve}
-    await here.edit(KIND, NAME, users={"usernames": ["bob"]})
+    await here.edit(KIND, NAME, users={"userRefs": None})
     await here.settle(NAME)
     assert group.users == {bob, eve}
     await here.edit(KIND, NAME, users=None)
@@ -376,7 +377,7 @@ async def test_every_crash_point_ends_in_the_same_group(tmp_path: Path) -> None:
         }
         return group.friendly, group.claims, group.users, kept, ready(stored)
 
-    assert await every_crash_point(fresh, drive, state) == 10
+    assert await every_crash_point(fresh, drive, state) == 11
 
 
 async def test_clients_of_a_namespace_that_the_instance_does_not_admit_hold_no_group(here: Scene) -> None:

@@ -290,7 +290,7 @@ async def test_deletion_ends_when_there_is_nothing_left_to_delete(here: Scene, g
 
 
 async def test_every_crash_point_ends_with_one_user_whose_secrets_work(tmp_path: Path) -> None:
-    """Killed after any write: the user, a login code that lets in, a key that is the server's."""
+    """Killed after any write: the user, a login code that lets in, a key that is the server's only one."""
     counter = itertools.count()
 
     @contextlib.asynccontextmanager
@@ -306,7 +306,7 @@ async def test_every_crash_point_ends_with_one_user_whose_secrets_work(tmp_path:
     async def state(here: Scene) -> Any:
         user, data = only(here), await here.secret_data("ada-user-data")
         token = (await here.secret_data("ada-ci-key-key"))["token"]
-        works = digest(token) in {key.digest for key in here.fake.store.keys.values()}
+        works = [digest(token)] == [key.digest for key in here.fake.store.keys.values()]
         enters = here.fake.store.login_codes[digest(data["oneTimeLoginToken"])][0] == user.id
         return user.settings["username"], user.claims, works, enters, sorted(data), ready(await here.stored(KIND, NAME))
 

@@ -6,23 +6,21 @@ Enters: a snapshot with a REST client, and a plan. Leaves: the snapshot. It deci
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 
-from moorage.pocketid.listings import Listing
 from moorage.pocketid.reach import lists_of
 from moorage.pocketid.rest import AlreadyExists, Api, NotFound, PocketID
-from moorage.pocketid.sibling_apply import deleted, perform, taken, updated
+from moorage.pocketid.sibling_apply import created, deleted, perform, updated
 from moorage.runtime.room import Event
 from moorage.runtime.world import World
 
 from .observe import NOUN
-from .powers import overreach
 from .seen import Create, Delete, Plan, Rename, Revoke, Seen, SetCimdAccess, SetPermissions
-from .types import KIND
 
 
 async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
     """Perform one plan; a refusal becomes a trouble of it."""
-    return await perform(world, KIND, seen, plan, _act)
+    return await perform(world, NOUN, seen, plan, _act)
 
 
 async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
@@ -31,7 +29,7 @@ async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
     apis = lists_of(world, client.url).apis
     match plan:
         case Create():
-            return await _create(seen, client, apis, plan)
+            return await created(world, NOUN, seen, partial(_create, client, plan))
         case Rename(id, name):
             return updated(NOUN, seen, apis, await client.update_api(id, name), f"named API {name!r}")
         case SetPermissions(id, permissions):
@@ -47,7 +45,7 @@ async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
         case Revoke():
             return await _revoke(seen, client, plan)
         case Delete(id):
-            return await deleted(NOUN, seen, apis, id, client.delete_api)
+            return await deleted(world, NOUN, seen, id, client.delete_api)
     raise AssertionError(f"no such plan: {plan!r}")
 
 
@@ -64,16 +62,12 @@ async def _revoke(seen: Seen, client: PocketID, plan: Revoke) -> Seen:
     return replace(seen, barred=left, happened=(*seen.happened, event))
 
 
-async def _create(seen: Seen, client: PocketID, apis: Listing[Api], plan: Create) -> Seen:
-    """An audience that is taken belongs to an API that is adopted, a lost answer's own included."""
+async def _create(client: PocketID, plan: Create) -> tuple[Api, bool]:
+    """An audience that is taken belongs to an API that may be adopted, a lost answer's own included."""
     try:
-        made = await client.create_api(plan.name, plan.resource)
+        return await client.create_api(plan.name, plan.resource), True
     except AlreadyExists:
         found = await client.find_api_of(plan.resource)
         if found is None:
             raise
-        if overreach(there := seen.with_found(found)):
-            apis.note(found)
-            return there
-        return taken(NOUN, seen, apis, found, "adopted")
-    return taken(NOUN, seen, apis, made, "created")
+        return found, False

@@ -19,19 +19,22 @@ from moorage.pocketid.sibling import (
     bound_first,
     first_answer,
     instance_is_ready,
-    instance_leaves_it,
+    it_is_taken,
     marked,
+    server_can_be_asked,
+    within_limits,
+)
+from moorage.pocketid.sibling_deletion import (
+    instance_leaves_it,
     no_client_refers,
     nothing_is_left_there,
     retained,
-    server_can_be_asked,
     what_was_begun_is_known,
-    within_limits,
 )
 from moorage.runtime.room import Released
 
 from .admission import limits
-from .powers import id_is_written_down, overreach
+from .powers import overreach
 from .seen import Create, Delete, Plan, Rename, Revoke, Seen, SetCimdAccess, SetPermissions
 from .types import CLIENT_FINALIZER
 
@@ -51,9 +54,9 @@ def it_may_be_had(seen: Seen) -> Answer:
 
 def the_barred_hold_nothing(seen: Seen) -> Answer:
     """Taken back here, since the pass of a client that is barred may never come: whoever has it can delete it, or select no instance."""
-    if seen.found is None:
+    if seen.had is None:
         return None
-    plans = [Revoke(seen.found.id, item.id) for item in seen.barred]
+    plans = [Revoke(seen.had.id, item.id) for item in seen.barred]
     refused = {plan for plan, trouble in seen.failed if not trouble.stops}
     return next((plan for plan in plans if plan not in refused), plans[0] if plans else None)
 
@@ -95,7 +98,7 @@ def _plain(permissions: tuple[Permission, ...]) -> tuple[Permission, ...]:
 
 RULES: Final[tuple[Rule, ...]] = (
     *BEFORE, it_may_be_had, the_barred_hold_nothing, within_limits(limits), bound_first("apiID"), marked(CLIENT_FINALIZER),
-    api_exists, id_is_written_down, name_is_current, permissions_are_exact, switch_is_set,
+    api_exists, it_is_taken, name_is_current, permissions_are_exact, switch_is_set,
 )  # fmt: skip
 
 

@@ -38,12 +38,12 @@ from moorage.runtime.world import World
 
 from .barring import Claimed, is_barred
 from .decide import decide
-from .powers import BIRTH, overreach
+from .powers import is_made_here, overreach
 from .seen import Seen
 from .types import KIND
 
 BY_NAMED_API: Final = "pocketid-client-by-named-api"
-NOUN: Final = Noun(KIND, "API", "API", "apiID", purpose="resource")
+NOUN: Final = Noun(KIND, "API", "API", "apiID", lambda lists: lists.apis, purpose="resource")
 
 
 async def observe(world: World, key: Key) -> Seen | None:
@@ -62,7 +62,7 @@ async def observe(world: World, key: Key) -> Seen | None:
         return seen
     search = _search(world, seen, bond.client)
     if api.metadata.deletion_timestamp:
-        return await unfinished(world, seen, search, NOUN, BIRTH)
+        return await unfinished(world, seen, search, NOUN, is_made_here)
     return await _asked(world, seen, bond.client, search)
 
 

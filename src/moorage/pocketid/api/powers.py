@@ -11,7 +11,6 @@ from typing import Final
 
 from moorage.pocketid import powers
 from moorage.pocketid.powers import Birth, taken_over
-from moorage.pocketid.sibling import Answer
 
 from .seen import Seen
 
@@ -23,6 +22,6 @@ def overreach(seen: Seen) -> str:
     return taken_over(seen, BIRTH)
 
 
-def id_is_written_down(seen: Seen) -> Answer:
-    """Before it gets its name."""
-    return powers.id_is_written_down(seen, BIRTH)
+def is_made_here(seen: Seen) -> bool:
+    """Whether what was found can only be ours, whatever the status remembers."""
+    return powers.is_newborn(seen, BIRTH)

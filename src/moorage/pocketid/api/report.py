@@ -12,7 +12,6 @@ from moorage.pocketid.references import READY
 from moorage.pocketid.sibling import SHARED_EVENTS, SHARED_REASONS, moment, said
 from moorage.runtime.room import Report
 
-from .powers import overreach
 from .seen import Seen
 
 REASONS: Final = {READY: (*SHARED_REASONS, "NotPermitted")}
@@ -32,7 +31,7 @@ EVENTS: Final = (
 
 def report(seen: Seen, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    return said(seen, outcome, {} if seen.found is None or seen.rival or overreach(seen) else _status(seen))
+    return said(seen, outcome, {} if seen.had is None else _status(seen))
 
 
 def _status(seen: Seen) -> dict[str, Any]:

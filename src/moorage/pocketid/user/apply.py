@@ -7,28 +7,43 @@ from __future__ import annotations
 
 from dataclasses import replace
 from datetime import datetime
+from functools import partial
 from typing import Literal
 
 from moorage.core.meta import Key
+from moorage.kube.errors import ApiError, BadRequest, ConnectionFailed, Forbidden, Invalid, TooLarge
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
-from moorage.pocketid.listings import Listing
 from moorage.pocketid.reach import lists_of
 from moorage.pocketid.rest import AlreadyExists, NotFound, PocketID, ServerFailed, User
-from moorage.pocketid.sibling_apply import deleted, perform, taken, updated
+from moorage.pocketid.sibling import REFUSED_POLL, Trouble
+from moorage.pocketid.sibling_apply import created, deleted, perform, updated
 from moorage.runtime.room import Event
 from moorage.runtime.world import World
 
-from .keys import Held, Shelf, encoded, end_of, manifest, place, shelf_of
+from .keys import Held, Shelf, described, encoded, end_of, manifest, place, shelf_of
 from .observe import NOUN
-from .powers import overreach
-from .seen import Create, Delete, DropKey, MakeKey, MakeLink, Plan, Seen, SetClaims, Update, WriteData, WriteKeys
-from .types import KIND, ApiKey
+from .powers import is_made_here
+from .seen import (
+    Create,
+    Delete,
+    DropKey,
+    FindKeys,
+    MakeKey,
+    MakeLink,
+    Plan,
+    Seen,
+    SetClaims,
+    Update,
+    WriteData,
+    WriteKeys,
+)
+from .types import ApiKey
 
 
 async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
     """Perform one plan; a refusal becomes a trouble of it."""
-    return await perform(world, KIND, seen, plan, _act)
+    return await perform(world, NOUN, seen, plan, _act)
 
 
 async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
@@ -36,13 +51,13 @@ async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
         case WriteData():
             return replace(seen, data=await world.ensure(SECRETS, seen.wanted_data()))
         case WriteKeys():
-            return await _write_keys(world, seen, plan)
+            return await _try_to_write_keys(world, seen, plan)
     client = seen.bond.client
     assert client is not None, "decide plans nothing without a client"
     users = lists_of(world, client.url).users
     match plan:
         case Create():
-            return await _create(seen, client, users, plan)
+            return await created(world, NOUN, seen, partial(_create, seen, client, plan))
         case Update(id, members):
             assert seen.found is not None
             made = await client.update_user(id, seen.found.body(seen.managed))
@@ -56,15 +71,14 @@ async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
         case MakeLink(id, until):
             link = await client.create_one_time_access_token(id, datetime.fromisoformat(until) - seen.now)
             return replace(seen, link=link)
-        case MakeKey(id, name):
-            key = _declared(seen, name)
-            made_key = await client.create_api_key_for_user(id, name, end_of(key, seen.now), key.description or "")
-            _counted(seen, "created")
-            return replace(seen, made={**seen.made, name: made_key})
+        case MakeKey():
+            return await _make_key(seen, client, plan)
+        case FindKeys():
+            return await _find_keys(seen, client, plan)
         case DropKey(user, id):
             return await _drop_key(seen, client, user, id)
         case Delete(id):
-            return await deleted(NOUN, seen, users, id, client.delete_user)
+            return await deleted(world, NOUN, seen, id, client.delete_user)
     raise AssertionError(f"no such plan: {plan!r}")
 
 
@@ -72,19 +86,15 @@ def _declared(seen: Seen, name: str) -> ApiKey:
     return next(key for key in seen.resource.spec.api_keys or () if key.name == name)
 
 
-async def _create(seen: Seen, client: PocketID, users: Listing[User], plan: Create) -> Seen:
-    """A taken name or address is somebody's, who is adopted; a taken id is our own from a pass whose answer was lost."""
+async def _create(seen: Seen, client: PocketID, plan: Create) -> tuple[User, bool]:
+    """A taken name or address is somebody's, who may be adopted; a taken id is our own from a pass whose answer was lost."""
     try:
-        made = await client.create_user(seen.fresh_body)
+        return await client.create_user(seen.fresh_body), True
     except (AlreadyExists, ServerFailed):
         there = await _there(seen, client, plan)
         if there is None:
             raise
-        made = there
-        if overreach(found := seen.with_found(made)):
-            users.note(made)
-            return found
-    return taken(NOUN, seen, users, made, "created" if made.id == plan.id else "adopted")
+        return there, is_made_here(seen.with_found(there))
 
 
 async def _there(seen: Seen, client: PocketID, plan: Create) -> User | None:
@@ -98,6 +108,23 @@ async def _there(seen: Seen, client: PocketID, plan: Create) -> User | None:
         return named
     email = seen.values.email.casefold()
     return next((user for user in await client.list_users() if (user.email or "").casefold() == email), None)
+
+
+async def _make_key(seen: Seen, client: PocketID, plan: MakeKey) -> Seen:
+    key, mark = _declared(seen, plan.name), seen.resource.status.pending_api_key_mark
+    assert mark, "decide has it written down first"
+    made = await client.create_api_key_for_user(plan.id, key.name, end_of(key, seen.now), described(key, mark))
+    _counted(seen, "created")
+    return replace(seen, made={**seen.made, key.name: made}, key_ids=seen.key_ids | {made.key.id})
+
+
+async def _find_keys(seen: Seen, client: PocketID, plan: FindKeys) -> Seen:
+    try:
+        keys = await client.list_api_keys(plan.user)
+    except NotFound:
+        keys = ()
+    marked = {key.id for key in keys if key.description.endswith(plan.mark)}
+    return replace(seen, key_ids=seen.key_ids | marked, sought=None)
 
 
 async def _drop_key(seen: Seen, client: PocketID, user: str, id: str) -> Seen:
@@ -117,6 +144,18 @@ def _counted(seen: Seen, operation: Literal["created", "deleted"]) -> None:
 
 
 # --- Secrets with keys
+
+
+async def _try_to_write_keys(world: World, seen: Seen, plan: WriteKeys) -> Seen:
+    """A token that was refused is given up; without an answer it may be stored. What the API server says may quote it, and is not repeated."""
+    try:
+        return await _write_keys(world, seen, plan)
+    except (BadRequest, Forbidden, Invalid, TooLarge) as error:
+        why = f"Secret {plan.secret} cannot be written ({error.status} {error.reason}): delete it if it is immutable, else see to quota and admission policies"
+        return replace(seen, made={}, failed=(*seen.failed, (plan, Trouble(why, after=REFUSED_POLL))))
+    except (ApiError, ConnectionFailed) as error:
+        why = f"the write of Secret {plan.secret} failed ({type(error).__name__}); it is tried again"
+        return replace(seen, failed=(*seen.failed, (plan, Trouble(why, stops=True))))
 
 
 async def _write_keys(world: World, seen: Seen, plan: WriteKeys) -> Seen:

@@ -20,17 +20,30 @@ from moorage.pocketid.sibling import (
     first_answer,
     instance_is_ready,
     instance_is_selected,
-    instance_leaves_it,
+    it_is_taken,
     look_worked,
     nobody_else_has_it,
-    nothing_is_left_there,
     server_can_be_asked,
+)
+from moorage.pocketid.sibling_deletion import (
+    instance_leaves_it,
+    nothing_is_left_there,
+    what_was_begun_is_known,
 )
 from moorage.runtime.room import Event, Released
 
-from .keys import encoded, is_due, place
-from .powers import id_is_written_down, overreach
-from .seen import Create, Delete, DropKey, MakeKey, MakeLink, Plan, Seen, SetClaims, Update, WriteData, WriteKeys
+from .decide_keys import (
+    keys_are_made,
+    keys_go,
+    keys_of_a_lost_user_go,
+    keys_of_an_administrator_go,
+    made_keys_are_kept,
+    secrets_are_tidy,
+    stray_keys_go,
+)
+from .keys import encoded
+from .powers import overreach
+from .seen import Create, Delete, MakeLink, Plan, Seen, SetClaims, Update, WriteData
 from .types import DELETE
 
 LINK_LIFE: Final = timedelta(minutes=60)
@@ -63,18 +76,6 @@ def powers_are_given(seen: Seen) -> Answer:
     return Stalled("NotPermitted", why) if why else None
 
 
-def keys_of_an_administrator_go(seen: Seen) -> Answer:
-    """Made for an ordinary person of a namespace that is not trusted, they would open the whole server since that person was promoted."""
-    user = seen.found
-    if user is None or not user.is_admin or user.id != seen.known or not overreach(seen):
-        return None
-    for name, shelf in sorted(seen.shelves.items()):
-        if shelf.user == user.id:
-            left = [id for held in shelf.held for id in (held.id, *held.former) if id not in seen.dropped]
-            return DropKey(user.id, left[0]) if left else WriteKeys(name, ())
-    return None
-
-
 def secrets_are_ours(seen: Seen) -> Answer:
     """A Secret that is there and is not ours is never written over."""
     if not seen.foreign:
@@ -83,13 +84,6 @@ def secrets_are_ours(seen: Seen) -> Answer:
     return Waiting(
         "ForeignSecret", f"Secret {names} exists and is not of this resource; delete or rename it", after=REFUSED_POLL
     )
-
-
-def keys_of_a_lost_user_go(seen: Seen) -> Answer:
-    """They went with the user; a Secret that still holds one would be taken for good."""
-    if seen.found is not None or not seen.lost:
-        return None
-    return next((WriteKeys(name, ()) for name, shelf in sorted(seen.shelves.items()) if shelf.exists), None)
 
 
 def link_is_announced(seen: Seen) -> Answer:
@@ -151,44 +145,6 @@ def data_is_written(seen: Seen) -> Answer:
     return WriteData(seen.link is not None)
 
 
-def made_keys_are_kept(seen: Seen) -> Answer:
-    """At once: a token is seen once."""
-    for key in seen.resource.spec.api_keys or ():
-        if key.name in seen.made:
-            return WriteKeys(place(seen.resource, key)[0], (key.name, seen.made[key.name].key.id))
-    return None
-
-
-def former_keys_go(seen: Seen) -> Answer:
-    """Keys that were replaced, and keys that are declared no more."""
-    if seen.found is None:
-        return None
-    declared = {key.name: place(seen.resource, key) for key in seen.resource.spec.api_keys or ()}
-    for name, shelf in sorted(seen.shelves.items()):
-        ours = shelf.user == seen.found.id
-        for held in shelf.held:
-            stays = declared.get(held.name) == (name, held.entry)
-            gone = (*held.former, *(() if stays else (held.id,))) if ours else ()
-            left = [id for id in gone if id not in seen.dropped]
-            if left:
-                return DropKey(seen.found.id, left[0])
-            if gone or not stays:
-                return WriteKeys(name, tuple(gone))
-    return None
-
-
-def keys_are_made(seen: Seen) -> Answer:
-    """One after the other; a disabled user cannot have any made."""
-    if seen.found is None or seen.found.disabled:
-        return None
-    for key in seen.resource.spec.api_keys or ():
-        shelf = seen.shelves[place(seen.resource, key)[0]]
-        held = shelf.get(key.name) if shelf.user == seen.found.id else None
-        if is_due(key, held, seen.now):
-            return MakeKey(seen.found.id, key.name)
-    return None
-
-
 def directory_agrees(seen: Seen) -> Answer:
     """A user of the directory takes claims only."""
     wrong = drifted(seen) if seen.found is not None and seen.found.ldap_id else ()
@@ -201,7 +157,7 @@ def directory_agrees(seen: Seen) -> Answer:
 RULES: Final[tuple[Rule, ...]] = (
     instance_is_selected, instance_is_ready, server_can_be_asked, values_are_there, look_worked, nobody_else_has_it, it_is_a_person,
     keys_of_an_administrator_go, powers_are_given, secrets_are_ours, bound_first("userID", "oneTimeLoginExpiresAt"), keys_of_a_lost_user_go, link_is_announced, user_exists,
-    made_keys_are_kept, id_is_written_down, settings_are_current, claims_are_exact, link_is_made, data_is_written, former_keys_go, keys_are_made,
+    it_is_taken, made_keys_are_kept, stray_keys_go, settings_are_current, claims_are_exact, link_is_made, data_is_written, secrets_are_tidy, keys_are_made,
     directory_agrees,
 )  # fmt: skip
 
@@ -209,30 +165,17 @@ RULES: Final[tuple[Rule, ...]] = (
 # --- deletion
 
 
-def keys_go(seen: Seen) -> Answer:
-    """Keys that we made, also of a user that stays: their Secrets go, and nobody would know of them. What is refused is left."""
-    refused = {plan.id for plan, trouble in seen.failed if isinstance(plan, DropKey) and not trouble.stops}
-    ids = {
-        id
-        for shelf in seen.shelves.values()
-        if shelf.user == seen.known
-        for held in shelf.held
-        for id in (held.id, *held.former)
-    }
-    left = sorted(ids - seen.dropped - refused)
-    if not left:
-        return None
-    return instance_is_ready(seen) or server_can_be_asked(seen) or DropKey(str(seen.known), left[0])
-
-
 def user_stays(seen: Seen) -> Answer:
-    """By default; the annotation, or the policy, deletes the user."""
-    annotated = (seen.resource.metadata.annotations or {}).get(DELETE) == "true"
-    if annotated or seen.resource.spec.deletion_policy == "Delete":
+    """By default; keys that stay with the user are told."""
+    if not seen.retains:
         return None
-    return Released(
-        (Event("Normal", "Retained", f"user {seen.known} stays in Pocket-ID; annotation {DELETE} would delete it"),)
-    )
+    told = [Event("Normal", "Retained", f"user {seen.known} stays in Pocket-ID; annotation {DELETE} would delete it")]
+    if seen.key_trouble:
+        which = ", ".join(sorted(seen.live_keys)) or seen.sought
+        told.append(
+            Event("Warning", "LeftBehind", f"API keys {which} stay, delete them by hand: {seen.key_trouble.message}")
+        )
+    return Released((*seen.happened, *told))
 
 
 def delete(seen: Seen) -> Answer:
@@ -241,6 +184,7 @@ def delete(seen: Seen) -> Answer:
 
 
 DELETION: Final[tuple[Rule, ...]] = (
+    what_was_begun_is_known,
     nothing_is_left_there,
     instance_leaves_it,
     keys_go,

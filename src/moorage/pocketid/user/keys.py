@@ -100,6 +100,18 @@ def end_of(key: ApiKey, now: datetime) -> datetime:
     return datetime.fromisoformat(key.expires_at) if key.expires_at else (now + LIFE).replace(microsecond=0)
 
 
+def described(key: ApiKey, mark: str) -> str:
+    """The description of a key at the server; with the mark it is no longer than a declared one may be."""
+    return f"{(key.description or '')[:200]} {mark}".lstrip()
+
+
+def ids_of(user: PocketIDUser, shelves: Iterable[Shelf]) -> frozenset[str]:
+    """Keys that were made for a resource, as its status and its Secrets tell: either may be lost."""
+    shelved = (id for shelf in shelves for held in shelf.held for id in (held.id, *held.former))
+    shown = (key.id for key in user.status.api_keys or () if key.id)
+    return frozenset((*shelved, *shown, *(user.status.managed_api_key_ids or ())))
+
+
 def manifest(user: PocketIDUser, shelf: Shelf) -> JsonObject:
     """The Secret of a shelf: tokens of the keys that it holds, and nothing else."""
     kept = {item.entry: shelf.data[item.entry] for item in shelf.held if item.entry in shelf.data}

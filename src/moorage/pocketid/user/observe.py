@@ -6,29 +6,40 @@ Source: spec/pocketid.md 2.4.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating
 from moorage.core.outcome import Outcome
+from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
 from moorage.pocketid.reach import data_text, keeper_of, lists_of
 from moorage.pocketid.rest import STATIC_KEY_OWNER, PocketID, PocketIDError, User
 from moorage.pocketid.settings import settings
-from moorage.pocketid.sibling_observe import Noun, Search, bond_of, find, look_again, recognised, remembered, trouble_of
+from moorage.pocketid.sibling_observe import (
+    Noun,
+    Search,
+    bond_of,
+    find,
+    look_again,
+    recognised,
+    remembered,
+    trouble_of,
+    unfinished,
+)
 from moorage.runtime.room import Released
 from moorage.runtime.world import World
 
 from .decide import decide
-from .keys import RECORD, Shelf, place, shelf_of
-from .powers import overreach
+from .keys import RECORD, Shelf, ids_of, place, shelf_of
+from .powers import is_made_here, overreach
 from .seen import Seen, Values
 from .types import DATA_SUFFIX, KIND, PocketIDUser, Value
 
 KEYS_BY_USER: Final = "pocketid-key-secret-by-user"
-NOUN: Final = Noun(KIND, "user", "User", "userID", "username")
+NOUN: Final = Noun(KIND, "user", "User", "userID", lambda lists: lists.users, "username")
 _WIRE: Final = ("username", "firstName", "lastName", "email", "displayName")
 
 
@@ -44,24 +55,45 @@ async def observe(world: World, key: Key) -> Seen | None:
     if obj is None:
         metrics.forget(KIND.kind, key)
         return None
-    user = KIND.parse(obj)
-    bond = bond_of(world, user)
-    seen = remembered(Seen(user, bond, settings().resync, now=world.now()), user.status.user_id, NOUN)
-    if user.metadata.deletion_timestamp:
-        return replace(
-            seen, shelves={item["metadata"]["name"]: shelf_of(item, foreign=False) for item in _held(world, user)}
-        )
-    seen = _with_secrets(world, seen)
-    if bond.client is None or not bond.ready or seen.values is None:
+    seen = _in_the_cluster(world, obj)
+    if seen.sought or seen.stray_keys or seen.due_keys:
+        seen = _in_the_cluster(world, await _refreshed(world, seen))
+    client = seen.bond.client
+    if client is None or not seen.bond.ready:
         return seen
-    return await _asked(world, seen, bond.client)
+    if seen.resource.metadata.deletion_timestamp:
+        search = _search(world, client, lambda user: user.id == seen.wanted_id)
+        return await unfinished(world, seen, search, NOUN, is_made_here)
+    return seen if seen.values is None else await _asked(world, seen, client)
+
+
+def _in_the_cluster(world: World, obj: JsonObject) -> Seen:
+    user = KIND.parse(obj)
+    seen = Seen(user, bond_of(world, user), settings().resync, now=world.now(), sought=user.status.pending_api_key_mark)
+    return _with_secrets(world, remembered(seen, user.status.user_id, NOUN))
+
+
+async def _refreshed(world: World, seen: Seen) -> JsonObject:
+    """The resource as it is now, its Secrets noted as they are now: no key is made or deleted on the word of a cache.
+
+    Raises:
+        Conflict, NotFound: the resource was made anew, or is gone.
+    """
+    key = seen.resource.key
+    for name in seen.shelves:
+        await world.refresh(SECRETS, Key(key.namespace, name))
+    live = await world.client.get(KIND.resource, key)
+    if live["metadata"]["uid"] != seen.resource.metadata.uid:
+        raise Conflict(409, "Conflict", f"{KIND.kind} {key} was made anew")
+    return live
+
+
+def _search(world: World, client: PocketID, fits: Callable[[User], bool]) -> Search[User]:
+    return Search(lists_of(world, client.url).users, client.reader, client.list_users, client.get_user, fits)
 
 
 async def _asked(world: World, seen: Seen, client: PocketID) -> Seen:
-    listing = lists_of(world, client.url).users
-    search: Search[User] = Search(
-        listing, client.reader, client.list_users, client.get_user, lambda user: _fits(seen, user)
-    )
+    search = _search(world, client, lambda user: _fits(seen, user))
     seen = await find(world, seen, search)
     if seen.found is None and seen.look is None:
         seen = await _by_address(world, seen, search)
@@ -112,7 +144,7 @@ def _with_secrets(world: World, seen: Seen) -> Seen:
     foreign = [name for name, shelf in sorted(shelves.items()) if shelf.foreign]
     if data is not None and not controlled_by(data, user.metadata.uid):
         foreign.append(data["metadata"]["name"])
-    return replace(seen, data=data, shelves=shelves, foreign=tuple(foreign))
+    return replace(seen, data=data, shelves=shelves, foreign=tuple(foreign), key_ids=ids_of(user, shelves.values()))
 
 
 def _held(world: World, user: PocketIDUser) -> list[JsonObject]:

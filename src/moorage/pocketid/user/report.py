@@ -11,7 +11,7 @@ from typing import Any, Final
 from moorage.core.outcome import Outcome
 from moorage.pocketid.references import READY
 from moorage.pocketid.sibling import SHARED_EVENTS, SHARED_REASONS, moment, said
-from moorage.runtime.room import Report
+from moorage.runtime.room import Event, Report
 
 from .keys import place
 from .powers import overreach
@@ -28,16 +28,20 @@ EVENTS: Final = (
 
 def report(seen: Seen, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    return said(seen, outcome, _status(seen))
+    done = said(seen, outcome, _status(seen))
+    if seen.had is None or not seen.had.disabled or not seen.stray_keys:
+        return done
+    told = f"API keys {', '.join(sorted(seen.stray_keys))} of the disabled user open nothing; they can only be deleted, and will be, once it is enabled"
+    return Report(done.conditions, done.status, (*done.events, Event("Warning", "LeftBehind", told)))
 
 
 def _status(seen: Seen) -> dict[str, Any]:
     """What it is; of one that may not be had, what is left of the keys that were made for it before."""
-    user, end = seen.found, seen.link_until
-    if user is None or seen.rival:
+    user, end = seen.had, seen.link_until
+    if user is None:
         return {}
     if overreach(seen):
-        return {"apiKeys": [*_keys(seen)] or None} if user.id == seen.known else {}
+        return _key_status(seen)
     claims = sorted(user.claims, key=lambda item: item.key)
     owed = end is not None and user.id == seen.wanted_id
     return {
@@ -51,8 +55,14 @@ def _status(seen: Seen) -> dict[str, Any]:
         "customClaims": [{"key": item.key, "value": item.value} for item in claims] or None,
         "userInfoSecretName": seen.data["metadata"]["name"] if seen.data is not None and not seen.foreign else None,
         "oneTimeLoginExpiresAt": moment(end) if owed else None,
-        "apiKeys": [*_keys(seen)] or None,
+        **_key_status(seen),
     }
+
+
+def _key_status(seen: Seen) -> dict[str, Any]:
+    """The mark goes with the very write that has the ids of all keys that bear it."""
+    status = {"apiKeys": _keys(seen) or None, "managedAPIKeyIDs": sorted(seen.live_keys) or None}
+    return status if seen.sought or seen.key_trouble else {**status, "pendingAPIKeyMark": None}
 
 
 def _keys(seen: Seen) -> list[dict[str, Any]]:

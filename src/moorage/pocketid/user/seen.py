@@ -16,10 +16,10 @@ from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.pocketid.powers import birthmark, first_name
 from moorage.pocketid.rest_types import Claim, MadeApiKey, User, nfc
-from moorage.pocketid.sibling import SharedPlan, Sibling
+from moorage.pocketid.sibling import SharedPlan, Sibling, Trouble
 
-from .keys import Shelf, encoded, secret
-from .types import DATA_SUFFIX, PocketIDUser
+from .keys import Held, Shelf, encoded, is_due, place, secret
+from .types import DATA_SUFFIX, DELETE, ApiKey, PocketIDUser
 
 PLACEHOLDER: Final = "placeholder.local"
 _BEGINNING: Final = datetime.min.replace(tzinfo=UTC)
@@ -94,6 +94,14 @@ class WriteKeys:
 
 
 @dataclass(frozen=True, slots=True)
+class FindKeys:
+    """Learn the ids of the keys that bear a mark. A plan, since it takes a login as the user."""
+
+    user: str
+    mark: str
+
+
+@dataclass(frozen=True, slots=True)
 class DropKey:
     """Delete an API key at the server."""
 
@@ -109,7 +117,7 @@ class Delete:
 
 
 Plan: TypeAlias = (
-    SharedPlan | Create | Update | SetClaims | MakeLink | WriteData | MakeKey | WriteKeys | DropKey | Delete
+    SharedPlan | Create | Update | SetClaims | MakeLink | WriteData | MakeKey | WriteKeys | FindKeys | DropKey | Delete
 )
 
 
@@ -123,6 +131,8 @@ class Seen(Sibling[PocketIDUser, User]):
         shelves: Secrets with keys, declared and held, by name.
         link: a login code that was made in this pass.
         made: keys that were made in this pass, by name; `dropped`: ids that were deleted.
+        key_ids: of all keys that are known to be of our making.
+        sought: the mark of keys that an earlier pass may have made without learning their ids, until they were looked for.
     """
 
     now: datetime = _BEGINNING
@@ -134,6 +144,44 @@ class Seen(Sibling[PocketIDUser, User]):
     link: SecretText | None = None
     made: Mapping[str, MadeApiKey] = field(default_factory=dict)
     dropped: frozenset[str] = frozenset()
+    key_ids: frozenset[str] = frozenset()
+    sought: str | None = None
+
+    @property
+    def retains(self) -> bool:
+        """By default; the annotation, or the policy, deletes the user."""
+        return super().retains and (self.resource.metadata.annotations or {}).get(DELETE) != "true"
+
+    @property
+    def live_keys(self) -> frozenset[str]:
+        """Ids of our keys that may be at the server."""
+        return self.key_ids - self.dropped
+
+    @property
+    def stray_keys(self) -> frozenset[str]:
+        """Those of them that were replaced, are declared no more, or whose token is in no Secret."""
+        held = (self.held(key) for key in self.resource.spec.api_keys or ())
+        return self.live_keys - {item.id for item in held if item} - {item.key.id for item in self.made.values()}
+
+    @property
+    def due_keys(self) -> list[ApiKey]:
+        """Declared keys that are to be made; a disabled user cannot have any made."""
+        declared = () if self.resource.spec.disabled else self.resource.spec.api_keys or ()
+        return [key for key in declared if is_due(key, self.held(key), self.now)]
+
+    @property
+    def key_trouble(self) -> Trouble | None:
+        """The first thing that went wrong with keys in this pass."""
+        return next(
+            (item for plan, item in self.failed if isinstance(plan, MakeKey | WriteKeys | FindKeys | DropKey)), None
+        )
+
+    def held(self, key: ApiKey) -> Held | None:
+        """The key of this user whose token stands where it is declared."""
+        name, entry = place(self.resource, key)
+        shelf = self.shelves[name]
+        held = shelf.get(key.name) if shelf.user == self.known else None
+        return held if held is not None and held.entry == entry else None
 
     @cached_property
     def wanted_id(self) -> str:

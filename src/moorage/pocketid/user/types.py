@@ -54,7 +54,11 @@ class ApiKey(Model):
     """A key with which the user calls Pocket-ID; its token is put into a Secret."""
 
     name: str = field(doc="Name of the key.", min_length=3, max_length=50)
-    description: str | None = field(None, doc="What the key is for.", max_length=255)
+    description: str | None = field(
+        None,
+        doc="What the key is for. Pocket-ID gets its first 200 characters, and a mark of the operator.",
+        max_length=255,
+    )
     expires_at: str | None = field(None, doc="When the key ends.", format="date-time")
     secret_ref: SecretKey | None = field(
         None,
@@ -140,6 +144,16 @@ class Status(Model):
     )
     api_keys: tuple[ApiKeyStatus, ...] | None = field(
         None, doc="Keys that were made.", list_type="map", list_map_keys=("name",)
+    )
+    managed_api_key_ids: tuple[str, ...] | None = field(
+        None,
+        alias="managedAPIKeyIDs",
+        doc="Ids of the keys that this resource made and has not deleted yet, whether a Secret holds them or not.",
+    )
+    pending_api_key_mark: str | None = field(
+        None,
+        alias="pendingAPIKeyMark",
+        doc="While keys are being made: what their descriptions end with, by which one whose answer was lost is found.",
     )
 
 

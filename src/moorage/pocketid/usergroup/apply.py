@@ -6,22 +6,20 @@ Enters: a snapshot with a REST client, and a plan. Leaves: the snapshot. It deci
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 
-from moorage.pocketid.listings import Listing
 from moorage.pocketid.reach import lists_of
 from moorage.pocketid.rest import AlreadyExists, Group, PocketID
-from moorage.pocketid.sibling_apply import deleted, perform, taken, updated
+from moorage.pocketid.sibling_apply import created, deleted, perform, updated
 from moorage.runtime.world import World
 
 from .observe import NOUN
-from .powers import overreach
 from .seen import Create, Delete, Plan, Rename, Seen, SetClaims, SetMembers
-from .types import KIND
 
 
 async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
     """Perform one plan; a refusal becomes a trouble of it."""
-    return await perform(world, KIND, seen, plan, _act)
+    return await perform(world, NOUN, seen, plan, _act)
 
 
 async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
@@ -30,7 +28,7 @@ async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
     groups = lists_of(world, client.url).groups
     match plan:
         case Create():
-            return await _create(seen, client, groups, plan)
+            return await created(world, NOUN, seen, partial(_create, client, plan))
         case Rename(id, name, friendly_name):
             made = await client.update_user_group(id, name, friendly_name)
             return updated(NOUN, seen, groups, made, f"named group {name!r}")
@@ -44,21 +42,16 @@ async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
             made = await client.update_user_group_users(id, users)
             return updated(NOUN, seen, groups, made, f"set members of group {seen.name!r}")
         case Delete(id):
-            return await deleted(NOUN, seen, groups, id, client.delete_user_group)
+            return await deleted(world, NOUN, seen, id, client.delete_user_group)
     raise AssertionError(f"no such plan: {plan!r}")
 
 
-async def _create(seen: Seen, client: PocketID, groups: Listing[Group], plan: Create) -> Seen:
-    """A name that is taken belongs to a group that is adopted, a lost answer's own included."""
+async def _create(client: PocketID, plan: Create) -> tuple[Group, bool]:
+    """A name that is taken belongs to a group that may be adopted, a lost answer's own included."""
     try:
-        made = await client.create_user_group(plan.name, plan.friendly_name)
+        return await client.create_user_group(plan.name, plan.friendly_name), True
     except AlreadyExists:
         named = await client.find_user_group_named(plan.name)
         if named is None:
             raise
-        group = await client.get_user_group(named.id)
-        if overreach(found := seen.with_found(group)):
-            groups.note(group)
-            return found
-        return taken(NOUN, seen, groups, group, "adopted")
-    return taken(NOUN, seen, groups, made, "created")
+        return await client.get_user_group(named.id), False

@@ -19,19 +19,22 @@ from moorage.pocketid.sibling import (
     bound_first,
     first_answer,
     instance_is_ready,
-    instance_leaves_it,
+    it_is_taken,
     marked,
+    server_can_be_asked,
+    within_limits,
+)
+from moorage.pocketid.sibling_deletion import (
+    instance_leaves_it,
     no_client_refers,
     nothing_is_left_there,
     retained,
-    server_can_be_asked,
     what_was_begun_is_known,
-    within_limits,
 )
 from moorage.runtime.room import Event, Released
 
 from .admission import limits
-from .powers import id_is_written_down, overreach
+from .powers import overreach
 from .seen import Create, Delete, Plan, Rename, Seen, SetClaims, SetMembers
 from .types import CLIENT_FINALIZER
 
@@ -102,7 +105,7 @@ def members_are_written_down(seen: Seen) -> Answer:
     new = seen.members - group.users - seen.ours
     if not new:
         return None
-    return Record((("groupID", group.id), ("managedUserIDs", sorted(seen.ours | new))), "members that are added next")
+    return Record((("managedUserIDs", sorted(seen.ours | new)),), "members that are added next")
 
 
 def members_are_there(seen: Seen) -> Answer:
@@ -114,20 +117,23 @@ def members_are_there(seen: Seen) -> Answer:
 
 
 def users_are_found(seen: Seen) -> Answer:
-    """Everybody else is a member by now; nobody is taken out until the last one is found."""
+    """Everybody else is a member by now; who stays only for want of certainty is told."""
     if not seen.missing:
         return None
-    return Waiting("UserNotFound", f"spec.users: {'; '.join(seen.missing)}", after=seen.resync)
+    message = f"spec.users: {'; '.join(seen.missing)}"
+    if staying := (seen.ours - seen.members) & _wanted(seen):
+        message += f"; until each of userRefs is found or removed, nobody is taken out ({len(staying)} would be)"
+    return Waiting("UserNotFound", message, after=seen.resync)
 
 
 def _wanted(seen: Seen) -> frozenset[str]:
     """Nobody that others added is taken out."""
     present = (seen.found.users if seen.found else None) or frozenset()
-    return (present - (frozenset() if seen.missing else seen.ours - seen.members)) | seen.members
+    return (present - (frozenset() if seen.unsure else seen.ours - seen.members)) | seen.members
 
 
 RULES: Final[tuple[Rule, ...]] = (
-    *BEFORE, it_may_be_had, within_limits(limits), bound_first("groupID", "managedUserIDs"), marked(CLIENT_FINALIZER), group_exists, id_is_written_down, names_are_current, claims_are_exact,
+    *BEFORE, it_may_be_had, within_limits(limits), bound_first("groupID", "managedUserIDs"), marked(CLIENT_FINALIZER), group_exists, it_is_taken, names_are_current, claims_are_exact,
     members_are_written_down, members_are_there, directory_agrees, users_are_found,
 )  # fmt: skip
 

@@ -35,12 +35,12 @@ from moorage.runtime.room import Released
 from moorage.runtime.world import World
 
 from .decide import decide
-from .powers import BIRTH, overreach
+from .powers import is_made_here, overreach
 from .seen import Seen
 from .types import KIND
 
 BY_NAMED_GROUP: Final = "pocketid-client-by-named-group"
-NOUN: Final = Noun(KIND, "group", "Group", "groupID")
+NOUN: Final = Noun(KIND, "group", "Group", "groupID", lambda lists: lists.groups)
 
 
 async def observe(world: World, key: Key) -> Seen | None:
@@ -57,7 +57,7 @@ async def observe(world: World, key: Key) -> Seen | None:
         return seen
     search = _search(world, seen, bond.client)
     if group.metadata.deletion_timestamp:
-        return await unfinished(world, seen, search, NOUN, BIRTH)
+        return await unfinished(world, seen, search, NOUN, is_made_here)
     return await _asked(world, _with_clients(world, seen), bond.client, search)
 
 
@@ -136,7 +136,7 @@ async def _with_members(world: World, seen: Seen, client: PocketID) -> Seen:
                 missing.append(f"Pocket-ID has no user with id {id}")
     except PocketIDError as error:
         return replace(seen, look=trouble_of(error))
-    return replace(seen, members=frozenset(found), missing=tuple(missing))
+    return replace(seen, members=frozenset(found), missing=tuple(missing), unsure=bool(without))
 
 
 async def _named(world: World, client: PocketID, name: str) -> User | None:

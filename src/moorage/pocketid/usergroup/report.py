@@ -13,7 +13,6 @@ from moorage.pocketid.references import READY
 from moorage.pocketid.sibling import SHARED_EVENTS, SHARED_REASONS, moment, said
 from moorage.runtime.room import Event, Report
 
-from .powers import overreach
 from .seen import Seen
 
 REASONS: Final = {READY: (*SHARED_REASONS, "ManagedByDirectory", "NotPermitted", "UserNotFound")}
@@ -27,7 +26,7 @@ EVENTS: Final = (
 
 def report(seen: Seen, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    done = said(seen, outcome, {} if seen.found is None or seen.rival or overreach(seen) else _status(seen, outcome))
+    done = said(seen, outcome, {} if seen.had is None else _status(seen, outcome))
     absent = [
         Event("Warning", "ClientNotFound", f"spec.allowedOIDCClients: PocketIDOIDCClient {name} does not exist")
         for name in seen.no_clients
@@ -42,7 +41,8 @@ def report(seen: Seen, outcome: Outcome) -> Report:
 def _status(seen: Seen, outcome: Outcome) -> dict[str, Any]:
     group, stored = seen.found, seen.resource.status
     assert group is not None
-    settled = seen.ours & seen.members if isinstance(outcome, Done) else seen.ours
+    narrowed = isinstance(outcome, Done) or (outcome.reason == "UserNotFound" and not seen.unsure)
+    settled = seen.ours & seen.members if narrowed else seen.ours
     count = len(group.users) if group.users is not None else group.user_count
     claims = sorted(group.claims, key=lambda item: item.key)
     return {

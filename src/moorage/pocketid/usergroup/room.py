@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.outcome import Outcome
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
@@ -17,7 +17,7 @@ from moorage.pocketid.oidcclient.types import KIND as CLIENT
 from moorage.pocketid.sibling_report import counted
 from moorage.pocketid.user.types import KIND as USER
 from moorage.pocketid.waking import instance_watch, named_keys, names_index, own_key
-from moorage.runtime.room import Caches, Report, Room, Watch, by_index, nobody
+from moorage.runtime.room import Caches, Index, Report, Room, Watch, by_index, nobody
 
 from .apply import apply
 from .decide import decide
@@ -31,6 +31,12 @@ def _users_of(group: JsonObject) -> Iterable[JsonObject]:
     return (group["spec"].get("users") or {}).get("userRefs") or ()
 
 
+def _people_of(group: JsonObject) -> Iterable[str]:
+    """Members that are declared as the server calls them."""
+    users = group["spec"].get("users") or {}
+    return [item.casefold() for field in ("usernames", "userIDs") for item in users.get(field) or ()]
+
+
 def _clients_of(group: JsonObject) -> Iterable[JsonObject]:
     return group["spec"].get("allowedOIDCClients") or ()
 
@@ -42,6 +48,8 @@ def _groups_of(client: JsonObject) -> Iterable[JsonObject]:
 _NAMING: Final = names_index(CLIENT.resource, BY_NAMED_GROUP, _groups_of)
 _LISTING: Final = names_index(KIND.resource, "pocketid-group-by-listed-client", _clients_of)
 _HAVING: Final = names_index(KIND.resource, "pocketid-group-by-user", _users_of)
+_CALLING: Final = Index(KIND.resource, "pocketid-group-by-person", _people_of, declared=True)
+_HAD_BY: Final = by_index(KIND.resource, _HAVING.name, own_key)
 _LISTED_BY: Final = by_index(KIND.resource, _LISTING.name, own_key)
 _NAMED_BY: Final = named_keys(_NAMING)
 
@@ -49,6 +57,14 @@ _NAMED_BY: Final = named_keys(_NAMING)
 def _of_client(client: JsonObject, caches: Caches) -> Iterable[Key]:
     """Groups that the client names, and groups that list it."""
     return {*_NAMED_BY(client, caches), *_LISTED_BY(client, caches)}
+
+
+def _of_user(user: JsonObject, caches: Caches) -> Iterable[Key]:
+    """Groups that name the resource, or its user by name or id."""
+    yield from _HAD_BY(user, caches)
+    for field in ("username", "userID"):
+        if called := (user.get("status") or {}).get(field):
+            yield from map(key_of, caches.list(KIND.resource, index=_CALLING.name, value=called.casefold()))
 
 
 def _reported(seen: Seen, outcome: Outcome) -> Report:
@@ -70,8 +86,8 @@ ROOM: Final[Room[Seen, Plan]] = Room(
     watches=(
         instance_watch(KIND),
         Watch(CLIENT.resource, _of_client),
-        Watch(USER.resource, by_index(KIND.resource, _HAVING.name, own_key)),
+        Watch(USER.resource, _of_user),
         Watch(SECRETS, nobody),
     ),
-    indices=(_NAMING, _LISTING, _HAVING),
+    indices=(_NAMING, _LISTING, _HAVING, _CALLING),
 )

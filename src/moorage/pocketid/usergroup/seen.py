@@ -65,7 +65,8 @@ class Seen(Sibling[PocketIDUserGroup, Group]):
 
     Args:
         members: ids at the server of the declared users.
-        missing: declared users that are not there, a phrase each; while there are any, nobody is taken out.
+        missing: declared users that are not there, a phrase each.
+        unsure: one of them is a PocketIDUser, which may turn out to be any member; so long nobody is taken out.
         clients: client IDs that the group lists, of those that have one.
         no_clients: PocketIDOIDCClients that the group lists and that do not exist.
         barred: those that it lists and may not let anybody into.
@@ -73,6 +74,7 @@ class Seen(Sibling[PocketIDUserGroup, Group]):
 
     members: frozenset[str] = frozenset()
     missing: tuple[str, ...] = ()
+    unsure: bool = False
     clients: tuple[str, ...] = ()
     no_clients: tuple[str, ...] = ()
     barred: tuple[str, ...] = ()
