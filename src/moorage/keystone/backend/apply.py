@@ -14,12 +14,15 @@ from moorage.runtime.world import World
 
 from . import apply_federation
 from .memory import memory_of
+from .observe import second_thoughts
 from .seen import CreateDomain, DeleteDomain, DisableDomain, Failure, Lookup, Plan, Seen, UpdateDomain
 
 
 async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
-    """Perform one plan. The session of the client is fenced by leadership."""
+    """Perform one plan; one that takes the domain away only if that is still wanted. The session of the client is fenced by leadership."""
     assert seen.identity is not None, "decide plans nothing without a client"
+    if isinstance(plan, DisableDomain | DeleteDomain) and (changed := await second_thoughts(world, seen)):
+        return changed
     world.wrote()
     try:
         done = await _perform(seen, seen.identity, plan)

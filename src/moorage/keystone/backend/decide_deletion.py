@@ -17,7 +17,7 @@ from .render import VARIANTS
 from .rule import POLL, Answer, Rule
 from .seen import DEFAULT_DOMAIN_ID, DeleteDomain, DisableDomain, DomainPlan, Lookup, Seen
 from .seen_federation import CloseProvider
-from .types import FINALIZER
+from .types import FINALIZER, READY
 from .wanted import applied_of
 
 
@@ -53,7 +53,7 @@ def configuration_is_gone(seen: Seen) -> Answer:
 
 def domain_is_retained(seen: Seen) -> Answer:
     """Retain and adopted domains are left as they are."""
-    return None if seen.deletes_domain else Released(seen.happened)
+    return None if seen.deletes_domain else Released(seen.tells(*_left_disabled(seen)))
 
 
 def admin_password_is_gone(seen: Seen) -> Answer:
@@ -196,4 +196,19 @@ def _kept(seen: Seen, why: str) -> Released:
                 f"{why}; identity provider {names} stays in Keystone with its mapping and protocol",
             ),
         )
-    return Released(seen.tells(*events))
+    return Released(seen.tells(*events, *_left_disabled(seen)))
+
+
+def _left_disabled(seen: Seen) -> tuple[Event, ...]:
+    """Deletion never enables a domain (case B11), so one that was given up half-way says so. An unanswered request may still land."""
+    ready = seen.stored(READY)
+    failed = ready is not None and ready.reason == "DomainDeleteFailed"
+    unseen = seen.reconsidered and not isinstance(seen.lookup, Lookup)
+    disabled = seen.found is not None and not seen.found.enabled
+    if seen.adopts or not (disabled or failed or unseen):
+        return ()
+    state = "stays disabled" if disabled else "may have been disabled by the deletion that was begun"
+    message = (
+        f"domain {seen.domain_name!r} {state}; to let people log in: openstack domain set --enable {seen.domain_name}"
+    )
+    return (Event("Warning", "DomainLeftDisabled", message),)

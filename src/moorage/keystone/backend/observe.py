@@ -68,6 +68,20 @@ async def observe(world: World, key: Key) -> Seen | None:
     return seen.after(directory=directory)
 
 
+async def second_thoughts(world: World, seen: Seen) -> Seen | None:
+    """The snapshot anew when the domain is to stay after all, None while it is still to be deleted.
+
+    The API server is asked, not the cache: Keystone may have taken long to answer, and a deleted domain does not come back.
+    """
+    was = seen.backend
+    obj = await world.refresh(KIND.resource, was.key)
+    if obj is None or obj["metadata"]["uid"] != was.metadata.uid:  # its finalizer was removed by hand
+        let_go = was.metadata.model_copy(update={"finalizers": ()})
+        return replace(seen, backend=was.model_copy(update={"metadata": let_go}))
+    now = replace(seen, backend=KIND.parse(obj))
+    return None if now.deletes_domain and now.holds_finalizer else now
+
+
 def _leaving(backend: KeystoneIdentityBackend, now: datetime) -> float:
     asked = backend.metadata.deletion_timestamp
     return (now - datetime.fromisoformat(asked.replace("Z", "+00:00"))).total_seconds() if asked else 0.0
@@ -159,11 +173,11 @@ async def _asked(world: World, seen: Seen) -> Seen:
 
 
 def _can_be_asked(seen: Seen) -> bool:
-    """Of a backend on its way out only what is to be deleted is of interest."""
+    """Of a backend on its way out only what is to be deleted is of interest, or was until an edit."""
     keystone = seen.keystone
     if keystone is None or keystone.terminating or not keystone.api_ready or seen.backend.spec.type not in VARIANTS:
         return False
-    return not seen.terminating or seen.deletes_domain or seen.wanted_objects is not None
+    return not seen.terminating or seen.deletes_domain or seen.reconsidered or seen.wanted_objects is not None
 
 
 async def _domains(seen: Seen, identity: Identity) -> Lookup:

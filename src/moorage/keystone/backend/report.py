@@ -46,6 +46,7 @@ _CONSEQUENCES: Final = frozenset(
     }
 )
 """Reasons that point at another condition: Ready names that one first."""
+_DISABLED: Final = "; it is disabled, and mode Adopt never changes that"
 
 REASONS: Final = {
     DOMAIN_READY: (
@@ -66,7 +67,7 @@ REASONS: Final = {
         "DirectoryAnswers", "AddressUnreachable", "TLSFailed", "BindFailed", "BaseDNNotFound", "SearchFailed",
         "ProbePending", "ProbeNotPossible",
     ),
-    READY: ("AllReady", "NotAllReady", "Deleting", "DomainDeleteFailed", "FederationTeardownFailed"),
+    READY: ("AllReady", "NotAllReady", "DomainDisabled", "Deleting", "DomainDeleteFailed", "FederationTeardownFailed"),
 }  # fmt: skip
 """Every reason by condition type, for the reference."""
 
@@ -77,7 +78,7 @@ EVENTS: Final = (
     "MappingCreated", "MappingUpdated", "ProtocolCreated", "ProtocolUpdated", "FederationGroupCreated", "FederationGroupReleased",
     "RolesGranted", "RoleRevoked", "FederationObjectsDeleted", "FederationTeardownFailed", "NoMappingRules", "RoleOrProjectNotFound",
     "ForeignFederationObject", "RemoteIDTaken", "MappingCaution", "RefusedByKeystone", "TooManySteps", "IdentityBackendSkipped",
-    "MappingRetained",
+    "MappingRetained", "DomainLeftDisabled",
 )  # fmt: skip
 """Every event reason, for the reference."""
 _TELLING: Final = frozenset(
@@ -101,7 +102,7 @@ def report(seen: Seen, outcome: Outcome) -> Report:
     config = _config(seen)
     federated = _federated(seen, domain)
     required = (domain, *federated, config)
-    ready = conditions.aggregate(required, _causes_first(required))
+    ready = _disabled(seen, domain) or conditions.aggregate(required, _causes_first(required))
     found = (*required, ready, *_directory(seen))
     return Report(found, {**_status(seen, domain), **_aside(seen), **_applied(seen)}, _events(seen, outcome, found))
 
@@ -126,8 +127,16 @@ def _domain(seen: Seen) -> Condition:
 
 def _adopted(seen: Seen) -> str:
     asleep = seen.found is not None and not seen.found.enabled
-    note = "; it is disabled, and mode Adopt never changes that" if asleep else ""
+    note = _DISABLED if asleep else ""
     return f"domain {seen.domain_name!r} exists{note}"
+
+
+def _disabled(seen: Seen, domain: Condition) -> Condition | None:
+    """Ready of an adopted domain that is disabled. DomainReady stays True, so nothing is taken away, and outlives a failed look."""
+    if not domain.message.endswith(_DISABLED):
+        return None
+    cure = f"openstack domain set --enable {seen.domain_name}"
+    return conditions.false(READY, "DomainDisabled", f"{domain.message}. To let people log in: {cure}")
 
 
 def _config(seen: Seen) -> Condition:

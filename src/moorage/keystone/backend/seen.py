@@ -19,7 +19,7 @@ from moorage.runtime.room import Event
 from .materials import Document
 from .render import VARIANTS, Projection
 from .seen_federation import ObjectPlan, Objects
-from .types import FINALIZER, KeystoneIdentityBackend
+from .types import DOMAIN_READY, FINALIZER, KeystoneIdentityBackend
 from .wanted import Wanted, wanted_of
 
 if TYPE_CHECKING:
@@ -155,7 +155,7 @@ class Aside:
 
 @dataclass(frozen=True)
 class Seen(Snapshot):
-    """One pass. The backend stays the same in it, and so does what was made of it.
+    """One pass. The backend stays the same in it, and so does what was made of it, but for `observe.second_thoughts`.
 
     Args:
         admin_fault: why the admin password cannot be read; "" when it can.
@@ -207,6 +207,13 @@ class Seen(Snapshot):
     def terminating(self) -> bool:
         """Whether deletion was requested."""
         return bool(self.backend.metadata.deletion_timestamp)
+
+    @property
+    def reconsidered(self) -> bool:
+        """Whether the policy may have been Delete earlier in this deletion: DomainReady is of before it, and deleting counts one generation."""
+        ready = self.stored(DOMAIN_READY)
+        edited = ready is not None and self.backend.metadata.generation > ready.observed_generation + 1
+        return edited and not self.adopts and bool(self.backend.status.domain_id)
 
     @property
     def holds_finalizer(self) -> bool:

@@ -8,8 +8,8 @@ conditions:
   reason: ConfigProjected
   message: every replica runs this backend's configuration
 - type: Ready
-  status: 'True'
-  reason: AllReady
-  message: all conditions are True
+  status: 'False'
+  reason: DomainDisabled
+  message: 'domain ''corp'' exists; it is disabled, and mode Adopt never changes that. To let people log in: openstack domain set --enable corp'
 status: {}
 events: []
