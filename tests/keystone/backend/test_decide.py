@@ -8,7 +8,7 @@ from typing import get_args
 
 import pytest
 
-from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.keystone.backend.decide import decide
 from moorage.keystone.backend.report import EVENTS, REASONS, report
 from moorage.keystone.backend.seen import Seen, domain_id_of, own_ids
@@ -130,10 +130,11 @@ def test_a_foreign_domain_is_never_deleted() -> None:
     assert type(decide(snapshot(case))).__name__ == "Released"
 
 
-def test_stalled_says_how_a_person_mends_it() -> None:
-    """A dead end names the way out."""
+def test_a_name_that_is_taken_says_how_a_person_mends_it_and_is_looked_at_again() -> None:
+    """It names the way out; the domain may also go, with a predecessor or by hand."""
     answer = decide(snapshot({"lookup": {"own": None, "named": {"id": "foreign"}}}))
-    assert isinstance(answer, Stalled)
+    assert isinstance(answer, Waiting)
+    assert (answer.after, answer.keep) == (30.0, False)
     assert "mode Adopt" in answer.message
 
 

@@ -12,7 +12,8 @@ from moorage.keystone.backend import ROOM
 from moorage.keystone.backend.seen import DeleteDomain, DisableDomain
 from moorage.runtime.room import Event, Released
 
-from .scene import BACKENDS, KEY, Scene, scene
+from .scene import BACKENDS, KEY, Scene, conditions, scene
+from .test_rivals import look
 from .test_walk import deleted
 from .waiting import settle
 
@@ -52,3 +53,25 @@ async def test_retain_after_a_disabling_that_no_status_knows_says_so(here: Scene
     await settle(here, told)
     assert ["stays disabled" in event.message for event in told] == [True]
     assert (await here.stored(), here.stub.writes()) == (None, [])
+
+
+async def test_a_domain_that_a_successor_adopts_is_left_to_it(here: Scene) -> None:
+    """Whatever the policy of who made it; a warning names the heir."""
+    await deleted(here, deletionPolicy="Delete")
+    await here.backend("second", mode="Adopt")
+    await look(here)
+    old, told = await look(here, KEY)
+    assert (old, here.stub.writes()) == (None, [])
+    assert [(event.reason, "backend second" in event.message) for event in told] == [("DomainRetained", True)]
+
+
+async def test_a_successor_with_the_same_file_does_not_hasten_the_end_of_a_mounted_domain(here: Scene) -> None:
+    """It makes its own once the file has left the pods and the old domain is gone."""
+    await deleted(here, deletionPolicy="Delete")
+    await here.backend("second")
+    await look(here)
+    await settle(here)
+    assert [item["enabled"] for item in here.stub.domains.values()] == [True, True]
+    await here.attach()
+    await settle(here)
+    assert conditions((await look(here))[0])["DomainReady"] == "True/DomainProvisioned"

@@ -132,13 +132,13 @@ def adopted_domain_exists(seen: Seen) -> Answer:
 
 
 def domain_is_ours(seen: Seen) -> Answer:
-    """Create the domain, or prove that it is ours; a foreign one of that name is never seized."""
+    """Create the domain, or prove that it is ours; a foreign one of that name is never seized, and no watch tells when it goes."""
     if seen.adopts or not isinstance(seen.lookup, Lookup):
         return None
     foreign = seen.lookup.named
     if foreign is not None and (seen.found is None or foreign.id != seen.found.id):
         message = f"domain {seen.domain_name!r} (id {foreign.id}) was not created by this backend; attach to it with mode Adopt"
-        return Stalled("DomainAlreadyExists", message)
+        return Waiting("DomainAlreadyExists", message, after=OBJECT_POLL)
     if seen.found is None:
         wanted = seen.backend.spec.domain
         return CreateDomain(wanted.name, domain_id_of(seen.backend.metadata.uid), wanted.description)

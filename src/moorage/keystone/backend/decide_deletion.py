@@ -42,7 +42,7 @@ def keystone_is_gone(seen: Seen) -> Answer:
 def configuration_is_gone(seen: Seen) -> Answer:
     """Keystone must never run with a file that points at a dead domain. Without a recorded domain none was projected."""
     file = seen.file
-    if seen.rivals:
+    if seen.rivals and not _takes_the_domain(seen):
         return None  # the domain's file is that of the sibling that was served in this one's place
     if seen.mount.carries:
         return _leaving(f"waiting until the Keystone Deployment no longer mounts {file}")
@@ -51,9 +51,22 @@ def configuration_is_gone(seen: Seen) -> Answer:
     return None
 
 
+def _takes_the_domain(seen: Seen) -> bool:
+    """Whether the domain that the file is named for will be deleted. A successor with the same file only seems to be served."""
+    return seen.deletes_domain and not seen.heirs and seen.found is not None and seen.found.name == seen.domain_name
+
+
 def domain_is_retained(seen: Seen) -> Answer:
     """Retain and adopted domains are left as they are."""
     return None if seen.deletes_domain else Released(seen.tells(*_left_disabled(seen)))
+
+
+def domain_is_inherited(seen: Seen) -> Answer:
+    """An adopted domain is always retained, also from the policy of the backend that made it."""
+    if not seen.heirs or (isinstance(seen.lookup, Lookup) and seen.found is None):
+        return None
+    message = f"domain {seen.domain_name!r} is retained in spite of deletionPolicy Delete: backend {', '.join(seen.heirs)} adopts it"
+    return Released(seen.tells(Event("Warning", "DomainRetained", message), *_left_disabled(seen)))
 
 
 def admin_password_is_gone(seen: Seen) -> Answer:
@@ -99,7 +112,7 @@ def domain_is_removed(seen: Seen) -> Answer:
 
 
 DELETION_RULES: Final[tuple[Rule, ...]] = (
-    nothing_of_ours, keystone_is_gone, configuration_is_gone, domain_is_retained, admin_password_is_gone,
+    nothing_of_ours, keystone_is_gone, configuration_is_gone, domain_is_retained, domain_is_inherited, admin_password_is_gone,
     deletion_step_worked, keystone_answers_deletion, deletion_lookup_worked, domain_is_gone, domain_is_removed,
 )  # fmt: skip
 
@@ -142,7 +155,8 @@ FEDERATED_RULES: Final[tuple[Rule, ...]] = (
     nothing_of_ours, keystone_is_gone, deletion_step_worked,
     _unless_locked_out(_unless_nothing_was_applied(keystone_answers_deletion)),
     _unless_locked_out(_unless_nothing_was_applied(deletion_lookup_worked)),
-    providers_are_closed, configuration_is_gone, admin_password_is_gone, objects_are_gone, domain_is_retained, domain_is_gone, domain_is_removed,
+    providers_are_closed, configuration_is_gone, admin_password_is_gone, objects_are_gone,
+    domain_is_retained, domain_is_inherited, domain_is_gone, domain_is_removed,
 )  # fmt: skip
 """Of a federated backend; `providers_are_closed` finds nothing where Keystone could not be asked."""
 

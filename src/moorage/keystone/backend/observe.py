@@ -31,7 +31,7 @@ from .memory import memory_of
 from .observe_federation import look
 from .observe_materials import materials_of
 from .observe_mount import data_of, mount_of
-from .observe_rivals import rivals_of
+from .observe_rivals import heirs_of, rivals_of
 from .render import VARIANTS, project
 from .seen import Directory, KeystoneFacts, Lookup, Seen, Unknown, own_ids
 from .types import DOMAIN_READY, KIND, KeystoneIdentityBackend
@@ -56,6 +56,7 @@ async def observe(world: World, key: Key) -> Seen | None:
     seen = _with_identity(world, seen).after(
         aside=aside_of(world, seen, obj, materials),
         rivals=rivals_of(world, backend, obj, seen.mount),
+        heirs=heirs_of(world, obj),
         leaving=_leaving(backend, world.now()),
     )
     target = await _target(world, backend, materials)
@@ -78,8 +79,8 @@ async def second_thoughts(world: World, seen: Seen) -> Seen | None:
     if obj is None or obj["metadata"]["uid"] != was.metadata.uid:  # its finalizer was removed by hand
         let_go = was.metadata.model_copy(update={"finalizers": ()})
         return replace(seen, backend=was.model_copy(update={"metadata": let_go}))
-    now = replace(seen, backend=KIND.parse(obj))
-    return None if now.deletes_domain and now.holds_finalizer else now
+    now = replace(seen, backend=KIND.parse(obj), heirs=heirs_of(world, obj))
+    return None if now.deletes_domain and now.holds_finalizer and not now.heirs else now
 
 
 def _leaving(backend: KeystoneIdentityBackend, now: datetime) -> float:

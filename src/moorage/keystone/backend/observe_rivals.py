@@ -43,6 +43,15 @@ def rivals_of(world: World, backend: KeystoneIdentityBackend, obj: JsonObject, m
     return tuple(sorted(found, key=lambda rival: rival.name))
 
 
+def heirs_of(world: World, obj: JsonObject) -> tuple[str, ...]:
+    """Names of the siblings that adopt the domain of a backend on its way out, whether they have found it yet or not."""
+    if not obj["metadata"].get("deletionTimestamp"):
+        return ()
+    (value,) = domain_of(obj)
+    others = siblings.others(obj, world.cache.list(KIND.resource, index=BY_DOMAIN, value=value))
+    return tuple(sorted(item["metadata"]["name"] for item in others if item["spec"]["domain"].get("mode") == "Adopt"))
+
+
 def _candidates(world: World, backend: KeystoneIdentityBackend, obj: JsonObject) -> tuple[JsonObject, ...]:
     """LDAP backends, of which there may be thousands, share nothing but a domain."""
     if backend.spec.type == "LDAP":

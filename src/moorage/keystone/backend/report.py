@@ -280,6 +280,8 @@ def _released(name: str) -> str:
 def _warnings(seen: Seen, outcome: Outcome, found: Sequence[Condition]) -> Iterator[tuple[str, str]]:
     if isinstance(outcome, Stalled | Failed) or (isinstance(outcome, Waiting) and _is_hidden(outcome, found[0])):
         yield outcome.reason, outcome.message
+    if found[0].reason == "DomainAlreadyExists":
+        yield found[0].reason, found[0].message
     if why := _skipped(seen):
         yield "IdentityBackendSkipped", why
     if seen.wanted_objects is None:

@@ -163,6 +163,7 @@ class Seen(Snapshot):
         objects: federation objects; None when Keystone was not asked, or the backend has none.
         wanted: what should be projected, or why nothing can be.
         rivals: siblings that are served in this backend's place; none while it is served itself.
+        heirs: names of the siblings that adopt its domain; none while it is not being deleted.
         leaving: seconds since deletion was asked for; 0 while it was not.
         happened: events of this pass, in order.
         identity: the logged-in client, for `apply` only.
@@ -178,6 +179,7 @@ class Seen(Snapshot):
     aside: Aside = Aside()
     directory: Directory | None = None
     rivals: tuple[Rival, ...] = ()
+    heirs: tuple[str, ...] = ()
     leaving: float = 0.0
     happened: tuple[Event, ...] = ()
     failure: Failure | None = None

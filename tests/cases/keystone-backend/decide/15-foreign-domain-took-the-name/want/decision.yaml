@@ -1,3 +1,5 @@
-Stalled:
+Waiting:
   reason: DomainAlreadyExists
   message: domain 'corp' (id 4ae7b0) was not created by this backend; attach to it with mode Adopt
+  after: 30.0
+  keep: false
