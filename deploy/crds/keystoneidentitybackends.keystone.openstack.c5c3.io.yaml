@@ -827,6 +827,13 @@ spec:
               domainID:
                 type: string
                 description: Id of the domain that was created (Manage) or found (Adopt).
+              domainLost:
+                type: boolean
+                description: True from when the managed domain of an LDAP backend was found missing until it exists again.
+              domainRenewals:
+                type: integer
+                format: int64
+                description: How often the domain of an LDAP backend was made anew; each time Keystone rolls once.
               samlSPMetadataSecretName:
                 type: string
                 description: Secret with the service provider's SAML metadata.

@@ -53,6 +53,7 @@ def backend_of(case: JsonObject) -> JsonObject:
     conditions = ready if case.get("stored", "ready") == "ready" else case["stored"]
     recorded = case.get("domainID", OWN["id"])
     obj["status"] = {"conditions": conditions, **({"domainID": recorded} if recorded else {})}
+    obj["status"] |= case.get("status", {})
     if "type" in case:
         obj["status"] |= federated_snapshots.applied_of(case)
     return obj

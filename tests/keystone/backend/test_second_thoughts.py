@@ -14,7 +14,7 @@ from moorage.runtime.room import Event, Released
 
 from .scene import BACKENDS, KEY, Scene, conditions, scene
 from .test_rivals import look
-from .test_walk import deleted
+from .test_walk import attached, deleted
 from .waiting import settle
 
 RETAIN = {"spec": {"domain": {"deletionPolicy": "Retain"}}}
@@ -75,3 +75,22 @@ async def test_a_successor_with_the_same_file_does_not_hasten_the_end_of_a_mount
     await here.attach()
     await settle(here)
     assert conditions((await look(here))[0])["DomainReady"] == "True/DomainProvisioned"
+
+
+@pytest.mark.parametrize("mode", ["Manage", "Adopt"])
+async def test_a_domain_that_was_made_anew_is_ready_after_one_roll(here: Scene, mode: str) -> None:
+    """Under its old id or another one. DomainReady stays True, or the file would leave the pods and come again."""
+    if mode == "Adopt":
+        here.stub.add("corp")
+    status = (await attached(here, mode=mode))["status"]
+    assert "domainRenewals" not in status
+    del here.stub.domains[status["domainID"]]
+    if mode == "Adopt":
+        here.stub.add("corp")
+    await settle(here)
+    found = conditions(await here.stored())
+    assert found["DomainReady"].startswith("True")
+    assert found["ConfigProjected"] == "False/WaitingForProjection"
+    await here.attach(KEY.name)
+    await settle(here)
+    assert conditions(await here.stored())["Ready"] == "True/AllReady"

@@ -179,6 +179,7 @@ async def test_a_creation_that_raced_a_stranger_is_looked_into(here: Scene) -> N
     """Absent when asked, there when created: the conflict is told as what it is."""
     await attached(here)
     here.stub.domains.clear()
+    await here.client.patch(BACKENDS, KEY, {"status": {"domainLost": True}}, subresource="status")
     here.stub.after = lambda request: here.stub.add("corp") and None if request == "GET /v3/domains" else None  # type: ignore[func-returns-value]
     await settle(here)
     assert conditions(await here.stored())["DomainReady"] == "False/DomainAlreadyExists"

@@ -58,6 +58,14 @@ def configuration_is_mounted(seen: Seen) -> Answer:
     return Waiting("WaitingForProjection", message, after=POLL)
 
 
+def domain_is_known_to_the_pods(seen: Seen) -> Answer:
+    """Keystone binds a file to the id of its domain once in a process, and passes over the file of a domain that is missing then."""
+    if not (seen.lost or seen.renewed or seen.backend.status.domain_lost):
+        return None
+    message = f"domain {seen.domain_name!r} was deleted in Keystone; the pods roll once it exists again"
+    return Waiting("WaitingForRollout", message, after=POLL)
+
+
 _NOT_REPLACED: Final = "replicas of the previous template still serve"
 _NOT_READY: Final = "every replica runs it, and not all are ready: one that was ready before may wait for a directory that does not answer (condition DirectoryReachable)"
 
@@ -70,7 +78,8 @@ def every_replica_runs_it(seen: Seen) -> Answer:
 
 
 CONFIG_RULES: Final[tuple[Rule, ...]] = (
-    configuration_renders, nobody_comes_first, sidecar_is_declared, configuration_is_mounted, every_replica_runs_it,
+    configuration_renders, nobody_comes_first, sidecar_is_declared, configuration_is_mounted,
+    domain_is_known_to_the_pods, every_replica_runs_it,
 )  # fmt: skip
 
 

@@ -158,9 +158,15 @@ def render(backend: KeystoneIdentityBackend, materials: Materials) -> Rendered:
         files[ca_key(domain)] = bundle.content(materials, "ca.crt")
     values = section(ldap, extra, _credentials(ldap, materials), ca_key(domain) if ldap.tls else None)
     _refuse_unreadable(values)
-    files[conf_key(domain)] = _encode({"identity": {"driver": "ldap"}, "ldap": values})
+    files[conf_key(domain)] = _encode({"identity": {"driver": "ldap"}, "ldap": values}) + _renewals(backend)
     named = "spec.ldap.bindCredentialsSecretRef with spec.extraOptions"
     return Rendered(files, fields={ca_key(domain): "spec.ldap.tls.caBundleSecretRef", conf_key(domain): named})
+
+
+def _renewals(backend: KeystoneIdentityBackend) -> bytes:
+    """A comment by which the file of a domain that was made anew is another file, so that the pods roll; nothing for a first domain."""
+    count = backend.status.domain_renewals
+    return f"# status.domainRenewals: {count}\n".encode() if count else b""
 
 
 VARIANT: Final = Variant(secrets, render, volume="domains", sign=lambda backend: conf_key(backend.spec.domain.name))

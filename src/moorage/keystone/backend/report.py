@@ -223,10 +223,13 @@ def _directory(seen: Seen) -> tuple[Condition, ...]:
 
 
 def _status(seen: Seen, domain: Condition) -> JsonObject:
-    """`domainID` is recorded once the domain is known to be the one; it is never taken back."""
-    if seen.found is None or not domain.is_true or seen.found.id == seen.backend.status.domain_id:
-        return {}
-    return {"domainID": seen.found.id}
+    """`domainID` is recorded once the domain is known to be the one; it is never taken back. A renewal is counted in the same write."""
+    status = seen.backend.status
+    if seen.found is None or not domain.is_true:
+        return {"domainLost": True} if seen.lost else {}
+    if seen.renewed:
+        return {"domainID": seen.found.id, "domainLost": None, "domainRenewals": (status.domain_renewals or 0) + 1}
+    return {} if seen.found.id == status.domain_id else {"domainID": seen.found.id}
 
 
 def _aside(seen: Seen) -> JsonObject:

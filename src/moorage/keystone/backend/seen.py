@@ -246,6 +246,20 @@ class Seen(Snapshot):
             return None
         return self.lookup.named if self.adopts else self.lookup.own
 
+    @property
+    def lost(self) -> bool:
+        """Whether the managed domain of a directory existed and is known to be missing."""
+        missing = isinstance(self.lookup, Lookup) and self.found is None
+        return missing and not self.adopts and self.wanted_objects is None and bool(self.backend.status.domain_id)
+
+    @property
+    def renewed(self) -> bool:
+        """Whether the domain of a directory was made anew, and the status has not counted that yet."""
+        status = self.backend.status
+        if self.found is None or self.wanted_objects is not None or not status.domain_id:
+            return False
+        return bool(status.domain_lost) or self.found.id != status.domain_id
+
     def stored(self, type_: str) -> Condition | None:
         """A condition as it stands in the status."""
         return conditions.find(self.stored_conditions, type_)

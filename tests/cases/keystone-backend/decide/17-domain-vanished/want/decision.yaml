@@ -1,4 +1,5 @@
-CreateDomain:
-  name: corp
-  id: 6b1f0f5c3f0a4a559d0e2f9c1f6f7a11
-  description: null
+Waiting:
+  reason: DomainNotFound
+  message: domain 'corp' is gone and is made anew
+  after: 0.0
+  keep: true

@@ -1,0 +1,2 @@
+status: {domainLost: true}
+lookup: {own: null, named: null}

@@ -1,0 +1,4 @@
+CreateDomain:
+  name: corp
+  id: 6b1f0f5c3f0a4a559d0e2f9c1f6f7a11
+  description: null

@@ -1,0 +1,1 @@
+status: {domainLost: true, domainRenewals: 1}
