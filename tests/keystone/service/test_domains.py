@@ -100,10 +100,10 @@ ROOT, OTHER, BROKEN = (
 SECRETS = {"bind": _BIND, "one": {"ca.crt": ROOT}, "other": {"ca.crt": OTHER}, "broken": {"ca.crt": BROKEN}}
 
 
-def directory(name: str, ca: str = "", **extra: str) -> Attached:
+def directory(name: str, ca: str = "", url: str = "", **extra: str) -> Attached:
     """A backend that speaks TLS, with an authority of its own or the image's."""
     obj = given.backend({"name": name, "domain": name, **({"ca": ca} if ca else {})})
-    obj["spec"]["ldap"]["url"] = f"ldaps://{name}.example.org"
+    obj["spec"]["ldap"]["url"] = url or f"ldaps://{name}.example.org"
     obj["spec"]["extraOptions"] = extra
     return Attached(BACKEND.parse(obj), Materials(SECRETS))
 
@@ -145,6 +145,31 @@ def test_a_directory_that_need_not_prove_itself_is_not_served_beside_one_that_mu
     assert [(left.name, left.fault, "backend b" in left.why) for left in found.left] == [("a", True, True)]
     assert project_all([careless, directory("c", "nowhere")]).attached == ("a",)
     assert project_all([careless, directory("d", "one", tls_req_cert="never")]).attached == ("a", "d")
+
+
+@pytest.mark.parametrize(
+    "odd",
+    [
+        {"ca": "one", "url": "ldap://x,ldaps://y"},
+        {"ca": "one", "url": "ldaps://x,ldap://y", "randomize_urls": "true"},
+        {"tls_cacertdir": "/opt/own"},
+    ],
+)
+def test_who_would_leave_a_worker_without_the_authorities_of_a_sibling_is_not_served_beside_it(
+    odd: dict[str, str],
+) -> None:
+    """The sibling's files are as without it; beside its like, and beside who speaks no TLS, it is served."""
+    for sibling in (directory("b", "one"), directory("b"), directory("b", tls_req_cert="never")):
+        found = project_all([directory("a", **odd), sibling])
+        assert found.files == project_all([sibling]).files
+        assert [(left.name, left.fault, "backend b" in left.why) for left in found.left] == [("a", True, True)]
+    assert not project_all([directory("a", **odd), directory("b", **odd), directory("c", url="ldap://x")]).left
+
+
+def test_a_list_or_a_folder_that_changes_nothing_of_what_is_trusted_is_served() -> None:
+    """Keystone goes by the first address, and passes over a folder beside a bundle."""
+    harmless = [directory("a", url="ldaps://x,ldap://y"), directory("b", "one", tls_cacertdir="/opt/own")]
+    assert not project_all([*harmless, directory("c", tls_cacertdir="/etc/ssl/certs/"), directory("d", "one")]).left
 
 
 def test_what_does_not_fit_is_left_and_the_smaller_one_after_it_is_not() -> None:

@@ -31,8 +31,9 @@ from moorage.keystone.identity_errors import clean
 
 from .authorities import UnusableBundle
 from .directory_words import NO_LDAP, roots, sentence
-from .ldap import BindCredentials, is_proven
+from .ldap import BindCredentials
 from .ldap_options import TRUE_WORDS
+from .ldap_trust import is_proven
 from .seen import Directory
 from .types import Ldap
 

@@ -19,14 +19,13 @@ from moorage.schema.model import Model
 from .finding import Finding, control_characters, fixed_keys, shown
 from .ldap_options import KNOWN, TRUE_WORDS, WRITABLE, unreadable
 from .ldap_syntax import doubt
+from .ldap_trust import SYSTEM_AUTHORITIES, own_trust, trusts_the_system
 from .materials import Fault, Materials
 from .types import KeystoneIdentityBackend, Ldap, Option, Spec
 from .variant import Rendered, Skip, Variant, Wanted
 
 MOUNT: Final = "/etc/keystone/domains"
 """Where the Keystone pods mount the projected files."""
-SYSTEM_AUTHORITIES: Final = "/etc/ssl/certs"
-"""The public authorities of the Keystone image, a file each."""
 CA_SUFFIX: Final = "-ca.pem"
 ENABLED_PREFIX: Final = "user_enabled_"
 _NAME: Final = re.compile(r"[A-Za-z0-9_]+")
@@ -93,21 +92,6 @@ def denial(name: str, *, read_only: bool) -> str | None:
     if read_only and plain in WRITABLE:
         return f'option "{name}" conflicts with readOnly: true; set readOnly to false to write to the directory{as_written}'
     return None
-
-
-def is_secured(ldap: Ldap, extra: Mapping[str, str]) -> bool:
-    """Whether Keystone speaks TLS to the directory."""
-    return ldap.url.lower().startswith("ldaps") or extra.get("use_tls", "").lower() in TRUE_WORDS
-
-
-def is_proven(extra: Mapping[str, str]) -> bool:
-    """Whether a directory that speaks TLS must prove itself by its certificate."""
-    return extra.get("tls_req_cert", "demand") == "demand"
-
-
-def trusts_the_system(ldap: Ldap, extra: Mapping[str, str]) -> bool:
-    """TLS with no authority declared: Keystone refuses every login then, unless a folder of authorities is named."""
-    return is_secured(ldap, extra) and ldap.tls is None and extra.get("tls_cacertdir", "") in ("", SYSTEM_AUTHORITIES)
 
 
 def section(ldap: Ldap, extra: Mapping[str, str], credentials: BindCredentials, ca_file: str | None) -> dict[str, str]:
@@ -231,6 +215,8 @@ def check(spec: Spec) -> Iterator[Finding]:
     if spec.ldap.tls:
         yield from fixed_keys("spec.ldap.tls.caBundleSecretRef", spec.ldap.tls.ca_bundle_secret_ref, "ca.crt")
     yield from _check_extra(spec.ldap, spec.extra_options or {})
+    if why := own_trust(spec.ldap, spec.extra_options or {}):
+        yield f"{why}, so this backend is not served beside another one that speaks TLS"
 
 
 def _check_url(url: str) -> Iterator[Finding]:

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 import base64
 import binascii
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.authorities import readable
-from moorage.keystone.backend.ldap import CA_SUFFIX, is_proven, is_secured, trusts_the_system
+from moorage.keystone.backend.ldap import CA_SUFFIX
+from moorage.keystone.backend.ldap_trust import is_proven, is_secured, own_trust, trusts_the_system
 from moorage.keystone.backend.render import Fault, project
 
 from .collisions import collisions, ranked
@@ -60,10 +61,14 @@ def project_all(backends: Iterable[Attached]) -> Domains:
     clashes = collisions(everyone) if ours else {}
     projected = [(item, _one(item, clashes)) for item in ours]
     served = [item for item, found in projected if not isinstance(found, Left)]
+    misfits = _misfits(served)
+    served = [item for item in served if item.name not in misfits]
     verifying = next((item.name for item in served if _verifies(item)), "")
     files, attached, left = _Files(public=any(map(_is_public, served))), [], []
     for item, found in projected:
-        if verifying and _verifies(item) is False:
+        if item.name in misfits:
+            left.append(Left(item.name, misfits[item.name], fault=True))
+        elif verifying and _verifies(item) is False:
             left.append(Left(item.name, _TRUSTING.format(verifying), fault=True))
         elif isinstance(found, Left):
             left.append(found)
@@ -149,6 +154,22 @@ def _verifies(item: Attached) -> bool | None:
 
 _TRUSTING: Final = "spec.extraOptions[tls_req_cert] would count for backend {} as well, whose directory proves itself: leave it out, and name the authority in spec.ldap.tls"
 """The TLS library makes up its mind once in a process: one directory that needs no proof could make all others need none."""
+
+
+def _misfits(served: Sequence[Attached]) -> Mapping[str, str]:
+    """Why each backend is left out whose first login would end the TLS logins of a sibling. Where all trust in a way of their own, the first stays."""
+    ways = {item.name: way for item in served if (way := _own_trust(item)) or _verifies(item) is not None}
+    first = min(ways, key=lambda name: bool(ways[name]), default="")
+    return {
+        name: f"{way}, which would end the logins of backend {first}"
+        for name, way in ways.items()
+        if way != ways[first]
+    }
+
+
+def _own_trust(item: Attached) -> str:
+    spec = item.backend.spec
+    return own_trust(spec.ldap, spec.extra_options or {}) if spec.ldap else ""
 
 
 def _is_public(item: Attached) -> bool:

@@ -15,7 +15,7 @@ from moorage.core.digest import content_hash
 from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject
 from moorage.keystone.addresses import PORT
-from moorage.keystone.backend.ldap import SYSTEM_AUTHORITIES
+from moorage.keystone.backend.ldap_trust import SYSTEM_AUTHORITIES
 
 from . import database_check, draining
 from .conf import CONFIG_DIR, CREDENTIAL_KEYS, DOMAINS, FERNET_KEYS
