@@ -21,6 +21,7 @@ from aiohttp import web
 from aiohttp.abc import AbstractResolver, ResolveResult
 from tests.keystone.stub_federation import Federated
 
+ADMIN_PROJECT = "b8fbe4a71562406ab597d00d3dab5d97"
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 
 
@@ -123,7 +124,7 @@ class StubKeystone:
         token = uuid.uuid4().hex
         self.tokens.add(token)
         end = (datetime.now(UTC) + self.lifetime).strftime("%Y-%m-%dT%H:%M:%S.000000Z")
-        body = {"token": {"expires_at": end, "methods": ["password"]}}
+        body = {"token": {"expires_at": end, "methods": ["password"], "project": {"id": ADMIN_PROJECT}}}
         return web.json_response(body, status=201, headers={"X-Subject-Token": token})
 
     async def _revoke(self, request: web.Request) -> web.Response:

@@ -3,7 +3,7 @@
 IdentityError
 ├── Unreachable      no answer: refused, reset, timed out, no such name
 ├── Nonsense         an answer that is no Identity API answer (redirect, HTML, too large)
-├── Unauthorized     401, also after a fresh login
+├── Unauthorized     401, or 404 about the token itself, also after a fresh login
 ├── Forbidden        403
 ├── NotFound         404
 ├── Conflict         409

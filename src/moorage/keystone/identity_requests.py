@@ -20,7 +20,7 @@ from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.net.calls import Call, Calls
 
-from .identity_errors import Nonsense, Unreachable, clean, error_of
+from .identity_errors import Nonsense, Unauthorized, Unreachable, clean, error_of
 from .identity_tokens import Login, Token, Tokens
 
 TIMEOUT: Final = 20.0
@@ -83,10 +83,12 @@ class Caller:
         """
         token = await self._token()
         answer = await self._send(method, path, token=token, params=params, body=body)
-        if answer.status == 401:
+        if answer.status == 401 or _is_groundless(token, path, answer):
             self._tokens.drop(self._login, token)
             token = await self._token()
             answer = await self._send(method, path, token=token, params=params, body=body)
+        if _is_groundless(token, path, answer):
+            raise Unauthorized(f"{method} {path}", "Keystone does not find the administrator or project admin", 404)
         if answer.status >= 400:
             raise error_of(f"{method} {path}", answer.status, answer.body, self._secrets(token))
         if answer.status >= 300:
@@ -134,12 +136,14 @@ class Caller:
     async def _log_in(self) -> Token:
         answer = await self._send("POST", "/auth/tokens", body=self._credentials())
         request = "login at Keystone"
+        if answer.status == 404:  # as NotFound it would be read as "what was asked for is gone"
+            raise Nonsense(request, "Keystone answered 404", 404)
         if answer.status >= 400:
             raise error_of(request, answer.status, answer.body, self._secrets(None))
         text = answer.headers.get("x-subject-token")
         if answer.status != 201 or not text:
             raise Nonsense(request, f"the answer ({answer.status}) holds no token", answer.status)
-        return Token(SecretText(text), _expiry(request, answer.body))
+        return Token(SecretText(text), _expiry(request, answer.body), _grounds(answer.body["token"]))
 
     def _credentials(self) -> JsonObject:
         default: JsonObject = {"name": "Default"}
@@ -170,6 +174,16 @@ def member(answer: JsonObject, name: str, *required: str) -> JsonObject:
     if not isinstance(item, dict) or not all(isinstance(item.get(key), str) for key in required):
         raise Nonsense(name, f"the answer holds no {name}")
     return item
+
+
+def _grounds(token: JsonObject) -> tuple[str, ...]:
+    parts = (token.get("user"), token.get("project"))
+    return tuple(str(part["id"]) for part in parts if isinstance(part, dict) and part.get("id"))
+
+
+def _is_groundless(token: Token, path: str, answer: _Answer) -> bool:
+    """Whether a 404 is about the token's own user or project, which were not asked for: Keystone answers so to any request once they are gone."""
+    return answer.status == 404 and any(id in str(answer.body) and id not in path for id in token.grounds)
 
 
 def _expiry(request: str, body: Any) -> datetime:

@@ -33,10 +33,11 @@ class Login:
 
 @dataclass(frozen=True, slots=True)
 class Token:
-    """A token and its end, aware."""
+    """A token and its end, aware. `grounds`: ids of its user and its project."""
 
     text: SecretText
     expires: datetime
+    grounds: tuple[str, ...] = ()
 
 
 @dataclass

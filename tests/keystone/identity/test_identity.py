@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Callable
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from tests.keystone.stub_keystone import StubKeystone
+from tests.keystone.stub_keystone import ADMIN_PROJECT, StubKeystone
 
 from moorage.core.secret import SecretText
 from moorage.keystone.addresses import internal_endpoint
@@ -102,6 +102,22 @@ async def test_a_refused_token_is_replaced_once(stub: StubKeystone, identity: Ma
     stub.tokens.clear()
     assert await identity().domain("default") is not None
     assert stub.count() == {"login": 2, "GET": 3}
+
+
+async def test_a_404_about_the_token_or_the_login_never_says_that_a_domain_is_gone(
+    stub: StubKeystone, identity: Make
+) -> None:
+    """Project admin was made anew: the token is replaced once. Only who asked for that very project is told NotFound."""
+    stub.fail("POST /v3/auth", 404)
+    with pytest.raises(Nonsense):
+        await identity().domain("default")
+    stub.fail("GET", 404, f"Could not find project: {ADMIN_PROJECT}.", times=4)
+    with pytest.raises(NotFound):
+        await identity().call("GET", f"/projects/{ADMIN_PROJECT}")
+    with pytest.raises(Unauthorized):
+        await identity().domain("default")
+    assert await identity().domain("default") is not None
+    assert stub.count() == {"login": 4, "GET": 5}
 
 
 async def test_a_second_refusal_is_an_error(stub: StubKeystone, identity: Make) -> None:
