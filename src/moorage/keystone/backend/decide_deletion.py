@@ -17,7 +17,7 @@ from .render import VARIANTS
 from .rule import POLL, Answer, Rule
 from .seen import DEFAULT_DOMAIN_ID, DeleteDomain, DisableDomain, DomainPlan, Lookup, Seen
 from .seen_federation import CloseProvider
-from .types import FINALIZER, READY
+from .types import DOMAIN_READY, FINALIZER, READY
 from .wanted import applied_of
 
 
@@ -97,6 +97,30 @@ def deletion_lookup_worked(seen: Seen) -> Answer:
     return _failed(seen, why)
 
 
+LANDING: Final = 90.0
+"""Seconds of a deletion in which an unanswered create may still land; a request lives 60 in Keystone unless `uwsgi.harakiri` says otherwise."""
+
+
+def no_create_is_under_way(seen: Seen) -> Answer:
+    """A domain that comes after its backend went is nobody's: look for it a while, then go and say so."""
+    if seen.found is not None or not _create_in_doubt(seen):
+        return None
+    doubt = f"a request to create domain {seen.domain_name!r} (id {seen.domain_id}) may still land"
+    if seen.leaving < LANDING:
+        return _leaving(f"waiting up to {LANDING:.0f} s: {doubt}. {_way_out(seen)}")
+    return Released(
+        seen.tells(Event("Warning", "DomainDeleteFailed", f"{doubt}; if it does, delete or adopt that domain"))
+    )
+
+
+def _create_in_doubt(seen: Seen) -> bool:
+    """No domain is recorded as existing, and the last pass failed, found Keystone down, or did not end."""
+    status, ready = seen.backend.status, seen.stored(DOMAIN_READY)
+    if (status.domain_id and not status.domain_lost) or any(item.reason == "DomainDeleted" for item in seen.happened):
+        return False
+    return ready is None or ready.is_true or ready.reason in ("IdentityAPIError", "WaitingForKeystoneAPI")
+
+
 def domain_is_gone(seen: Seen) -> Answer:
     """No domain with an id of ours exists (any more)."""
     return Released(seen.happened) if seen.found is None else None
@@ -113,7 +137,7 @@ def domain_is_removed(seen: Seen) -> Answer:
 
 DELETION_RULES: Final[tuple[Rule, ...]] = (
     nothing_of_ours, keystone_is_gone, configuration_is_gone, domain_is_retained, domain_is_inherited, admin_password_is_gone,
-    deletion_step_worked, keystone_answers_deletion, deletion_lookup_worked, domain_is_gone, domain_is_removed,
+    deletion_step_worked, keystone_answers_deletion, deletion_lookup_worked, no_create_is_under_way, domain_is_gone, domain_is_removed,
 )  # fmt: skip
 
 
@@ -156,7 +180,7 @@ FEDERATED_RULES: Final[tuple[Rule, ...]] = (
     _unless_locked_out(_unless_nothing_was_applied(keystone_answers_deletion)),
     _unless_locked_out(_unless_nothing_was_applied(deletion_lookup_worked)),
     providers_are_closed, configuration_is_gone, admin_password_is_gone, objects_are_gone,
-    domain_is_retained, domain_is_inherited, domain_is_gone, domain_is_removed,
+    domain_is_retained, domain_is_inherited, no_create_is_under_way, domain_is_gone, domain_is_removed,
 )  # fmt: skip
 """Of a federated backend; `providers_are_closed` finds nothing where Keystone could not be asked."""
 

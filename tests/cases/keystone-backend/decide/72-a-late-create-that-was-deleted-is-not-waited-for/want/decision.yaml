@@ -1,0 +1,4 @@
+Released:
+- type: Normal
+  reason: DomainDeleted
+  message: deleted domain 'corp'
