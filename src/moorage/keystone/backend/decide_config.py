@@ -67,14 +67,20 @@ def domain_is_known_to_the_pods(seen: Seen) -> Answer:
 
 
 _NOT_REPLACED: Final = "replicas of the previous template still serve"
-_NOT_READY: Final = "every replica runs it, and not all are ready: one that was ready before may wait for a directory that does not answer (condition DirectoryReachable)"
+
+
+def _not_ready(seen: Seen) -> str:
+    """The directory is suspected only where its probe failed."""
+    silent = seen.directory is not None and seen.directory.status == "False"
+    hint = " (one may wait for the directory: see condition DirectoryReachable)" if silent else ""
+    return f"every replica runs it, and not all are ready{hint}{seen.keystone_says}"
 
 
 def every_replica_runs_it(seen: Seen) -> Answer:
     """A pending rollout counts as not projected, also for a backend that was Ready."""
     if seen.mount.rolled_out:
         return None
-    return Waiting("WaitingForRollout", _NOT_READY if seen.mount.replaced else _NOT_REPLACED, after=POLL)
+    return Waiting("WaitingForRollout", _not_ready(seen) if seen.mount.replaced else _NOT_REPLACED, after=POLL)
 
 
 CONFIG_RULES: Final[tuple[Rule, ...]] = (

@@ -45,10 +45,21 @@ def configuration_is_gone(seen: Seen) -> Answer:
     if seen.rivals and not _takes_the_domain(seen):
         return None  # the domain's file is that of the sibling that was served in this one's place
     if seen.mount.carries:
-        return _leaving(f"waiting until the Keystone Deployment no longer mounts {file}")
+        return _leaving(f"waiting until the Keystone Deployment no longer mounts {file}{_held(seen)}")
     if seen.mount.exists and not seen.mount.rolled_out and seen.backend.status.domain_id:
-        return _leaving(f"waiting until every replica runs without {file}")
+        return _leaving(f"waiting until every replica runs without {file}{_held(seen)}")
     return None
+
+
+def _held(seen: Seen) -> str:
+    """Cause and way out, from the first poll on: the words of a Keystone in an ordinary roll are worth no write."""
+    if seen.leaving < POLL:
+        return ""
+    cause = f"{seen.keystone_says}. It goes on by itself once that is over" if seen.keystone_says else ""
+    force = (
+        f". To let go now, remove finalizer {FINALIZER} by hand: all stays in Keystone, and in its pods until they roll"
+    )
+    return cause if seen.leaving < LASTING else cause + force
 
 
 def _takes_the_domain(seen: Seen) -> bool:

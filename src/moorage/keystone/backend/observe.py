@@ -34,7 +34,7 @@ from .observe_mount import data_of, mount_of
 from .observe_rivals import heirs_of, rivals_of
 from .render import VARIANTS, project
 from .seen import Directory, KeystoneFacts, Lookup, Seen, Unknown, own_ids
-from .types import DOMAIN_READY, KIND, KeystoneIdentityBackend
+from .types import DOMAIN_READY, KIND, READY, KeystoneIdentityBackend
 
 USABLE: Final = ("KeystoneAPIReady", "BootstrapReady")
 """Conditions of a Keystone that say whether it can be asked."""
@@ -104,7 +104,9 @@ def _keystone(world: World, backend: KeystoneIdentityBackend) -> KeystoneFacts |
     if obj is None:
         return None
     bootstrap = obj["spec"]["bootstrap"]
-    usable, why = _usable(conditions.from_wire((obj.get("status") or {}).get("conditions")))
+    stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
+    usable, why = _usable(stored)
+    ready = conditions.find(stored, READY)
     return KeystoneFacts(
         name=name,
         terminating=is_terminating(obj),
@@ -113,6 +115,7 @@ def _keystone(world: World, backend: KeystoneIdentityBackend) -> KeystoneFacts |
         admin_user=bootstrap.get("adminUser", "admin"),
         admin_secret=bootstrap["adminPasswordSecretRef"]["name"],
         sidecar=bool((obj["spec"].get("federation") or {}).get("proxyImage")),
+        trouble=ready.message if ready and not ready.is_true else "",
     )
 
 

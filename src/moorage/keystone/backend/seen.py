@@ -30,7 +30,7 @@ DEFAULT_DOMAIN_ID: Final = "default"
 
 @dataclass(frozen=True, slots=True)
 class KeystoneFacts:
-    """What a backend needs to know of its Keystone. `sidecar`: it declares an image for the sidecar."""
+    """What a backend needs to know of its Keystone. `sidecar`: it declares an image for the sidecar. `trouble`: why it is not Ready, in its own words."""
 
     name: str
     terminating: bool
@@ -39,6 +39,7 @@ class KeystoneFacts:
     admin_user: str
     admin_secret: str
     sidecar: bool = True
+    trouble: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -259,6 +260,12 @@ class Seen(Snapshot):
         if self.found is None or self.wanted_objects is not None or not status.domain_id:
             return False
         return bool(status.domain_lost) or self.found.id != status.domain_id
+
+    @property
+    def keystone_says(self) -> str:
+        """Why the Keystone is not Ready, to end a sentence with; "" when it does not say so."""
+        keystone = self.keystone
+        return f"; Keystone {keystone.name} is not Ready: {keystone.trouble}" if keystone and keystone.trouble else ""
 
     def stored(self, type_: str) -> Condition | None:
         """A condition as it stands in the status."""

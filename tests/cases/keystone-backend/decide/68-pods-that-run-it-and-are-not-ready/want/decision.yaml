@@ -1,5 +1,5 @@
 Waiting:
   reason: WaitingForRollout
-  message: 'every replica runs it, and not all are ready: one that was ready before may wait for a directory that does not answer (condition DirectoryReachable)'
+  message: every replica runs it, and not all are ready
   after: 15.0
   keep: false

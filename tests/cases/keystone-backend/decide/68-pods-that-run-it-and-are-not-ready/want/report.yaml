@@ -6,11 +6,10 @@ conditions:
 - type: ConfigProjected
   status: 'False'
   reason: WaitingForRollout
-  message: 'every replica runs it, and not all are ready: one that was ready before may wait for a directory that does not answer (condition DirectoryReachable)'
+  message: every replica runs it, and not all are ready
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'ConfigProjected: WaitingForRollout: every replica runs it, and not all are ready: one that was ready before may wait for a directory that does
-    not answer (condition DirectoryReachable)'
+  message: 'ConfigProjected: WaitingForRollout: every replica runs it, and not all are ready'
 status: {}
 events: []

@@ -1,0 +1,20 @@
+conditions:
+- type: DomainReady
+  status: 'True'
+  reason: DomainProvisioned
+  message: domain 'corp' exists
+- type: ConfigProjected
+  status: 'False'
+  reason: WaitingForRollout
+  message: 'every replica runs it, and not all are ready; Keystone keystone is not Ready: DeploymentReady: 0 of 1 replicas are ready'
+- type: Ready
+  status: 'False'
+  reason: NotAllReady
+  message: 'ConfigProjected: WaitingForRollout: every replica runs it, and not all are ready; Keystone keystone is not Ready: DeploymentReady: 0 of 1 replicas
+    are ready'
+- type: DirectoryReachable
+  status: 'True'
+  reason: DirectoryAnswers
+  message: it answers
+status: {}
+events: []

@@ -1,0 +1,3 @@
+keystone: {trouble: 'SecretsReady: Secret db does not exist'}
+metadata: {deletionTimestamp: '2026-01-01T00:00:00Z'}
+leaving: 300
