@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 
 from moorage.keystone.backend.admission import ADMISSION, default
 from moorage.keystone.backend.federated_checks import check_provider_name
-from moorage.keystone.backend.ldap import OWNED, denial
+from moorage.keystone.backend.ldap import OPTIONS, OWNED, denial
 from moorage.keystone.backend.ldap_options import KNOWN, WRITABLE
 from moorage.keystone.backend.materials import Materials
 from moorage.keystone.backend.render import Fault, Projected, project
@@ -73,11 +73,11 @@ def test_the_corpus_is_whole() -> None:
 
 
 def test_the_denylist_is_the_seeds() -> None:
-    """The options that typed fields render, and the operator's own, exactly as seed 000 lists them."""
+    """The options that typed fields render, and the operator's own, as seed 000 lists them; beyond it only what a typed field renders."""
     typed = """url suffix user password tls_cacertfile use_pool pool_size user_tree_dn user_filter user_objectclass
         user_id_attribute user_name_attribute user_mail_attribute group_tree_dn group_filter group_objectclass
         group_id_attribute group_name_attribute group_member_attribute driver domain_config_dir"""
-    assert set(typed.split()) == OWNED
+    assert set(typed.split()) | {option.name for option in OPTIONS} == OWNED
     assert {f"{who}_allow_{what}" for who in ("user", "group") for what in ("create", "update", "delete")} == WRITABLE
 
 

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import inspect
 from typing import Any
 
 import pytest
 
-from moorage.keystone.backend import KIND, ROOM
+from moorage.keystone.backend import KIND, ROOM, types
 from moorage.keystone.backend.ldap import OPTIONS
 from moorage.keystone.backend.types import FINALIZER
 from moorage.schema import validate_crd_schema
@@ -133,4 +134,4 @@ def test_names_columns_and_finalizer() -> None:
 def test_an_ldap_option_is_one_line_in_the_declaration() -> None:
     """The options table is read from the marks, so a new option needs no second place."""
     assert ("spec.ldap.users.idAttribute", "user_id_attribute") in [(option.path, option.name) for option in OPTIONS]
-    assert len(OPTIONS) == 16
+    assert len({option.name for option in OPTIONS}) == len(OPTIONS) == inspect.getsource(types).count('Option("')
