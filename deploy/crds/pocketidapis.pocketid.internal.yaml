@@ -227,6 +227,9 @@ spec:
                 required:
                 - namespace
                 - name
+              awaitedID:
+                type: string
+                description: Id of the API that another resource has, and leaves to this one when it is deleted.
               apiID:
                 type: string
                 description: Id in Pocket-ID.

@@ -262,6 +262,9 @@ spec:
                 required:
                 - namespace
                 - name
+              awaitedID:
+                type: string
+                description: Id of the group that another resource has, and leaves to this one when it is deleted.
               groupID:
                 type: string
                 description: Id in Pocket-ID.
@@ -286,7 +289,7 @@ spec:
                 type: array
                 items:
                   type: string
-                description: Ids of the members that this resource added.
+                description: Ids of the members that this resource added, or declared when it adopted the group.
                 x-kubernetes-list-type: atomic
               customClaims:
                 type: array

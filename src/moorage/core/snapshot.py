@@ -20,10 +20,8 @@ class Snapshot:
     def after(self, **changes: Any) -> Self:
         """The snapshot with an answer in it; many times quicker than `dataclasses.replace`."""
         assert changes.keys() <= self.__dataclass_fields__.keys()
-        twin = object.__new__(type(self))
-        fields = twin.__dict__
-        fields.update(self.__dict__)
+        twin, fields = object.__new__(type(self)), self.__dict__ | changes
         for name in self.derived:
             fields.pop(name, None)
-        fields.update(changes)
+        object.__setattr__(twin, "__dict__", fields)
         return twin

@@ -24,11 +24,15 @@ REFUSAL: Final = timedelta(seconds=30)
 
 @dataclass(frozen=True, slots=True)
 class Login:
-    """An administrator of one Keystone. `url` ends in `/v3`."""
+    """An administrator of one Keystone. `url` ends in `/v3`.
+
+    `since`: when its last bootstrap ended. A new password is refused until then, which says nothing of afterwards.
+    """
 
     url: str
     user: str
     password: SecretText
+    since: str = ""
 
 
 @dataclass(frozen=True, slots=True)

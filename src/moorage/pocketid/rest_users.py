@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import datetime, timedelta
+from functools import cached_property
 from typing import Final
 
 from moorage.core.meta import JsonObject
@@ -119,7 +120,7 @@ class Users(Caller):
         return await every(self, Paged("list_api_keys", _KEYS, "name", session=session), api_key_of)
 
     async def delete_api_key(self, user_id: str, id: str) -> None:
-        """Delete an API key of that user. Three requests, as with its creation.
+        """Delete an API key of that user, after a login as with its creation.
 
         Raises:
             Forbidden: the user is disabled.
@@ -128,7 +129,17 @@ class Users(Caller):
         session = await self._session_of(user_id)
         await self.ask(Call("delete_api_key", "DELETE", f"{_KEYS}/{quoted(id)}", session=session))
 
+    @cached_property
+    def _sessions(self) -> dict[str, SecretText]:
+        return {}
+
     async def _session_of(self, id: str) -> SecretText:
+        """One login serves a whole pass: the server allows one in ten seconds, so a pass that needs two would never end."""
+        if id not in self._sessions:
+            self._sessions[id] = await self._logged_in(id)
+        return self._sessions[id]
+
+    async def _logged_in(self, id: str) -> SecretText:
         code = await self.create_one_time_access_token(id, _LOGIN)
         path = "/api/one-time-access-token/"
         call = Call("exchange_one_time_access_token", "POST", path + quoted(code.reveal()), shown=f"{path}***")

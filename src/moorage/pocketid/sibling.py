@@ -18,7 +18,7 @@ from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.runtime.room import Event, Released, Report
 
-from .references import READY, BoundInstance
+from .references import AWAITED, READY, BoundInstance
 
 if TYPE_CHECKING:
     from .listings import Identified
@@ -303,6 +303,11 @@ def said(seen: Sibling[Any, Any], outcome: Outcome, status: Mapping[str, Any]) -
         kind: Literal["Normal", "Warning"] = "Normal" if outcome.reason == BLOCKED else "Warning"
         events.append(Event(kind, outcome.reason, outcome.message))
     return Report((ready_of(seen, outcome),), dict(status), tuple(events))
+
+
+def awaited(seen: Sibling[Any, Any]) -> dict[str, Any]:
+    """The status field by which a resource in Conflict inherits, where it may adopt. Not for users: nobody inherits a person's passkeys."""
+    return {AWAITED: seen.found.id if seen.rival and seen.found is not None and seen.bond.trusts else None}
 
 
 def key_in(ref: Any, namespace: str) -> Key:

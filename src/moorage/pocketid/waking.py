@@ -10,12 +10,13 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any
 
-from moorage.core.meta import JsonObject, Key, ResourceType, key_of
+from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of
 from moorage.runtime.room import Caches, Index, Watch
 from moorage.schema.kind import Kind
 
 from .instance.types import KIND as INSTANCE
 from .reach import Facts, facts_of
+from .references import AWAITED
 
 
 def instance_watch(kind: Kind[Any]) -> Watch:
@@ -37,6 +38,15 @@ def _shape(instance: JsonObject | None) -> tuple[Facts, Any, Any] | None:
         return None
     meta = instance["metadata"]
     return replace(facts_of(instance), last_rotated=None, why=""), meta.get("labels"), meta.get("generation")
+
+
+def heirs_watch(kind: Kind[Any]) -> Watch:
+    """Those that wait for the counterpart of another resource, when one of their kind begins to go."""
+
+    def waiting(_leaving: JsonObject, caches: Caches) -> Iterable[Key]:
+        return [key_of(item) for item in caches.list(kind.resource) if AWAITED in (item.get("status") or ())]
+
+    return Watch(kind.resource, waiting, lambda _old, new: new is None or is_terminating(new))
 
 
 def names_index(resource: ResourceType, name: str, refs: Callable[[JsonObject], Iterable[JsonObject]]) -> Index:

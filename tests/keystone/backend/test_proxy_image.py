@@ -97,3 +97,17 @@ async def test_a_refused_login_is_named_by_a_new_backend_and_by_one_on_its_way_o
     assert conditions(stored)["Ready"] == "False/FederationTeardownFailed"
     assert message(stored, "Ready").startswith("login at Keystone: Keystone answered 401")
     assert "not-the-right-one" not in str(stored)
+
+
+async def test_a_password_that_was_refused_before_its_bootstrap_is_tried_right_after_it(here: Scene) -> None:
+    await here.secret("keystone-admin", password="the-next-one")
+    await here.oidc()
+    async with here.world() as world:
+        await Walk(ROOM, world)(KEY)
+        assert conditions(await here.stored())["DomainReady"] == "False/IdentityAPIError"
+        here.stub.password = "the-next-one"
+        said = (await here.client.get(KEYSTONE.resource, KEYSTONE_KEY))["status"]["conditions"]
+        ended = {"status": {"conditions": [*said, said[0] | {"type": "BootstrapReady"}]}}
+        await world.patch(KEYSTONE.resource, KEYSTONE_KEY, ended, subresource="status")
+        await Walk(ROOM, world)(KEY)
+    assert conditions(await here.stored())["DomainReady"].startswith("True/")

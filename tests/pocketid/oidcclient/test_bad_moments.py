@@ -130,11 +130,14 @@ async def test_a_grant_whose_answer_was_lost_is_revoked_with_its_entry(here: Sce
     assert await here.token(*asked, resource=AUDIENCE, scope="read") != 200
 
 
-async def test_a_scim_provider_made_by_hand_outlasts_an_outage_and_an_edit(here: Scene, hours: Hours) -> None:
+async def test_a_scim_provider_made_by_hand_outlasts_an_outage_and_edits(here: Scene, hours: Hours) -> None:
     made = Provider("https://scim.example.org", "token", here.server().id, here.fake.clock.now())
     here.fake.store.providers[made.id] = made
     here.fake.faults.add("status", status=503, times=-1)
     await hours.run(130)
+    for text in ("once", "twice"):
+        await here.edit(description=text)
+        await hours.run(1)
     here.fake.faults.clear()
     await hours.run(10)
     await here.edit(description="edited")

@@ -1,4 +1,4 @@
-"""A group that declares somebody who is not there yet."""
+"""Members of a group that are not there yet, or were there before its resource."""
 
 from __future__ import annotations
 
@@ -37,3 +37,16 @@ async def test_a_new_user_wakes_the_groups_that_declare_its_name_or_id(tmp_path:
         (watch,) = (item for item in ROOM.watches if item.resource == USER.resource)
         async with here.world() as world:
             assert set(watch.keys(made, world.cache)) == {Key(NAMESPACE, "by-name"), Key(NAMESPACE, "by-id")}
+
+
+async def test_a_member_that_was_declared_at_the_adoption_is_taken_out_like_any_other(tmp_path: Path) -> None:
+    async with scene(tmp_path, ROOM) as here:
+        ada, bob, eve = user(here, "ada"), user(here, "bob"), user(here, "eve")
+        group = await settled(here, deletionPolicy="Retain")
+        group.users |= {ada, bob, eve}
+        await here.delete(KIND, NAME)
+        await here.settle(NAME)
+        await settled(here, users={"usernames": ["ada", "bob"]})
+        await here.edit(KIND, NAME, users={"usernames": ["ada"]})
+        await here.settle(NAME)
+        assert group.users == {ada, eve}

@@ -138,3 +138,17 @@ async def test_a_user_whose_making_was_not_answered_goes_or_is_told(
         if not spec:
             await here.annotate("User", NAME, delete_from_pocket_id="true")
         assert len(await deleted(here, USER)) == len(ids(here, USER)) == stays
+
+
+@each
+async def test_who_waits_in_conflict_inherits_anything_but_a_person(tmp_path: Path, case: Case) -> None:
+    async with scene(tmp_path, case.room) as here:
+        for name in ("old", "new"):
+            await here.make(case.kind, name, **case.spec)
+            await here.once(name)
+        before = ids(here, case)
+        await here.delete(case.kind, "old")
+        await here.settle("old")
+        await here.settle("new")
+        assert ready(await here.stored(case.kind, "new")) == "True/Reconciled"
+        assert (ids(here, case) == before) == (case is not USER)

@@ -140,3 +140,10 @@ async def test_keys_that_stay_with_a_disabled_user_are_told(here: Scene) -> None
     told: list[Event] = []
     await here.settle(NAME, told)
     assert [event.reason for event in told] == ["Retained", "LeftBehind"]
+
+
+async def test_one_login_finds_deletes_and_makes_keys(here: Scene) -> None:
+    """The server's limiter grants one in ten seconds."""
+    await lose_answers(here)
+    here.fake.faults.add("rate_limit", path="/api/one-time-access-token/*", skip=1, times=-1)
+    await only_the_stored_key_works(here)

@@ -106,7 +106,7 @@ def _keystone(world: World, backend: KeystoneIdentityBackend) -> KeystoneFacts |
     bootstrap = obj["spec"]["bootstrap"]
     stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
     usable, why = _usable(stored)
-    ready = conditions.find(stored, READY)
+    ready, bootstrapped = (conditions.find(stored, type_) for type_ in (READY, "BootstrapReady"))
     return KeystoneFacts(
         name=name,
         terminating=is_terminating(obj),
@@ -116,6 +116,7 @@ def _keystone(world: World, backend: KeystoneIdentityBackend) -> KeystoneFacts |
         admin_secret=bootstrap["adminPasswordSecretRef"]["name"],
         sidecar=bool((obj["spec"].get("federation") or {}).get("proxyImage")),
         trouble=ready.message if ready and not ready.is_true else "",
+        bootstrapped_at=bootstrapped.last_transition_time if bootstrapped else "",
     )
 
 
@@ -141,7 +142,8 @@ def _with_identity(world: World, seen: Seen) -> Seen:
     password, fault = _password(data_of(world, namespace, keystone.admin_secret), keystone.admin_secret)
     if fault:
         return seen.after(admin_fault=fault)
-    login = Login(internal_endpoint(keystone.name, namespace), keystone.admin_user, SecretText(password))
+    url = internal_endpoint(keystone.name, namespace)
+    login = Login(url, keystone.admin_user, SecretText(password), keystone.bootstrapped_at)
     counted = partial(metrics.called, seen.backend.key)
     return seen.after(identity=Identity(world.http.calls, login, memory_of(world).tokens, counted))
 

@@ -40,6 +40,7 @@ class KeystoneFacts:
     admin_secret: str
     sidecar: bool = True
     trouble: str = ""
+    bootstrapped_at: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from moorage.core.outcome import Outcome
 from moorage.pocketid.references import READY
-from moorage.pocketid.sibling import SHARED_EVENTS, SHARED_REASONS, moment, said
+from moorage.pocketid.sibling import SHARED_EVENTS, SHARED_REASONS, awaited, moment, said
 from moorage.runtime.room import Report
 
 from .seen import Seen
@@ -31,7 +31,7 @@ EVENTS: Final = (
 
 def report(seen: Seen, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    return said(seen, outcome, {} if seen.had is None else _status(seen))
+    return said(seen, outcome, awaited(seen) | ({} if seen.had is None else _status(seen)))
 
 
 def _status(seen: Seen) -> dict[str, Any]:

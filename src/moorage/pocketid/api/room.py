@@ -13,7 +13,7 @@ from moorage.kube.resources import SECRETS
 from moorage.pocketid.oidcclient.rivals import BY_CLAIM, claims
 from moorage.pocketid.oidcclient.types import KIND as CLIENT
 from moorage.pocketid.sibling_report import counted
-from moorage.pocketid.waking import instance_watch, named_keys, names_index
+from moorage.pocketid.waking import heirs_watch, instance_watch, named_keys, names_index
 from moorage.runtime.room import Index, Room, Watch, nobody
 
 from .apply import apply
@@ -38,6 +38,11 @@ ROOM: Final[Room[Seen, Plan]] = Room(
     decide=decide,
     apply=apply,
     report=counted(KIND, report),
-    watches=(instance_watch(KIND), Watch(CLIENT.resource, named_keys(_NAMING)), Watch(SECRETS, nobody)),
+    watches=(
+        instance_watch(KIND),
+        heirs_watch(KIND),
+        Watch(CLIENT.resource, named_keys(_NAMING)),
+        Watch(SECRETS, nobody),
+    ),
     indices=(_NAMING, Index(CLIENT.resource, BY_CLAIM, claims)),
 )

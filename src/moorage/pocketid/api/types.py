@@ -100,6 +100,11 @@ class Status(Model):
     conditions: tuple[StoredCondition, ...] = conditions_field()
     observed_generation: int | None = observed_generation_field()
     instance: BoundInstance | None = bound_field()
+    awaited_id: str | None = field(
+        None,
+        alias="awaitedID",
+        doc="Id of the API that another resource has, and leaves to this one when it is deleted.",
+    )
     api_id: str | None = field(None, alias="apiID", doc="Id in Pocket-ID.")
     name: str | None = field(None, doc="Name in Pocket-ID.")
     resource: str | None = field(None, doc="Audience as Pocket-ID holds it.")

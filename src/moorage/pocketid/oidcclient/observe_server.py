@@ -183,8 +183,7 @@ def _narrowed(seen: Seen, client: Client, lists: Lists) -> dict[str, tuple[Acces
 
 async def _scim(world: World, seen: Seen, remote: PocketID) -> Scim:
     """The provider; asked when one is declared, was made by us, or may be left from a pass that was cut short."""
-    spec, status = seen.client.spec, seen.client.status
-    if spec.scim is None and not status.scim_provider_id and not _may_have_left_one(seen):
+    if seen.is_without_scim:
         return Scim()
     assert isinstance(seen.look, Found)
     token, fault = await _token(world, seen)
@@ -193,16 +192,6 @@ async def _scim(world: World, seen: Seen, remote: PocketID) -> Scim:
     except PocketIDError as error:
         return Scim(look=unknown(error))
     return Scim(True, provider, token, fault)
-
-
-def _may_have_left_one(seen: Seen) -> bool:
-    """Whether there was a generation that may have declared a provider, and whose pass did not tell what became of it; any other provider is a person's."""
-    if seen.known_id is None:
-        return False
-    settled = seen.client.status.scim_generation
-    if settled is None:
-        return seen.told is None or not seen.told.is_true
-    return (seen.client.metadata.generation or 0) > settled + 1
 
 
 async def _token(world: World, seen: Seen) -> tuple[SecretText, str]:

@@ -67,6 +67,8 @@ def report(seen: Seen, outcome: Outcome) -> Report:
         return _leaving(seen, outcome)
     ready = _ready(seen, outcome)
     status = _status(seen, lasting=ready.reason != "Creating") | {"heldBackBy": seen.rival if seen.held_back else None}
+    if seen.is_without_scim:
+        status["scimGeneration"] = seen.client.metadata.generation
     return Report((ready,), status, _events(seen, ready))
 
 
@@ -287,7 +289,7 @@ def _scim(seen: Seen) -> JsonObject:
     """A look that failed leaves what was known; a write that failed may have made a provider."""
     scim, generation = seen.scim, seen.client.metadata.generation
     if not scim.asked:
-        return {"scimGeneration": generation} if scim.look is None else {}
+        return {}
     return {
         "scimProviderID": scim.provider.id if scim.provider is not None else None,
         "scimGeneration": None if Part.SCIM in seen.failures else generation,

@@ -197,6 +197,18 @@ class Seen(Snapshot):
         return conditions.find(conditions.from_wire(item.to_wire() for item in status.conditions), READY)
 
     @property
+    def is_without_scim(self) -> bool:
+        """Whether no provider is declared or recorded, and no generation went untold that may have declared one: then any provider is a person's."""
+        status = self.client.status
+        if self.client.spec.scim is not None or status.scim_provider_id:
+            return False
+        if self.known_id is None:
+            return True
+        if status.scim_generation is None:
+            return self.told is not None and self.told.is_true
+        return (self.client.metadata.generation or 0) <= status.scim_generation + 1
+
+    @property
     def left_behind(self) -> bool:
         """Whether the client that was made at the former instance may still be there and is to go."""
         return any(place.home for place in self.to_leave)

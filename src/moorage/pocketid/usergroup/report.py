@@ -10,7 +10,7 @@ from typing import Any, Final
 from moorage.core.outcome import Done, Outcome
 from moorage.pocketid.powers import not_trusted
 from moorage.pocketid.references import READY
-from moorage.pocketid.sibling import SHARED_EVENTS, SHARED_REASONS, moment, said
+from moorage.pocketid.sibling import SHARED_EVENTS, SHARED_REASONS, awaited, moment, said
 from moorage.runtime.room import Event, Report
 
 from .seen import Seen
@@ -26,7 +26,7 @@ EVENTS: Final = (
 
 def report(seen: Seen, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    done = said(seen, outcome, {} if seen.had is None else _status(seen, outcome))
+    done = said(seen, outcome, awaited(seen) | ({} if seen.had is None else _status(seen, outcome)))
     absent = [
         Event("Warning", "ClientNotFound", f"spec.allowedOIDCClients: PocketIDOIDCClient {name} does not exist")
         for name in seen.no_clients
@@ -43,6 +43,8 @@ def _status(seen: Seen, outcome: Outcome) -> dict[str, Any]:
     assert group is not None
     narrowed = isinstance(outcome, Done) or (outcome.reason == "UserNotFound" and not seen.unsure)
     settled = seen.ours & seen.members if narrowed else seen.ours
+    if stored.name is None and not group.ldap_id:  # a group is adopted with those of its members that are declared
+        settled |= seen.members
     count = len(group.users) if group.users is not None else group.user_count
     claims = sorted(group.claims, key=lambda item: item.key)
     return {

@@ -16,7 +16,7 @@ from moorage.pocketid import metrics
 from moorage.pocketid.oidcclient.types import KIND as CLIENT
 from moorage.pocketid.sibling_report import counted
 from moorage.pocketid.user.types import KIND as USER
-from moorage.pocketid.waking import instance_watch, named_keys, names_index, own_key
+from moorage.pocketid.waking import heirs_watch, instance_watch, named_keys, names_index, own_key
 from moorage.runtime.room import Caches, Index, Report, Room, Watch, by_index, nobody
 
 from .apply import apply
@@ -85,6 +85,7 @@ ROOM: Final[Room[Seen, Plan]] = Room(
     report=counted(KIND, _reported),
     watches=(
         instance_watch(KIND),
+        heirs_watch(KIND),
         Watch(CLIENT.resource, _of_client),
         Watch(USER.resource, _of_user),
         Watch(SECRETS, nobody),

@@ -79,6 +79,11 @@ class Status(Model):
     conditions: tuple[StoredCondition, ...] = conditions_field()
     observed_generation: int | None = observed_generation_field()
     instance: BoundInstance | None = bound_field()
+    awaited_id: str | None = field(
+        None,
+        alias="awaitedID",
+        doc="Id of the group that another resource has, and leaves to this one when it is deleted.",
+    )
     group_id: str | None = field(None, alias="groupID", doc="Id in Pocket-ID.")
     name: str | None = field(None, doc="Name in Pocket-ID.")
     friendly_name: str | None = field(None, doc="Name that people see.")
@@ -86,7 +91,10 @@ class Status(Model):
     ldap_id: str | None = field(None, alias="ldapID", doc="Id in the directory; such a group is read only.")
     total_user_count: int | None = field(None, doc="Members, however they came.", format="int64")
     managed_user_ids: tuple[str, ...] | None = field(
-        None, alias="managedUserIDs", doc="Ids of the members that this resource added.", list_type="atomic"
+        None,
+        alias="managedUserIDs",
+        doc="Ids of the members that this resource added, or declared when it adopted the group.",
+        list_type="atomic",
     )
     custom_claims: tuple[Claim, ...] | None = field(
         None, doc="Claims in Pocket-ID.", list_type="map", list_map_keys=("key",)
