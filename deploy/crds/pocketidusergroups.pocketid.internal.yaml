@@ -289,7 +289,7 @@ spec:
                 type: array
                 items:
                   type: string
-                description: Ids of the members that this resource added, or declared when it adopted the group.
+                description: Ids of the members that this resource added, or the one that had the group before it.
                 x-kubernetes-list-type: atomic
               customClaims:
                 type: array

@@ -104,12 +104,7 @@ async def _run(options: UpOptions) -> None:
         operator = Operator(ROOMS, client, wanted)
         handlers.operator = operator
         node = Node(client, options.data, NodeOptions(recipes=(*options.images, *IMAGES), say=click.echo))
-        click.echo(f"kubeconfig: {kubeconfig}")
-        if sys.stdout.isatty():
-            click.echo(
-                f"next: export KUBECONFIG={kubeconfig} in another terminal; Ctrl-C here stops everything in order"
-            )
-        await _until_stopped(stop, operator, node)
+        await _until_stopped(stop, operator, node, kubeconfig)
 
 
 class _Handlers:
@@ -199,17 +194,34 @@ async def install(client: Client, client_config: JsonObject | None = None) -> No
         await client.apply(resource, configuration)
 
 
-async def _until_stopped(stop: asyncio.Event, operator: Operator, node: Node) -> None:
-    """Run both; controllers stop before the node ends its pods, the node before the server."""
-    stop_node = asyncio.Event()
+async def _until_stopped(stop: asyncio.Event, operator: Operator, node: Node, kubeconfig: Path) -> None:
+    """Run both; controllers stop before the node ends its pods, the node before the server.
+
+    Neither people nor controllers begin before Services listen: after a restart they would take a Keystone that runs for one that is down.
+    """
+    stop_node, begin = asyncio.Event(), asyncio.Event()
+
+    def announce() -> None:
+        click.echo(f"kubeconfig: {kubeconfig}")
+        if sys.stdout.isatty():
+            click.echo(
+                f"next: export KUBECONFIG={kubeconfig} in another terminal; Ctrl-C here stops everything in order"
+            )
+        begin.set()
+
+    async def operate() -> None:
+        await begin.wait()
+        await operator.run(stop)
+
     tasks = [
-        asyncio.create_task(operator.run(stop), name="operator"),
-        asyncio.create_task(node.run(stop_node), name="node"),
+        asyncio.create_task(operate(), name="operator"),
+        asyncio.create_task(node.run(stop_node, serving=announce), name="node"),
     ]
     done, _ = await asyncio.wait(
         [asyncio.create_task(stop.wait(), name="stop"), *tasks], return_when=asyncio.FIRST_COMPLETED
     )
     stop.set()
+    begin.set()  # an operator that never began ends at once
     if sys.stdout.isatty():
         click.echo("stopping: controllers end their passes, then pods get their grace")
     await asyncio.gather(tasks[0], return_exceptions=True)

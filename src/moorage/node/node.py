@@ -12,6 +12,7 @@ import contextlib
 import json
 import os
 import shutil
+from collections.abc import Callable
 from pathlib import Path
 
 import structlog
@@ -51,11 +52,14 @@ class Node:
         self._host: Host | None = None
         self._last_lines = ""
 
-    async def run(self, stop: asyncio.Event, *, leave_pods: bool = False) -> None:
+    async def run(
+        self, stop: asyncio.Event, *, leave_pods: bool = False, serving: Callable[[], None] = lambda: None
+    ) -> None:
         """Works until `stop` is set, then ends all pods gracefully.
 
         Args:
             leave_pods: leave the processes to the next node instead of ending them.
+            serving: called once Services lead to the pods that still run, before anything else is done or said.
 
         Raises:
             AddressesExhausted: no loopback block is free.
@@ -74,6 +78,8 @@ class Node:
         try:
             await _first(self.api.synced(), stop, watching)
             if not stop.is_set():
+                await self.traffic.resume()
+                serving()
                 await self._end_orphans(self._host)
                 controllers = asyncio.create_task(run_all(self.api, self._connect(self._host)))
                 await _first(stop.wait(), stop, watching, controllers)

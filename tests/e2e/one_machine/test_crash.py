@@ -9,7 +9,6 @@ import pytest
 from tests.e2e import example
 from tests.e2e.cloud import BACKEND, Cloud, cloud, holds
 from tests.e2e.one_machine.machine import Machine, alive
-from tests.real.process import TICK
 
 from moorage.core.meta import JsonObject
 from moorage.kube import resources
@@ -67,20 +66,15 @@ async def _killed_when_all_is_well(up: Machine) -> None:
     assert [pid for pid in processes if alive(pid)] == processes
     up.start()
     async with cloud(up.kubeconfig) as site:
+        assert (await site.administrator()).status == 201, (
+            "its Service listens by the time the machine says that it is up"
+        )
         await site.ask_again(example.BACKEND, "taken over")
         await site.ready(example.BACKEND)
-        await _reached(site)
         assert (await site.login("fry", "fry")).status == 201
         assert await _pods(site) == before
         assert await site.revision() == revision
         assert [pid for pid in processes if alive(pid)] == processes
-
-
-async def _reached(site: Cloud) -> None:
-    """The pods served all the while; the address of their Service listens again once the node has looked around."""
-    async with asyncio.timeout(60):
-        while (await site.administrator()).status == 0:  # noqa: ASYNC110 - nobody announces it
-            await asyncio.sleep(TICK)
 
 
 async def _pods(site: Cloud) -> dict[str, JsonObject]:

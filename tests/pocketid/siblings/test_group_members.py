@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from moorage.core.meta import Key
 from moorage.core.outcome import Waiting
 from moorage.pocketid.user.types import KIND as USER
@@ -39,14 +41,18 @@ async def test_a_new_user_wakes_the_groups_that_declare_its_name_or_id(tmp_path:
             assert set(watch.keys(made, world.cache)) == {Key(NAMESPACE, "by-name"), Key(NAMESPACE, "by-id")}
 
 
-async def test_a_member_that_was_declared_at_the_adoption_is_taken_out_like_any_other(tmp_path: Path) -> None:
+@pytest.mark.parametrize("waits", [True, False], ids=["new one first", "deleted first"])
+async def test_a_successor_takes_out_whom_the_former_resource_added(tmp_path: Path, waits: bool) -> None:
     async with scene(tmp_path, ROOM) as here:
-        ada, bob, eve = user(here, "ada"), user(here, "bob"), user(here, "eve")
-        group = await settled(here, deletionPolicy="Retain")
-        group.users |= {ada, bob, eve}
+        ada, _, eve = user(here, "ada"), user(here, "bob"), user(here, "eve")
+        group = await settled(here, users={"usernames": ["ada", "bob"]})
+        group.users.add(eve)
+        await here.make(KIND, "new", name=NAME, users={"usernames": ["ada", "bob", "eve"]})
+        if waits:
+            await here.settle("new")
         await here.delete(KIND, NAME)
-        await here.settle(NAME)
-        await settled(here, users={"usernames": ["ada", "bob"]})
-        await here.edit(KIND, NAME, users={"usernames": ["ada"]})
-        await here.settle(NAME)
+        for name in (NAME, "new") if waits else ("new", NAME):
+            await here.settle(name)
+        await here.edit(KIND, "new", users={"usernames": ["ada"]})
+        await here.settle("new")
         assert group.users == {ada, eve}

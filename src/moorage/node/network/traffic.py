@@ -88,6 +88,11 @@ class Traffic:
                     headless[key_of(service)] = ready[0]
         return service_lines(services, headless)
 
+    async def resume(self) -> None:
+        """Listens for the pods that an earlier node left running; writes nothing."""
+        for service in self.api.list(SERVICES):
+            await self._listen(service)
+
     async def drain(self) -> None:
         """Accepts no new connection on any Service; those that stand go on."""
         for item in self._open.values():
@@ -111,6 +116,13 @@ class Traffic:
         return backends_of_endpoints(service, self.api.get(ENDPOINTS, key)).get(port, [])
 
     async def _reconcile(self, service: JsonObject) -> float | None:
+        listens = await self._listen(service)
+        if service["spec"].get("selector") and not is_terminating(service):
+            await self._write_endpoints(service)
+        return None if listens else _BIND_AGAIN
+
+    async def _listen(self, service: JsonObject) -> bool:
+        """Serves exactly the ports of the Service; whether none was refused."""
         key, address = key_of(service), address_of(service)
         external = service["spec"].get("type") == "ExternalName"
         wanted = (
@@ -124,9 +136,7 @@ class Traffic:
         failed = False
         for number, where in wanted.items():
             failed |= not await self._serve(service, number, where)
-        if service["spec"].get("selector") and not is_terminating(service):
-            await self._write_endpoints(service)
-        return _BIND_AGAIN if failed else None
+        return not failed
 
     async def _serve(self, service: JsonObject, number: int, where: Backend) -> bool:
         """Listens while somebody is behind; refuses connections otherwise, as a ClusterIP without endpoints does."""

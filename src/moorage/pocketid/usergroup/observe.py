@@ -78,10 +78,19 @@ async def _asked(world: World, seen: Seen, client: PocketID, search: Search[Grou
         return seen
     seen = recognised(world, seen, NOUN)
     if seen.look is None and seen.resource.spec.users is not None:
-        seen = await _with_members(world, seen, client)
+        seen = _with_inherited(world, await _with_members(world, seen, client))
     if _needs_more(seen):
         seen = await look_again(seen, search)
     return seen
+
+
+def _with_inherited(world: World, seen: Seen) -> Seen:
+    """Else a member who is declared no more would stay for ever, once the resource of a group has got another name."""
+    if seen.found is None or seen.had is not None:
+        return seen
+    told = (item.get("status") or {} for item in world.cache.list(KIND.resource))
+    added = {id for status in told if status.get("groupID") == seen.found.id for id in status.get("managedUserIDs", ())}
+    return replace(seen, inherited=seen.members & added)
 
 
 def _needs_more(seen: Seen) -> bool:

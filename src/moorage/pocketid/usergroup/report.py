@@ -26,7 +26,7 @@ EVENTS: Final = (
 
 def report(seen: Seen, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    done = said(seen, outcome, awaited(seen) | ({} if seen.had is None else _status(seen, outcome)))
+    done = said(seen, outcome, awaited(seen) | (_inherited(seen) if seen.had is None else _status(seen, outcome)))
     absent = [
         Event("Warning", "ClientNotFound", f"spec.allowedOIDCClients: PocketIDOIDCClient {name} does not exist")
         for name in seen.no_clients
@@ -38,13 +38,16 @@ def report(seen: Seen, outcome: Outcome) -> Report:
     return Report(done.conditions, done.status, (*done.events, *absent, *barred))
 
 
+def _inherited(seen: Seen) -> dict[str, Any]:
+    """Written down while it waits for the group: by the time it has it, the other resource may be gone."""
+    return {"managedUserIDs": sorted(seen.ours)} if seen.inherited else {}
+
+
 def _status(seen: Seen, outcome: Outcome) -> dict[str, Any]:
     group, stored = seen.found, seen.resource.status
     assert group is not None
     narrowed = isinstance(outcome, Done) or (outcome.reason == "UserNotFound" and not seen.unsure)
     settled = seen.ours & seen.members if narrowed else seen.ours
-    if stored.name is None and not group.ldap_id:  # a group is adopted with those of its members that are declared
-        settled |= seen.members
     count = len(group.users) if group.users is not None else group.user_count
     claims = sorted(group.claims, key=lambda item: item.key)
     return {

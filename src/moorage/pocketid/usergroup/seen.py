@@ -65,6 +65,7 @@ class Seen(Sibling[PocketIDUserGroup, Group]):
 
     Args:
         members: ids at the server of the declared users.
+        inherited: those of them that another resource added to this group.
         missing: declared users that are not there, a phrase each.
         unsure: one of them is a PocketIDUser, which may turn out to be any member; so long nobody is taken out.
         clients: client IDs that the group lists, of those that have one.
@@ -73,6 +74,7 @@ class Seen(Sibling[PocketIDUserGroup, Group]):
     """
 
     members: frozenset[str] = frozenset()
+    inherited: frozenset[str] = frozenset()
     missing: tuple[str, ...] = ()
     unsure: bool = False
     clients: tuple[str, ...] = ()
@@ -97,5 +99,5 @@ class Seen(Sibling[PocketIDUserGroup, Group]):
 
     @property
     def ours(self) -> frozenset[str]:
-        """Members that this resource added, as the status has them."""
-        return frozenset(self.resource.status.managed_user_ids or ())
+        """Members that this resource added, as the status has them, and those that it inherits."""
+        return frozenset(self.resource.status.managed_user_ids or ()) | self.inherited

@@ -93,7 +93,7 @@ class Status(Model):
     managed_user_ids: tuple[str, ...] | None = field(
         None,
         alias="managedUserIDs",
-        doc="Ids of the members that this resource added, or declared when it adopted the group.",
+        doc="Ids of the members that this resource added, or the one that had the group before it.",
         list_type="atomic",
     )
     custom_claims: tuple[Claim, ...] | None = field(
