@@ -829,11 +829,13 @@ spec:
                 description: Id of the domain that was created (Manage) or found (Adopt).
               domainLost:
                 type: boolean
-                description: True from when the managed domain of an LDAP backend was found missing until it exists again.
+                description: True from when the managed domain of an LDAP backend was found missing or renamed until it exists
+                  again.
               domainRenewals:
                 type: integer
                 format: int64
-                description: How often the domain of an LDAP backend was made anew; each time Keystone rolls once.
+                description: How often the domain of an LDAP backend was made anew or got its name back; each time Keystone
+                  rolls once.
               samlSPMetadataSecretName:
                 type: string
                 description: Secret with the service provider's SAML metadata.

@@ -21,7 +21,6 @@ from moorage.schema.kind import Kind
 from . import metrics
 from .listings import Identified, Listing
 from .reach import lists_of
-from .references import AWAITED
 from .rest import NotFound, PocketIDError
 from .sibling import Mark, Record, Sibling, Take
 from .sibling_observe import Noun, became, others_having, rival_of, trouble_of
@@ -97,11 +96,9 @@ def updated(noun: Noun, seen: Seen, listing: Listing[T], item: T, what: str) -> 
 
 
 async def deleted(world: World, noun: Noun, seen: Seen, id: str, delete: Callable[[str], Awaitable[None]]) -> Seen:
-    """Delete the counterpart, unless another resource has it by now or waits for it; one that is gone already is as good."""
+    """Delete the counterpart, unless another resource has it by now; one that is gone already is as good."""
     async with _turn(world, noun, seen, id):
-        if heirs := others_having(world, seen, noun, id) or others_having(
-            world, seen, replace(noun, field=AWAITED), id
-        ):
+        if heirs := others_having(world, seen, noun, id):
             told = f"{noun.word} {id} is that of {noun.kind.kind} {key_of(heirs[0])} and stays in Pocket-ID"
             return replace(seen, gone=True, happened=(*seen.happened, Event("Normal", "Retained", told)))
         try:

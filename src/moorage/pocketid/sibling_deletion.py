@@ -40,6 +40,13 @@ def nothing_is_left_there(seen: Sibling[Any, Any]) -> Answer:
     return Released(seen.happened) if seen.known is None or seen.bond.instance is None or seen.gone else None
 
 
+def no_heir_waits(seen: Sibling[Any, Any]) -> Answer:
+    """Until the heir has taken the counterpart, or does not want it any more: then it is still ours to delete."""
+    if not seen.rival:
+        return None
+    return Waiting(BLOCKED, f"deletion waits until {seen.rival} has taken over", after=BLOCKED_POLL, keep=True)
+
+
 def retained(seen: Sibling[Any, Any]) -> Answer:
     """The counterpart stays by policy."""
     if not seen.retains:

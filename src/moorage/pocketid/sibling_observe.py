@@ -21,7 +21,7 @@ from .instance.types import KIND as INSTANCE
 from .listings import Identified, Listing
 from .oidcclient.types import KIND as CLIENT
 from .reach import Lists, NotReachable, facts_of, reach
-from .references import BoundInstance
+from .references import AWAITED, BoundInstance
 from .rest import Forbidden, NotFound, PocketIDError, RateLimited, ServerFailed, Unauthorized, Unreachable
 from .selection import NotSelected, bound_instance, counts_at, select, trusts
 from .sibling import REFUSED_POLL, Bond, Sibling, Trouble
@@ -159,8 +159,11 @@ async def unfinished(
 ) -> Seen:
     """The snapshot of a resource on its way out, with the counterpart whose making was not answered: what can only be ours is known from now on.
 
-    What may be ours or anybody's is told.
+    What may be ours or anybody's is told. Of one that is known, `rival` is who waits to inherit it.
     """
+    if seen.known is not None and not others_having(world, seen, noun, seen.known):
+        waiting = others_having(world, seen, replace(noun, field=AWAITED), seen.known)
+        return replace(seen, rival=f"{noun.kind.kind} {key_of(waiting[0])}") if waiting else seen
     if not may_be_unfinished(seen):
         return seen
     search.listing.expire()

@@ -70,4 +70,4 @@ cases:
   steps:
   - {do: "GET configmaps?timeoutSeconds=abc"}
   - {do: "GET secrets?timeoutSeconds=-1", at: kind}
-  - {do: "GET secrets?watch=1&timeoutSeconds=-1"}
+  - {do: "GET secrets?watch=1&timeoutSeconds=-1", but: [events, object]}  # it ends at once; Kubernetes sends an ERROR event first, or none, by chance

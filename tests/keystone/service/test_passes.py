@@ -413,3 +413,13 @@ async def test_a_network_policy_comes_and_goes(m: Machine) -> None:
     await m.drive()
     assert (await m.client.list(NETWORK_POLICY, m.namespace)).items == ()
     assert (await m.conditions())["NetworkPolicyReady"] == ("True", "NetworkPolicyNotRequired")
+
+
+async def test_a_newcomer_that_speaks_tls_evicts_no_backend_that_trusts_in_its_own_way(m: Machine) -> None:
+    for name, url in (("corp", "ldap://x,ldaps://y"), ("acme", "ldaps://z")):
+        backend = given.backend({"name": name})
+        backend["spec"]["ldap"]["url"] = url
+        await m.put(BACKEND.resource, backend)
+        await m.drive()
+    assert list(await secret_data(m, await domains_secret(m) or "")) == ["keystone.corp.conf"]
+    assert any("backend corp is served already" in event.message for event in m.told)

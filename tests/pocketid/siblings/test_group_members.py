@@ -51,7 +51,7 @@ async def test_a_successor_takes_out_whom_the_former_resource_added(tmp_path: Pa
         if waits:
             await here.settle("new")
         await here.delete(KIND, NAME)
-        for name in (NAME, "new") if waits else ("new", NAME):
+        for name in (NAME, "new", NAME) if waits else ("new", NAME):
             await here.settle(name)
         await here.edit(KIND, "new", users={"usernames": ["ada"]})
         await here.settle("new")

@@ -148,7 +148,20 @@ async def test_who_waits_in_conflict_inherits_anything_but_a_person(tmp_path: Pa
             await here.once(name)
         before = ids(here, case)
         await here.delete(case.kind, "old")
-        await here.settle("old")
-        await here.settle("new")
+        for name in ("old", "new", "old"):
+            await here.settle(name)
+        assert await here.stored(case.kind, "old") is None
         assert ready(await here.stored(case.kind, "new")) == "True/Reconciled"
         assert (ids(here, case) == before) == (case is not USER)
+
+
+@each
+async def test_an_heir_that_is_deleted_before_it_took_over_leaves_no_orphan(tmp_path: Path, case: Case) -> None:
+    async with scene(tmp_path, case.room) as here:
+        for name in ("old", "new"):
+            await here.make(case.kind, name, **case.spec)
+            await here.once(name)
+        for name in ("old", "new"):
+            await here.delete(case.kind, name)
+            await here.settle("old")
+        assert ids(here, case) == []

@@ -141,7 +141,12 @@ def domain_is_ours(seen: Seen) -> Answer:
         return Waiting("DomainAlreadyExists", message, after=OBJECT_POLL)
     if seen.lost and not seen.backend.status.domain_lost:
         # The status first: it comes back under the same id, so after a crash nothing else would tell that the pods must roll.
-        return Waiting("DomainNotFound", f"domain {seen.domain_name!r} is gone and is made anew", after=0.0, keep=True)
+        return Waiting(
+            "DomainNotFound",
+            f"domain {seen.domain_name!r} was deleted or renamed, and is put back",
+            after=0.0,
+            keep=True,
+        )
     if seen.found is None:
         wanted = seen.backend.spec.domain
         return CreateDomain(wanted.name, domain_id_of(seen.backend.metadata.uid), wanted.description)

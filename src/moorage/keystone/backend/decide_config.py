@@ -62,7 +62,7 @@ def domain_is_known_to_the_pods(seen: Seen) -> Answer:
     """Keystone binds a file to the id of its domain once in a process, and passes over the file of a domain that is missing then."""
     if not (seen.lost or seen.renewed or seen.backend.status.domain_lost):
         return None
-    message = f"domain {seen.domain_name!r} was deleted in Keystone; the pods roll once it exists again"
+    message = f"domain {seen.domain_name!r} was deleted or renamed in Keystone; the pods roll once it exists again"
     return Waiting("WaitingForRollout", message, after=POLL)
 
 

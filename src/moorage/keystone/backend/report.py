@@ -225,7 +225,7 @@ def _directory(seen: Seen) -> tuple[Condition, ...]:
 def _status(seen: Seen, domain: Condition) -> JsonObject:
     """`domainID` is recorded once the domain is known to be the one; it is never taken back. A renewal is counted in the same write."""
     status = seen.backend.status
-    if seen.found is None or not domain.is_true:
+    if seen.found is None or seen.lost or not domain.is_true:
         return {"domainLost": True} if seen.lost else {}
     if seen.renewed:
         return {"domainID": seen.found.id, "domainLost": None, "domainRenewals": (status.domain_renewals or 0) + 1}

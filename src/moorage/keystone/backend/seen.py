@@ -250,8 +250,8 @@ class Seen(Snapshot):
 
     @property
     def lost(self) -> bool:
-        """Whether the managed domain of a directory existed and is known to be missing."""
-        missing = isinstance(self.lookup, Lookup) and self.found is None
+        """Whether the managed domain of a directory existed and is known to be missing under its name."""
+        missing = isinstance(self.lookup, Lookup) and (self.found is None or self.found.name != self.domain_name)
         return missing and not self.adopts and self.wanted_objects is None and bool(self.backend.status.domain_id)
 
     @property

@@ -274,11 +274,12 @@ class Status(Model):
         None, alias="domainID", doc="Id of the domain that was created (Manage) or found (Adopt)."
     )
     domain_lost: bool | None = field(
-        None, doc="True from when the managed domain of an LDAP backend was found missing until it exists again."
+        None,
+        doc="True from when the managed domain of an LDAP backend was found missing or renamed until it exists again.",
     )
     domain_renewals: int | None = field(
         None,
-        doc="How often the domain of an LDAP backend was made anew; each time Keystone rolls once.",
+        doc="How often the domain of an LDAP backend was made anew or got its name back; each time Keystone rolls once.",
         format="int64",
     )
     saml_sp_metadata_secret_name: str | None = field(

@@ -157,11 +157,14 @@ _TRUSTING: Final = "spec.extraOptions[tls_req_cert] would count for backend {} a
 
 
 def _misfits(served: Sequence[Attached]) -> Mapping[str, str]:
-    """Why each backend is left out whose first login would end the TLS logins of a sibling. Where all trust in a way of their own, the first stays."""
+    """Why backends are left out whose ways of trust do not fit into one process. Who is mounted stays; among equals, who trusts in the ordinary way."""
+    mounted = {item.name for item in served if item.mounted}
     ways = {item.name: way for item in served if (way := _own_trust(item)) or _verifies(item) is not None}
-    first = min(ways, key=lambda name: bool(ways[name]), default="")
+    first = min(ways, key=lambda name: (name not in mounted, bool(ways[name])), default="")
     return {
         name: f"{way}, which would end the logins of backend {first}"
+        if way
+        else f"backend {first} is served already and would end its logins; mend there {ways[first]}"
         for name, way in ways.items()
         if way != ways[first]
     }

@@ -17,6 +17,7 @@ from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.backend.federation import METADATA_SUFFIX, PAIR_SUFFIX
+from moorage.keystone.backend.ldap import conf_key
 from moorage.keystone.backend.observe_materials import materials_of
 from moorage.keystone.backend.precedence import precedence
 from moorage.keystone.backend.render import secret_names
@@ -53,6 +54,7 @@ from .seen import (
     Inputs,
     Seen,
     job_state,
+    mounted,
 )
 from .troubles import troubles
 from .types import KIND, Keystone
@@ -124,12 +126,13 @@ def _inputs(world: World, keystone: Keystone) -> Inputs:
     overrides = spec.policy_overrides
     policy = overrides.config_map_ref.name if overrides and overrides.config_map_ref else None
     found = world.cache.list(BACKEND.resource, index=BACKENDS_OF, value=f"{namespace}/{keystone.metadata.name}")
+    domains = _secret(world, namespace, mounted(world.cache.get(DEPLOYMENT, keystone.key), "domains")) or {}
     return Inputs(
         keystone=keystone,
         database=_secret(world, namespace, spec.database.secret_ref.name if spec.database.secret_ref else None),
         admin=_secret(world, namespace, spec.bootstrap.admin_password_secret_ref.name),
         policy=world.cache.get(CONFIG_MAP, Key(namespace, policy)) if policy else None,
-        backends=tuple(_attached(world, item) for item in found),
+        backends=tuple(_attached(world, item, domains.get("data") or {}) for item in found),
         passphrase=_secret(world, namespace, keystone.metadata.name + PASSPHRASE_SECRET),
         pair=_secret(world, namespace, keystone.metadata.name + PAIR_SUFFIX),
         staged=_secret(world, namespace, keystone.metadata.name + STAGED_SECRET),
@@ -137,9 +140,9 @@ def _inputs(world: World, keystone: Keystone) -> Inputs:
     )
 
 
-def _attached(world: World, obj: JsonObject) -> Attached:
+def _attached(world: World, obj: JsonObject, files: Mapping[str, str]) -> Attached:
     backend = BACKEND.parse(obj)
-    return Attached(backend, materials_of(world, backend))
+    return Attached(backend, materials_of(world, backend), mounted=conf_key(backend.spec.domain.name) in files)
 
 
 def _secret(world: World, namespace: str, name: str | None) -> JsonObject | None:

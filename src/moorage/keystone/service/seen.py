@@ -70,6 +70,8 @@ class Attached:
 
     backend: KeystoneIdentityBackend
     materials: Materials = field(default_factory=Materials, repr=False)
+    mounted: bool = False
+    """Whether the Deployment has a file for its domain; unlike `projected`, that holds through a roll."""
 
     @property
     def name(self) -> str:

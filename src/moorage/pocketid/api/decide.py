@@ -27,6 +27,7 @@ from moorage.pocketid.sibling import (
 from moorage.pocketid.sibling_deletion import (
     instance_leaves_it,
     no_client_refers,
+    no_heir_waits,
     nothing_is_left_there,
     retained,
     what_was_begun_is_known,
@@ -111,5 +112,5 @@ def delete(seen: Seen) -> Answer:
 
 
 DELETION: Final[tuple[Rule, ...]] = (
-    no_client_refers, marked(CLIENT_FINALIZER), what_was_begun_is_known, nothing_is_left_there, instance_leaves_it, retained, instance_is_ready, server_can_be_asked, delete,
+    no_client_refers, marked(CLIENT_FINALIZER), what_was_begun_is_known, nothing_is_left_there, instance_leaves_it, no_heir_waits, retained, instance_is_ready, server_can_be_asked, delete,
 )  # fmt: skip

@@ -26,7 +26,7 @@ EVENTS: Final = (
 
 def report(seen: Seen, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    done = said(seen, outcome, awaited(seen) | (_inherited(seen) if seen.had is None else _status(seen, outcome)))
+    done = said(seen, outcome, awaited(seen) | ({} if seen.had is None else _status(seen, outcome)))
     absent = [
         Event("Warning", "ClientNotFound", f"spec.allowedOIDCClients: PocketIDOIDCClient {name} does not exist")
         for name in seen.no_clients
@@ -36,11 +36,6 @@ def report(seen: Seen, outcome: Outcome) -> Report:
         for name in seen.barred
     ]
     return Report(done.conditions, done.status, (*done.events, *absent, *barred))
-
-
-def _inherited(seen: Seen) -> dict[str, Any]:
-    """Written down while it waits for the group: by the time it has it, the other resource may be gone."""
-    return {"managedUserIDs": sorted(seen.ours)} if seen.inherited else {}
 
 
 def _status(seen: Seen, outcome: Outcome) -> dict[str, Any]:

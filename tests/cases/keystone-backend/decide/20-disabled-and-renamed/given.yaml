@@ -1,3 +1,4 @@
+status: {domainLost: true}
 lookup:
   own:
     enabled: false

@@ -4,13 +4,14 @@ conditions:
   reason: DomainAlreadyExists
   message: domain 'corp' (id 4ae7b0) was not created by this backend; attach to it with mode Adopt
 - type: ConfigProjected
-  status: 'True'
-  reason: ConfigProjected
-  message: every replica runs this backend's configuration
+  status: 'False'
+  reason: WaitingForRollout
+  message: domain 'corp' was deleted or renamed in Keystone; the pods roll once it exists again
 - type: Ready
   status: 'False'
   reason: NotAllReady
   message: 'DomainReady: DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; attach to it with mode Adopt'
-status: {}
+status:
+  domainLost: true
 events:
 - 'Warning DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; attach to it with mode Adopt'

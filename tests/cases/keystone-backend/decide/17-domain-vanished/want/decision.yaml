@@ -1,5 +1,5 @@
 Waiting:
   reason: DomainNotFound
-  message: domain 'corp' is gone and is made anew
+  message: domain 'corp' was deleted or renamed, and is put back
   after: 0.0
   keep: true

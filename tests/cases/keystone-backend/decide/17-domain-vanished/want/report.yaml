@@ -8,11 +8,11 @@ conditions:
 - type: ConfigProjected
   status: 'False'
   reason: WaitingForRollout
-  message: domain 'corp' was deleted in Keystone; the pods roll once it exists again
+  message: domain 'corp' was deleted or renamed in Keystone; the pods roll once it exists again
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'ConfigProjected: WaitingForRollout: domain ''corp'' was deleted in Keystone; the pods roll once it exists again'
+  message: 'ConfigProjected: WaitingForRollout: domain ''corp'' was deleted or renamed in Keystone; the pods roll once it exists again'
 status:
   domainLost: true
 events: []

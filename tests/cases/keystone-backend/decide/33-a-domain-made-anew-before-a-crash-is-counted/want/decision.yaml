@@ -1,5 +1,5 @@
 Waiting:
   reason: WaitingForRollout
-  message: domain 'corp' was deleted in Keystone; the pods roll once it exists again
+  message: domain 'corp' was deleted or renamed in Keystone; the pods roll once it exists again
   after: 15.0
   keep: false

@@ -6,11 +6,11 @@ conditions:
 - type: ConfigProjected
   status: 'False'
   reason: WaitingForRollout
-  message: domain 'corp' was deleted in Keystone; the pods roll once it exists again
+  message: domain 'corp' was deleted or renamed in Keystone; the pods roll once it exists again
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'ConfigProjected: WaitingForRollout: domain ''corp'' was deleted in Keystone; the pods roll once it exists again'
+  message: 'ConfigProjected: WaitingForRollout: domain ''corp'' was deleted or renamed in Keystone; the pods roll once it exists again'
 status:
   domainID: 6b1f0f5c3f0a4a559d0e2f9c1f6f7a11
   domainLost: null

@@ -1,0 +1,5 @@
+lookup:
+  own:
+    enabled: false
+    name: other
+  named: null

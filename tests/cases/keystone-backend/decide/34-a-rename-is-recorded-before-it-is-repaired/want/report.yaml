@@ -1,0 +1,18 @@
+conditions:
+- type: DomainReady
+  status: 'True'
+  reason: DomainProvisioned
+  message: domain 'corp' exists
+  observed_generation: 1
+  last_transition_time: '2026-01-01T00:00:00Z'
+- type: ConfigProjected
+  status: 'False'
+  reason: WaitingForRollout
+  message: domain 'corp' was deleted or renamed in Keystone; the pods roll once it exists again
+- type: Ready
+  status: 'False'
+  reason: NotAllReady
+  message: 'ConfigProjected: WaitingForRollout: domain ''corp'' was deleted or renamed in Keystone; the pods roll once it exists again'
+status:
+  domainLost: true
+events: []
