@@ -32,7 +32,7 @@ def command(
     ] = None,
     metrics_bind: Annotated[str, Option(help="Address of /metrics.")] = "0.0.0.0:8080",
     health_bind: Annotated[str, Option(help="Address of /healthz and /readyz.")] = "0.0.0.0:8081",
-    workers: Annotated[int, Option(min=1, help="Passes at once for each kind.")] = 4,
+    workers: Annotated[int, Option(min=1, help="Passes at once for each kind.")] = 8,
     resync: Annotated[str, Option(help="How often everything is looked at again.")] = "10m",
     federation_metadata_allow_cidrs: AllowedNetworksOption = "",
     kubeconfig: KubeconfigOption = None,

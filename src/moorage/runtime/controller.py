@@ -36,7 +36,7 @@ _log = structlog.get_logger("moorage.controller")
 class Pace:
     """Passes at once, seconds between looks at everything, the longest pass, and how failures slow down."""
 
-    workers: int = 4
+    workers: int = 8  # as many as one server is asked at once (net/calls.py)
     resync: float = 600.0
     longest_pass: float = 300.0
     backoff: Backoff = Backoff()  # noqa: RUF009  frozen
