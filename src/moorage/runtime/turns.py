@@ -1,6 +1,6 @@
 """Turns: of passes that run at once, one at a time decides about something that their objects share.
 
-Enters: the name of what is shared. Leaves: a wait. A turn lasts until the last plan of its pass is performed, however that ends. Turns live in
+Enters: the name of what is shared. Leaves: a wait. A turn lasts until its pass hands it on, at the latest with its last plan. Turns live in
 memory, since only the leader makes passes; what must outlast a death is read again once the turn has come.
 """
 

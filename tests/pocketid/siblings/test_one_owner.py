@@ -45,6 +45,13 @@ async def at_once(here: Scene, names: list[str]) -> None:
         await asyncio.gather(*(walk(Key(NAMESPACE, name)) for name in names))
 
 
+async def in_conflict(here: Scene, case: Case) -> None:
+    """Resource `old` has a counterpart, and `new` declares the same."""
+    for name in ("old", "new"):
+        await here.make(case.kind, name, **case.spec)
+        await here.once(name)
+
+
 async def leaving(here: Scene, case: Case, **spec: Any) -> None:
     """Resource `old` has a counterpart and is being deleted."""
     await here.make(case.kind, "old", **case.spec | spec)
@@ -143,9 +150,7 @@ async def test_a_user_whose_making_was_not_answered_goes_or_is_told(
 @each
 async def test_who_waits_in_conflict_inherits_anything_but_a_person(tmp_path: Path, case: Case) -> None:
     async with scene(tmp_path, case.room) as here:
-        for name in ("old", "new"):
-            await here.make(case.kind, name, **case.spec)
-            await here.once(name)
+        await in_conflict(here, case)
         before = ids(here, case)
         await here.delete(case.kind, "old")
         for name in ("old", "new", "old"):
@@ -158,9 +163,7 @@ async def test_who_waits_in_conflict_inherits_anything_but_a_person(tmp_path: Pa
 @each
 async def test_an_heir_that_is_deleted_before_it_took_over_leaves_no_orphan(tmp_path: Path, case: Case) -> None:
     async with scene(tmp_path, case.room) as here:
-        for name in ("old", "new"):
-            await here.make(case.kind, name, **case.spec)
-            await here.once(name)
+        await in_conflict(here, case)
         for name in ("old", "new"):
             await here.delete(case.kind, name)
             await here.settle("old")
