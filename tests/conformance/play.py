@@ -34,12 +34,13 @@ KUBECTL = Path("/usr/bin/kubectl")
 
 @dataclass(frozen=True)
 class Target:
-    """A server under test, with the webhook server that it may call."""
+    """A server under test, with the webhook server that it may call; `cached`: it has a watch cache, which lags behind its store."""
 
     name: str
     access: Access
     kubeconfig: Path
     hooks: HookServer
+    cached: bool = False
 
 
 @dataclass(frozen=True)
@@ -178,10 +179,28 @@ class Player:
                 return self._facets(opened, step)
             self.streams[step.said["watch"]] = opened
             return {"status": 200}
+        if self.target.cached and request.method in {"PUT", "PATCH", "DELETE"}:
+            self._await_cache(request.path.partition("?")[0])
         answer = self._until(request, step.said["until"]) if "until" in step.said else self._settled(request)
         for name, path in (step.get("save") or {}).items():
             self.variables[name] = _at(answer.body, path)
         return self._facets(answer, step)
+
+    def _await_cache(self, path: str) -> None:
+        """Until the watch cache has the object as it is stored, or lacks it as well.
+
+        kube-apiserver tries a change on its cached copy first, and again on the stored one if they differ. What the first
+        try brought about stays: its warnings are in the answer, and webhooks were called for it.
+        """
+
+        def version(query: str) -> object:
+            body = self.wire.ask(Request("GET", path + query, {})).body
+            return _at(body, "metadata.uid") and _at(body, "metadata.resourceVersion")
+
+        deadline = time.monotonic() + PATIENCE
+        while version("?resourceVersion=0") != version(""):
+            if time.monotonic() > deadline:
+                raise TimeoutError(path)
 
     def _settled(self, request: Request) -> Answer:
         """As a client does that honours Retry-After: a definition that was just changed is being set up again."""

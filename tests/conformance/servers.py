@@ -20,7 +20,7 @@ from tests.real.kubernetes import kubernetes
 def real(folder: Path) -> Iterator[Target]:
     """A real kube-apiserver; raises NotBuilt when tools/conformance.py has not been run."""
     with kubernetes(folder) as server, HookServer(folder) as hooks:
-        yield Target("real", Access(server.url, server.trust, server.token), server.kubeconfig, hooks)
+        yield Target("real", Access(server.url, server.trust, server.token), server.kubeconfig, hooks, cached=True)
 
 
 @contextmanager
