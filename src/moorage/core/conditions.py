@@ -76,6 +76,12 @@ def find(conditions: Iterable[Condition], type_: str) -> Condition | None:
     return None
 
 
+def is_ready(obj: Mapping[str, Any]) -> bool:
+    """Whether the status of a wire object says Ready."""
+    ready = find(from_wire((obj.get("status") or {}).get("conditions")), "Ready")
+    return ready is not None and ready.is_true
+
+
 def merge(
     stored: Sequence[Condition], wanted: Sequence[Condition], *, generation: int, now: str
 ) -> tuple[Condition, ...]:

@@ -16,7 +16,7 @@ from typing import Final, TypeAlias
 from moorage.core import conditions, names
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.core.selectors import from_wire
-from moorage.pocketid.references import READY, BoundInstance, LabelSelector
+from moorage.pocketid.references import BoundInstance, LabelSelector
 from moorage.schema.fielderror import FieldError, forbidden, invalid, required
 
 _LISTED: Final = 8
@@ -196,8 +196,7 @@ def is_reached_at(instance: JsonObject, address: str) -> bool:
 
 def is_ready(instance: JsonObject) -> bool:
     """Whether the server at the address that it names now showed its clients to its key: that of an administrator."""
-    ready = conditions.find(conditions.from_wire((instance.get("status") or {}).get("conditions")), READY)
-    return ready is not None and ready.is_true and is_told_of(instance)
+    return conditions.is_ready(instance) and is_told_of(instance)
 
 
 def is_told_of(instance: JsonObject) -> bool:

@@ -24,6 +24,7 @@ from .test_secret_walk import ready_client, rejected
 
 HOURLY = {"enabled": True, "interval": "1h"}
 NIGHTLY = {"enabled": True, "window": {"opens": "0 3 * * *", "closesAfter": "2h"}}
+BRIEFLY = {"enabled": True, "window": {"opens": "0 3 * * *", "closesAfter": "20m"}}
 BOTH = {"enabled": True, "interval": "2h", "window": {"opens": "0 3 * * *", "closesAfter": "2h"}}
 
 
@@ -49,12 +50,12 @@ async def instance_time(here: Scene) -> str | None:
     return (found.get("status") or {}).get("lastRotatedClientSecret")
 
 
-async def neighbours(here: Scene, *names: str) -> tuple[str, ...]:
-    """Clients that rotate each hour, half an hour apart from each other; it is noon, and they are new."""
+async def neighbours(here: Scene, *names: str, rotation: dict[str, Any] = HOURLY) -> tuple[str, ...]:
+    """Clients that rotate half an hour apart from each other; it is noon, and they are new."""
     await here.client.patch(INSTANCE.resource, INSTANCE_KEY, {"spec": {"OIDCClientRotation": {"minSpacing": "30m"}}})
     here.travel("2027-01-01T12:00:00")
     for name in names:
-        await here.make(name, clientSecretRotation=HOURLY)
+        await here.make(name, clientSecretRotation=rotation)
         await here.settle(Key(NAMESPACE, name))
     return names
 
@@ -204,6 +205,38 @@ async def test_clients_of_one_instance_take_turns(here: Scene) -> None:
             await here.settle(Key(NAMESPACE, name))
         counts.append(sorted(len(values) for values in here.fake.told.values()))
     assert counts == [[1, 2], [1, 2], [2, 2]]
+
+
+async def secrets_after(here: Scene, moment: str, *names: str) -> list[int]:
+    """How many secrets each client ever had, after passes of these at that moment."""
+    here.travel(moment)
+    for name in names:
+        await here.settle(Key(NAMESPACE, name))
+    return [len(values) for values in here.fake.told.values()]
+
+
+@pytest.mark.case("PIDR9")
+async def test_a_window_with_room_for_one_goes_to_each_in_turn(here: Scene) -> None:
+    """Though their passes come in the same order every night."""
+    names = await neighbours(here, "one", "two", "three", rotation=BRIEFLY)
+    nights = [await secrets_after(here, f"2027-01-0{day}T03:00:00", *names) for day in (2, 3, 4, 5)]
+    assert nights == [[2, 1, 1], [2, 2, 1], [2, 2, 2], [3, 2, 2]]
+
+
+@pytest.mark.case("PIDR9")
+async def test_a_turn_that_the_older_secret_does_not_take_goes_to_the_next(here: Scene) -> None:
+    await neighbours(here, "one", "two", rotation=BRIEFLY)
+    assert await secrets_after(here, "2027-01-02T03:00:00", "one") == [2, 1]
+    assert await secrets_after(here, "2027-01-03T03:00:00", "one") == [2, 1]
+    assert await secrets_after(here, "2027-01-03T03:01:00", "one") == [3, 1]
+
+
+@pytest.mark.case("PIDR9")
+async def test_no_turn_is_kept_for_an_older_secret_that_is_not_due(here: Scene) -> None:
+    await neighbours(here, "one", rotation=BRIEFLY)
+    await neighbours(here, "two", rotation={"enabled": True, "interval": "720h"})
+    assert await secrets_after(here, "2027-01-02T03:00:00", "one") == [2, 1]
+    assert await secrets_after(here, "2027-01-03T03:00:00", "one") == [3, 1]
 
 
 @pytest.mark.case("PIDR11", "PIDR12")

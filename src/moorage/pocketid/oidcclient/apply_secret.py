@@ -21,7 +21,7 @@ from moorage.runtime.world import World
 
 from . import metrics
 from .lookups import Absent
-from .observe_secrets import confirm_stored, last_rotation
+from .observe_secrets import an_older_one_is_due, confirm_stored, last_rotation
 from .plans import (
     AcceptRequest,
     ChangeSecrets,
@@ -88,7 +88,8 @@ async def _in_turn(world: World, seen: Seen) -> Seen:
     await world.turns.take((INSTANCE.resource, instance.key))
     seen = seen.after(now=world.now())  # the window may have closed meanwhile
     last = last_rotation(world, instance.key, seen.now)
-    return seen.after(secrets=secrets.after(rotation=rotation_of(seen, seen.history, last)))
+    rotation = rotation_of(seen, seen.history, last, behind=an_older_one_is_due(world, instance.key, seen))
+    return seen.after(secrets=secrets.after(rotation=rotation))
 
 
 # --- at the server

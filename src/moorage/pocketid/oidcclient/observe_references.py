@@ -15,7 +15,6 @@ from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.pocketid.api.types import KIND as API
 from moorage.pocketid.instance.types import KIND as INSTANCE
 from moorage.pocketid.reach import Facts, Lists
-from moorage.pocketid.references import READY
 from moorage.pocketid.rest import Access, Group, NotFound, PocketID, PocketIDError, nfc
 from moorage.pocketid.selection import admits, counts_at, trusts
 from moorage.pocketid.usergroup.types import KIND as USER_GROUP
@@ -113,7 +112,7 @@ def _unready(world: World, seen: Seen) -> Iterator[Fault]:
     """Told, and no reason to leave the client open: a group is not Ready while one of its members is unknown."""
     for ref in seen.client.spec.allowed_user_groups or ():
         group = world.cache.get(USER_GROUP.resource, _key(ref, seen))
-        if group is not None and not _is_ready(group):
+        if group is not None and not conditions.is_ready(group):
             yield _not_ready(key_of(group))
 
 
@@ -123,11 +122,6 @@ def _key(ref: GroupRef, seen: Seen) -> Key:
 
 def _not_ready(group: Key) -> Fault:
     return Fault("ReconcileError", f"PocketIDUserGroup {group} is not ready")
-
-
-def _is_ready(obj: JsonObject) -> bool:
-    ready = conditions.find(conditions.from_wire((obj.get("status") or {}).get("conditions")), READY)
-    return ready is not None and ready.is_true
 
 
 class _Search:
@@ -234,7 +228,7 @@ def _need(key: Key, api: JsonObject | None, entry: ApiAccess, instance: Facts | 
     if (why := _elsewhere(api, instance)) is not None:
         return Fault("APIAccessReconcileError", f"PocketIDAPI {key} {why}")
     status = api.get("status") or {}
-    if not status.get("apiID") or not _is_ready(api):
+    if not status.get("apiID") or not conditions.is_ready(api):
         return Fault("APIAccessReconcileError", f"PocketIDAPI {key} is not ready")
     ids = {item["key"]: item["id"] for item in status.get("permissions") or ()}
     wanted = (*(entry.delegated_permissions or ()), *(entry.client_permissions or ()))

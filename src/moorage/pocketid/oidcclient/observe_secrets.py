@@ -1,6 +1,6 @@
 """Second looks at credentials Secrets, before a step that cannot be taken back; writes nothing.
 
-Enters: the world and a snapshot. Leaves: when a client of the instance last rotated; an error when the stored secret is not the one that the
+Enters: the world and a snapshot. Leaves: when a client of the instance last rotated, and whether an older secret is due; an error when the stored secret is not the one that the
 pass believes. Source: seed 004, Client Secret Rotation; spec/pocketid.md 3.11.7; ADR 0023.
 """
 
@@ -9,8 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from datetime import datetime
 
+from moorage.core import conditions
 from moorage.core.cron import EPOCH
-from moorage.core.meta import Key, controlled_by
+from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating, key_of
 from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.instance.types import KIND as INSTANCE
@@ -19,7 +20,8 @@ from moorage.pocketid.selection import bound_key
 from moorage.runtime.world import World
 
 from .render import SCHEDULED_AT, stored
-from .rotation import happened
+from .rotation import Rotate, Spacing, anchor_of, due, happened
+from .secret_snapshot import Mode, mode_of
 from .seen import Seen
 from .types import KIND
 
@@ -50,3 +52,21 @@ def _rotations(world: World, instance: Key) -> Iterator[str | None]:
             secret = world.cache.get(SECRETS, Key(client["metadata"]["namespace"], recorded["secretName"]))
             if secret is not None and controlled_by(secret, client["metadata"]["uid"]):
                 yield (secret["metadata"].get("annotations") or {}).get(SCHEDULED_AT)
+
+
+def an_older_one_is_due(world: World, instance: Key, seen: Seen) -> bool:
+    """Whether another client of the instance could rotate now, and has gone longer without. Else the same ones would fill every short window."""
+    own = anchor_of(seen.history.rotated_at, seen.client.metadata.creation_timestamp or "", seen.now)
+    others = (obj for obj in world.cache.list(KIND.resource) if bound_key(obj) == instance and key_of(obj) != seen.key)
+    return any(_comes_before(obj, own, seen) for obj in others if obj["spec"].get("clientSecretRotation"))
+
+
+def _comes_before(obj: JsonObject, own: datetime, seen: Seen) -> bool:
+    """Only a client that is Ready as it is declared now can be counted on to take its turn."""
+    status, meta = obj["status"], obj["metadata"]
+    anchor = anchor_of(status.get("lastRotatedAt"), meta["creationTimestamp"], seen.now)
+    if anchor >= own or is_terminating(obj) or status.get("observedGeneration") != meta["generation"]:
+        return False
+    if not conditions.is_ready(obj) or mode_of(client := KIND.parse(obj)) is not Mode.OWN:
+        return False
+    return isinstance(due(seen.now, anchor, client.spec.client_secret_rotation, seen.settings.zone, Spacing()), Rotate)

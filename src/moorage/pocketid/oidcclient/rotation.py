@@ -6,7 +6,7 @@ not an exception, so that the rest of the pass goes on.
 
     trigger  interval: passed since the anchor (inclusive).  window alone: an opening began after the anchor
     window   [opening, opening + closesAfter); the openings must not touch each other
-    spacing  of the instance; scheduled rotations only
+    spacing  of the instance; scheduled rotations only. Of those that are due the oldest secret has a head start
 
 Source: seed 004, Client Secret Rotation; spec/pocketid.md 1.7, 3.11.7 to 3.11.9.
 """
@@ -28,6 +28,8 @@ from moorage.pocketid.oidcclient.types_secret import Rotation, RotationWindow
 NEVER: Final = timedelta(0)
 _LONGEST: Final = timedelta(days=36525)
 _AHEAD: Final = timedelta(hours=1)
+HEAD_START: Final = timedelta(minutes=1)
+"""How long a turn is kept for an older secret at most: a client that never takes its turn holds up nobody for good."""
 
 
 class Deferral(StrEnum):
@@ -65,10 +67,14 @@ Verdict = Rotate | Deferred | NotDue
 
 @dataclass(frozen=True, slots=True)
 class Spacing:
-    """What the instance says: when any of its clients last rotated on schedule, and the least time between two such rotations."""
+    """What the instance says: when any of its clients last rotated on schedule, and the least time between two such rotations.
+
+    `behind`: another client with an older secret is due as well.
+    """
 
     last: datetime | None = None
     least: timedelta = NEVER
+    behind: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,7 +133,19 @@ def _judge(
     if spacing.last is not None and now < (free := spacing.last + spacing.least):
         text = "another client of the instance rotated; OIDCClientRotation.minSpacing has not passed yet"
         return Deferred(Deferral.MIN_SPACING, window.first(free) if window else free, text)
+    if spacing.behind and now < (kept := _kept_until(now, start, window, spacing)):
+        text = "an older secret of the instance is rotated first; OIDCClientRotation.minSpacing keeps the two apart"
+        return Deferred(Deferral.MIN_SPACING, kept, text)
     return Rotate()
+
+
+def _kept_until(now: datetime, start: datetime, window: Window | None, spacing: Spacing) -> datetime:
+    """The end of the head start, which begins when all gates are open and leaves half of what remains of a window."""
+    free = max(start, spacing.last + spacing.least) if spacing.last else start
+    if window is None or (opened := window.current(now)) is None:
+        return free + HEAD_START
+    free = max(free, opened)
+    return free + min(HEAD_START, (opened + window.length - free) / 2)
 
 
 def _trigger(anchor: datetime, interval: timedelta | None, window: Window | None) -> datetime | None:

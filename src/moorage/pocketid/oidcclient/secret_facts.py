@@ -7,6 +7,7 @@ that tells in every mode which secret of the server we made or pushed last. Pure
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
@@ -61,11 +62,13 @@ def with_secrets(seen: Seen, client: Client, server_now: datetime) -> Seen:
     return seen.after(secrets=secrets, history=found.history)
 
 
-def rotation_of(seen: Seen, history: History, last: str | None) -> Verdict:
-    """Whether the secret is rotated now; `last` is the latest scheduled rotation of any client of the instance."""
+def rotation_of(seen: Seen, history: History, last: str | None, *, behind: bool = False) -> Verdict:
+    """Whether the secret is rotated now; `last` is the latest scheduled rotation of any client of the instance, `behind` as in Spacing."""
     anchor = anchor_of(history.rotated_at, seen.client.metadata.creation_timestamp or "", seen.now)
     spacing = spacing_of(last, seen.instance.least_spacing if seen.instance else None, seen.now)
-    return due(seen.now, anchor, seen.client.spec.client_secret_rotation, seen.settings.zone, spacing)
+    return due(
+        seen.now, anchor, seen.client.spec.client_secret_rotation, seen.settings.zone, replace(spacing, behind=behind)
+    )
 
 
 def _is_pending(seen: Seen, client: Client, *, settled: bool) -> bool:
