@@ -14,6 +14,7 @@ from tests.crashpoints import Fence, every_crash_point, passes
 
 from moorage.core.meta import JsonObject, Key, Ref, owner_reference
 from moorage.core.outcome import Done, Failed, Waiting
+from moorage.keystone import left_out
 from moorage.keystone.backend import ROOM
 from moorage.keystone.backend.seen import domain_id_of
 from moorage.keystone.backend.types import FINALIZER
@@ -472,3 +473,18 @@ async def test_every_crash_point_of_attach_and_detach_heals(tmp_path: Path, poli
 
 async def _live(here: Scene) -> JsonObject:
     return await here.stored() or {"metadata": {"deletionTimestamp": "gone"}}
+
+
+@pytest.mark.parametrize(("why", "told"), [
+    ("backend a is served (first); mend it", "Keystone keystone left it out: backend a is served (first); mend it"),
+    (left_out.domain_not_ready("corp"), "keystone.corp.conf is not mounted yet"),
+])  # fmt: skip
+async def test_a_backend_that_its_keystone_leaves_out_says_why(here: Scene, why: str, told: str) -> None:
+    """Its own cause, none of a sibling's; and not what it knows better itself."""
+    await here.backend()
+    entries = [(f"a-{KEY.name}", "one"), (KEY.name, why), (f"{KEY.name}-b", "another")]
+    message = "Waiting for identity backends: " + "; ".join(left_out.entry(*item) for item in entries)
+    stored = (await here.client.get(KEYSTONE.resource, KEYSTONE_KEY))["status"]["conditions"]
+    stored.append(stored[0] | {"type": "IdentityBackendsReady", "status": "False", "message": message})
+    await here.client.patch(KEYSTONE.resource, KEYSTONE_KEY, {"status": {"conditions": stored}}, subresource="status")
+    assert await settle(here) == Waiting("WaitingForProjection", told, after=15.0)

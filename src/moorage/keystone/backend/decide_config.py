@@ -8,6 +8,7 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.outcome import Waiting
+from moorage.keystone import left_out
 
 from .render import Fault
 from .rule import POLL, Answer, Rule, first_answer
@@ -44,6 +45,15 @@ def nobody_comes_first(seen: Seen) -> Answer:
     why = "; ".join(rival.why for rival in seen.rivals[:3])
     message = f"backend {names} comes first and is served: {why}. Change this backend, or delete one of them"
     return Waiting("WaitingForProjection", message, after=POLL)
+
+
+def keystone_takes_it(seen: Seen) -> Answer:
+    """What is right by itself may not go together with its siblings: the Keystone's word for that is passed on."""
+    if seen.mount.carries or seen.keystone is None:
+        return None
+    why = left_out.cause(seen.keystone.of_backends, seen.backend.key.name, seen.backend.spec.domain.name)
+    message = f"Keystone {seen.keystone.name} left it out: {why}{_still_open(seen)}"
+    return Waiting("WaitingForProjection", message, after=POLL) if why else None
 
 
 def configuration_is_mounted(seen: Seen) -> Answer:
@@ -84,7 +94,7 @@ def every_replica_runs_it(seen: Seen) -> Answer:
 
 
 CONFIG_RULES: Final[tuple[Rule, ...]] = (
-    configuration_renders, nobody_comes_first, sidecar_is_declared, configuration_is_mounted,
+    configuration_renders, nobody_comes_first, sidecar_is_declared, keystone_takes_it, configuration_is_mounted,
     domain_is_known_to_the_pods, every_replica_runs_it,
 )  # fmt: skip
 

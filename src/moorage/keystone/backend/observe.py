@@ -107,6 +107,7 @@ def _keystone(world: World, backend: KeystoneIdentityBackend) -> KeystoneFacts |
     stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
     usable, why = _usable(stored)
     ready, bootstrapped = (conditions.find(stored, type_) for type_ in (READY, "BootstrapReady"))
+    backends = conditions.find(stored, "IdentityBackendsReady")
     return KeystoneFacts(
         name=name,
         terminating=is_terminating(obj),
@@ -117,6 +118,7 @@ def _keystone(world: World, backend: KeystoneIdentityBackend) -> KeystoneFacts |
         sidecar=bool((obj["spec"].get("federation") or {}).get("proxyImage")),
         trouble=ready.message if ready and not ready.is_true else "",
         bootstrapped_at=bootstrapped.last_transition_time if bootstrapped else "",
+        of_backends=backends.message if backends else "",
     )
 
 

@@ -30,7 +30,13 @@ DEFAULT_DOMAIN_ID: Final = "default"
 
 @dataclass(frozen=True, slots=True)
 class KeystoneFacts:
-    """What a backend needs to know of its Keystone. `sidecar`: it declares an image for the sidecar. `trouble`: why it is not Ready, in its own words."""
+    """What a backend needs to know of its Keystone.
+
+    Args:
+        sidecar: it declares an image for the sidecar.
+        trouble: why it is not Ready, in its own words.
+        of_backends: the message of its condition IdentityBackendsReady.
+    """
 
     name: str
     terminating: bool
@@ -41,6 +47,7 @@ class KeystoneFacts:
     sidecar: bool = True
     trouble: str = ""
     bootstrapped_at: str = ""
+    of_backends: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,6 +16,7 @@ from typing import Final, TypeAlias
 from moorage.core.conditions import find
 from moorage.core.meta import is_terminating
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.keystone import left_out
 from moorage.keystone.addresses import PORT, SAML_SUFFIX
 from moorage.runtime.projection import rolled_out
 
@@ -145,7 +146,7 @@ def _forwards(seen: Seen) -> bool:
 
 def waiting_for(seen: Seen) -> str:
     """The sentence that names every backend that is left out, and why."""
-    reasons = [f"{left.name} ({left.why})" for left in seen.wanted.left]
+    reasons = [left_out.entry(left.name, left.why) for left in seen.wanted.left]
     return f"Waiting for identity backends: {_listed(reasons, '; ')}"
 
 

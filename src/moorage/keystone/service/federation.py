@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, TypeAlias
 
+from moorage.keystone import left_out
 from moorage.keystone.backend import federation as backend_federation
 from moorage.keystone.backend import saml
 from moorage.keystone.backend.authorities import certificates
@@ -146,7 +147,7 @@ def _one(item: Attached, clashes: Mapping[str, str], ground: Ground) -> Projecte
     if why := clashes.get(item.name):
         return Left(item.name, why, fault=True)
     if not item.domain_ready:
-        return Left(item.name, f'domain "{item.domain}" is not ready')
+        return Left(item.name, left_out.domain_not_ready(item.domain))
     if not ground.image:
         why = "spec.federation.proxyImage of the Keystone is not set"
         if ground.running and _open(item):

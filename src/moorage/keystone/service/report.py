@@ -14,6 +14,7 @@ from moorage.core import conditions
 from moorage.core.conditions import Condition, false, find, true
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Failed, Outcome
+from moorage.keystone import left_out
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.room import Event, Report
 
@@ -169,7 +170,7 @@ def _backend_events(seen: Seen) -> Iterator[Event]:
     said = before.message if before else ""
     for left in seen.wanted.left[:SHOWN]:
         own = left.reason if left.reason in EVENTS else ""
-        if (left.fault or own) and f"{left.name} ({left.why})" not in said:
+        if (left.fault or own) and left_out.entry(left.name, left.why) not in said:
             yield Event(
                 "Warning", own or "IdentityBackendSkipped", f"identity backend {left.name} is skipped: {left.why}"
             )
