@@ -159,5 +159,6 @@ def _misused(error: click.ClickException) -> int:
     context = getattr(error, "ctx", None)
     called = context.command_path if context is not None else "moorage"
     said = f"{said[:1].lower()}{said[1:]}".rstrip(".")
-    sys.stderr.write(f"error: {called}: {said}. `{called} --help` shows how it is called\n")
+    stop = "" if said.endswith(("?", "?)")) else "."
+    sys.stderr.write(f"error: {called}: {said}{stop} `{called} --help` shows how it is called\n")
     return 2
