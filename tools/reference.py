@@ -82,12 +82,14 @@ def _rules(node: dict[str, Any], path: str) -> Iterator[str]:
 
 def _words(report: Any) -> Iterator[str]:
     """Reasons and events, as the kind's report.py declares them."""
+    from moorage.runtime.walk import OUTDATED
+
     yield "## Conditions\n"
     yield "| type | reasons |\n|---|---|"
     for type_, reasons in report.REASONS.items():
         yield f"| {type_} | {', '.join(f'`{reason}`' for reason in reasons)} |"
     yield "\n## Events\n"
-    yield ", ".join(f"`{event}`" for event in dict.fromkeys(report.EVENTS)) + "\n"
+    yield ", ".join(f"`{event}`" for event in dict.fromkeys((*report.EVENTS, OUTDATED))) + "\n"
 
 
 def _commands() -> Iterator[str]:

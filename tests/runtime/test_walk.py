@@ -14,7 +14,7 @@ from tests.crashpoints import Fence, cached_world, every_crash_point, passes
 
 from moorage.apiserver.server import Server
 from moorage.core.meta import JsonObject, Key, owner_reference, ref_of
-from moorage.core.outcome import Done, Failed, Waiting
+from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import NotFound
@@ -376,3 +376,19 @@ def _owned(world: World) -> JsonObject:
     obj = world.cache.get(WIDGETS, KEY)
     assert obj is not None
     return {"ownerReferences": [owner_reference(ref_of(obj))]}
+
+
+async def test_a_status_field_that_the_crd_does_not_know_is_told_once(client: Client) -> None:
+    """As after an upgrade of the operator alone."""
+
+    def report(seen: Seen, outcome: Outcome) -> Report:
+        return replace(ROOM.report(seen, outcome), status={"configMap": "known", "newer": "x", "unset": None})
+
+    await created(client, widget("w"))
+    told = list[Event]()
+    async with cached_world(client, [ROOM]) as world:
+        walk = Walk(replace(ROOM, report=report), world, lambda _ref, event: told.append(event))
+        await walk(KEY)
+        await walk(KEY)
+    (warning,) = (event for event in told if event.reason == "CRDOutdated")
+    assert warning.message.startswith(f"the API server dropped status.newer: CRD widgets.{KIND.group} is older")

@@ -34,6 +34,19 @@ def without_nulls(value: Mapping[str, Any]) -> JsonObject:
     }
 
 
+def pruned(sent: Any, kept: Any, path: str) -> Iterable[str]:
+    """Paths of the members that a merge patch set and that the server's answer lacks."""
+    if isinstance(sent, dict) and isinstance(kept, dict):
+        for name, value in sent.items():
+            if value is not None and name not in kept:
+                yield f"{path}.{name}"
+            elif value != kept.get(name):
+                yield from pruned(value, kept[name], f"{path}.{name}")
+    elif isinstance(sent, list) and isinstance(kept, list):
+        for one, other in zip(sent, kept, strict=False):
+            yield from pruned(one, other, f"{path}[]")
+
+
 def json_patch(old: Any, new: Any, path: str = "") -> Iterable[JsonObject]:
     """The operations of a JSON patch that makes `new` of `old`."""
     if isinstance(old, dict) and isinstance(new, dict):

@@ -11,23 +11,26 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.kube.errors import Conflict, Invalid, NotFound
 
-from .diff import merge_patch, without_nulls
+from .diff import merge_patch, pruned, without_nulls
 from .room import Event, Released, Report, Room, Seen, Watch
 
 if TYPE_CHECKING:
     from .world import World
 
-__all__ = ["Event", "Released", "Report", "Room", "Walk", "Watch"]
+__all__ = ["OUTDATED", "Event", "Released", "Report", "Room", "Walk", "Watch"]
 
 Tell = Callable[[Ref, Event], None]
 """Takes an event; never blocks, never raises."""
+
+OUTDATED: Final = "CRDOutdated"
+"""Reason of the event that the walk itself tells, of any kind."""
 
 
 @dataclass
@@ -84,8 +87,8 @@ class Walk:
             await self._without_finalizer(obj)
             return Done()
         report = self.room.report(seen, answer)
-        changed = await self._write_status(obj, report)
-        self._announce(obj, report.events, changed=changed or writes.count > 0)
+        warnings = await self._write_status(obj, report)
+        self._announce(obj, (*report.events, *(warnings or ())), changed=warnings is not None or writes.count > 0)
         return answer
 
     async def _rounds(self, world: World, seen: Seen) -> tuple[Outcome | Released, Seen]:
@@ -144,8 +147,8 @@ class Walk:
 
     # --- status
 
-    async def _write_status(self, obj: JsonObject, report: Report) -> bool:
-        """One merge patch with what differs, or no request.
+    async def _write_status(self, obj: JsonObject, report: Report) -> tuple[Event, ...] | None:
+        """One merge patch with what differs, and what its answer gives to tell; or no request, and None.
 
         It is guarded by resourceVersion: the status subresource takes no other precondition, and an object that was made
         anew under the same name must not get this status. When somebody else wrote meanwhile, it is computed again on
@@ -156,19 +159,28 @@ class Walk:
         live: JsonObject | None = self.world.cache.get(rt, key) or obj
         for _ in range(4):
             if live is None or live["metadata"].get("uid") != uid:
-                return False
+                return None
             patch = merge_patch(live.get("status") or {}, wanted_status(live, report, generation, now))
             if not patch:
-                return False
+                return None
             body = {"metadata": {"resourceVersion": live["metadata"].get("resourceVersion")}, "status": patch}
             try:
-                await self.world.patch(rt, key, body, subresource="status")
+                answer = await self.world.patch(rt, key, body, subresource="status")
             except Conflict as error:
                 refused = error
                 live = await self.world.refresh(rt, key)
             else:
-                return True
+                return self._outdated(patch, answer)
         raise refused
+
+    def _outdated(self, patch: JsonObject, answer: JsonObject) -> tuple[Event, ...]:
+        """A server drops what the CRD of an older version does not know, and the next pass lacks it. Helm upgrades no CRD."""
+        lost = ", ".join(sorted(set(pruned(patch, answer.get("status") or {}, "status"))))
+        if not lost:
+            return ()
+        crd = f"{self.room.kind.plural}.{self.room.kind.group}"
+        text = f"the API server dropped {lost}: CRD {crd} is older than the operator. Apply the CRDs of this version"
+        return (Event("Warning", OUTDATED, text),)
 
     # --- events
 
