@@ -386,6 +386,8 @@ def _holds(answer: Answer, path: str, value: Any) -> bool:
         return answer.status != 429
     if path == "says":
         return str(value) in answer.text
+    if path == "warns":
+        return any(str(value) in warning for warning in answer.warnings)
     if path == "status":
         return answer.status in (value if isinstance(value, list) else [value])
     return bool(_at(answer.body, path) == value)

@@ -85,16 +85,15 @@ class Court:
         finally:
             wire.close()
 
-    def _established(self, name: str) -> bool:
-        conditions = self.must("GET", f"{CRDS}/{name}").body.get("status", {}).get("conditions")
-        return any(item["type"] == "Established" and item["status"] == "True" for item in conditions or [])
+    def _served(self) -> bool:
+        """Every kind can be listed: an established one answers 429 until its watch cache is filled."""
+        return all(self.ask("GET", resource.path("default")).status == 200 for resource in self._resources.values())
 
     def install(self) -> None:
         """CRDs, then webhooks; returns when both are at work."""
         for kind in KINDS:
-            crd = kind.crd()
-            self.must("POST", CRDS, crd)
-            poll(lambda name=crd["metadata"]["name"]: self._established(name), what="CRD established")  # type: ignore[misc]
+            self.must("POST", CRDS, kind.crd())
+        poll(self._served, what="kinds served")
         self.target.hooks.programs.update(Webhooks(ADMISSIONS, self.siblings).answers())
         client = {"url": self.target.hooks.url, "caBundle": self.target.hooks.authority.bundle}
         for configuration in webhook_configurations(ADMISSIONS, client):
@@ -104,11 +103,12 @@ class Court:
         poll(self._at_work, what="webhooks at work")
 
     def _at_work(self) -> bool:
-        """A refusal that only the webhook can give has come."""
+        """A refusal that only the validating webhook can give has come, and the mutating one was asked."""
         probe = copy.deepcopy(_refused_by_webhook())
         probe["metadata"] = {"name": "probe", "namespace": "default"}
         path = self._resources[probe["kind"]].path("default") + "?dryRun=All"
-        return self.ask("POST", path, probe).status >= 400
+        (mutating,) = (item.mutate_path.strip("/") for item in ADMISSIONS if item.kind.kind == probe["kind"])
+        return self.ask("POST", path, probe).status == 422 and bool(self.target.hooks.received.pop(mutating, None))
 
     def remove(self) -> None:
         """Take webhooks and CRDs away."""

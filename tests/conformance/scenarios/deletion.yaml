@@ -100,13 +100,14 @@ cases:
   - {do: CREATE configmaps/b, namespace: "${ns}-x", body: {}, at: kind}
   - {do: "DELETE namespaces/${ns}-x", but: ["object metadata.managedFields*"]}
   - {do: "DELETE namespaces/${ns}-x", but: [message, "object*"], name: again}
+  - {do: "CREATE configmaps/c?dryRun=All", namespace: "${ns}-x", body: {}, until: {status: 403}, name: admission knows that it ends}
   - {do: CREATE configmaps/c, namespace: "${ns}-x", body: {}, name: nothing can be made in it}
   - {do: GET configmaps/b, namespace: "${ns}-x", until: {status: 404}}
   - {do: MERGE configmaps/a, namespace: "${ns}-x", body: {data: {k: v}}, at: [data], name: what is left may be changed}
   - {do: "GET namespaces/${ns}-x", at: [status.phase]}
   - {do: MERGE configmaps/a, namespace: "${ns}-x", body: {metadata: {finalizers: null}}, at: kind}
   - {do: "GET namespaces/${ns}-x", until: {status: 404}}
-  - {do: CREATE configmaps/d, namespace: "${ns}-x", body: {}, name: a namespace that is not there}
+  - {do: CREATE configmaps/d, namespace: "${ns}-x", body: {}, until: {status: 404}, name: a namespace that is not there}
   - {do: "CREATE namespaces/${ns}-x", body: {}, at: [status]}
   - {do: POST namespaces, body: {metadata: {name: "${item}"}}, each: [A, a.b, "a_b", xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx]}
   - {do: "MERGE namespaces/${ns}-x", body: {spec: {finalizers: []}}, at: [spec]}

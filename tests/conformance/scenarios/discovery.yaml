@@ -26,7 +26,7 @@ cases:
   steps:
   - {do: "GET /apis/${group}", until: {status: 200}}
   - {do: "GET /apis/${group}/v1", until: {status: 200}}
-  - {do: GET /apis, only: {path: groups, key: name, values: ["${group}"]}}
+  - {do: GET /apis, until: {says: "${group}"}, only: {path: groups, key: name, values: ["${group}"]}}
   - {do: "GET /openapi/v3/apis/${group}/v1", until: {status: 200}, at: [openapi]}
   - {do: "GET /openapi/v3/apis/${group}/v1", at: components.schemas, name: schemas of the kind, but: ["object io*"]}
   - {do: "GET /apis/${group}/v2"}

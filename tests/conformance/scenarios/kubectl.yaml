@@ -60,9 +60,11 @@ cases:
   - {kubectl: 'rollout restart deployment/web'}
   - {kubectl: 'rollout pause deployment/web'}
   - {kubectl: 'rollout resume deployment/web'}
-  - {kubectl: 'rollout status deployment/web --timeout=1s'}
-  - {kubectl: 'wait --for=condition=Available deployment/web --timeout=1s'}
-  - {kubectl: [wait, "--for=jsonpath={.spec.replicas}=3", deployment/web, --timeout=1s]}
+  - {do: GET deployments/web, save: {rv: metadata.resourceVersion}, at: kind}
+  - {do: "GET deployments/web?resourceVersion=${rv}", at: kind, name: the watch cache has it}
+  - {kubectl: 'rollout status deployment/web --timeout=3s'}
+  - {kubectl: 'wait --for=condition=Available deployment/web --timeout=3s'}
+  - {kubectl: [wait, "--for=jsonpath={.spec.replicas}=3", deployment/web, --timeout=30s]}
   - {kubectl: 'expose deployment web --port=80'}
   - {kubectl: 'get svc web'}
   - {kubectl: 'create job once --image=i -- true'}
@@ -118,6 +120,7 @@ cases:
   - {kubectl: 'create role r --verb=get --resource=configmaps'}
   - {kubectl: 'create rolebinding r --role=r --user=alice'}
   - {kubectl: 'describe role r'}
+  - {do: GET configmaps/kube-root-ca.crt, as: alice, until: {status: 200}, at: kind}
   - {kubectl: 'auth can-i get configmaps --as=alice'}
   - {kubectl: 'create serviceaccount robot'}
   - {kubectl: 'create token robot --duration=10m'}

@@ -20,6 +20,7 @@ cases:
   steps:
   - {do: CREATE configmaps/a, body: {}, save: {rv: metadata.resourceVersion}, at: kind}
   - {do: CREATE configmaps/b, body: {}, at: kind}
+  - {do: "GET configmaps/b?resourceVersion=0", until: {status: 200}, at: kind, name: the watch cache has it}
   - {do: "GET configmaps?resourceVersion=0&labelSelector=x", at: items}
   - {do: "GET configmaps?resourceVersion=${rv}&resourceVersionMatch=Exact", at: [items.0.metadata.name, items.1.metadata.name, items.2.metadata.name]}
   - {do: "GET configmaps?resourceVersion=${rv}&resourceVersionMatch=NotOlderThan", at: [items.0.metadata.name, items.1.metadata.name, items.2.metadata.name]}

@@ -51,7 +51,7 @@ cases:
     default: {patch: [{op: add, path: /spec, value: {a: from-hook, unknown: x}}]}
     invalid: {patch: [{op: add, path: /spec, value: {n: 9}}]}
     broken: {patch: [{op: remove, path: /none}]}
-    nopatch: {patch: []}
+    nopatch: {patch: [], warnings: [nopatch]}
     oddtype: {patch: [], patchType: MergePatch}
     name: {patch: [{op: replace, path: /metadata/name, value: other}]}
   steps:
@@ -70,19 +70,19 @@ cases:
   - {do: "JSON mutatingwebhookconfigurations/${ns}", body: [{op: replace, path: /webhooks/0/clientConfig/url, value: "${hook}/oddtype"}], at: kind}
   - {do: "CREATE things/x?dryRun=All", body: {}, until: {status: 201}, name: another type of patch}
   - {do: "JSON mutatingwebhookconfigurations/${ns}", body: [{op: replace, path: /webhooks/0/clientConfig/url, value: "${hook}/nopatch"}], at: kind}
-  - {do: "CREATE things/x?dryRun=All", body: {}, until: {status: 201}, name: an empty patch}
+  - {do: "CREATE things/x?dryRun=All", body: {}, until: {warns: nopatch}, name: an empty patch}
 - case: several webhooks, and asking again
   crd: {schema: {type: object, properties: {spec: {type: object, x-kubernetes-preserve-unknown-fields: true}}}}
   hooks:
     one: {patch: [{op: add, path: /spec/one, value: "1"}]}
     two: {patch: [{op: add, path: /spec/two, value: "2"}]}
-    see: {}
+    see: {warnings: [seen]}
     never: {allowed: false, message: first}
     nope: {allowed: false, message: second}
   steps:
   - {do: "CREATE mutatingwebhookconfigurations/${ns}", body: {webhooks: [{name: one.example.test, reinvocationPolicy: IfNeeded, clientConfig: {url: "${hook}/one", caBundle: "${ca}"}, rules: [{apiGroups: ["${group}"], apiVersions: ["*"], operations: ["*"], resources: [things]}], sideEffects: None, admissionReviewVersions: [v1]}, {name: two.example.test, clientConfig: {url: "${hook}/two", caBundle: "${ca}"}, rules: [{apiGroups: ["${group}"], apiVersions: ["*"], operations: ["*"], resources: [things]}], sideEffects: None, admissionReviewVersions: [v1]}]}, at: kind}
   - {do: "CREATE validatingwebhookconfigurations/${ns}", body: {webhooks: [{name: see.example.test, clientConfig: {url: "${hook}/see", caBundle: "${ca}"}, rules: [{apiGroups: ["${group}"], apiVersions: ["*"], operations: ["*"], resources: [things]}], sideEffects: None, admissionReviewVersions: [v1]}]}, at: kind}
-  - {do: "CREATE things/x?dryRun=All", body: {spec: {}}, until: {spec.two: "2"}, at: spec}
+  - {do: "CREATE things/x?dryRun=All", body: {spec: {}}, until: {spec.two: "2", warns: seen}, at: spec}
   - {hook: one, but: ["*"]}
   - {hook: two, but: ["*"]}
   - {hook: see, but: ["*"]}
@@ -126,7 +126,7 @@ cases:
   - {do: "CREATE things/x?dryRun=All", body: {}, until: {status: 500}, name: the hook answers 500}
   - {do: "MERGE validatingwebhookconfigurations/${ns}", body: &bad {webhooks: [{name: g.example.test, timeoutSeconds: 1, clientConfig: {url: "${hook}/slow", caBundle: "${ca}"}, rules: [{apiGroups: ["${group}"], apiVersions: [v1], operations: [CREATE], resources: [things]}], sideEffects: None, admissionReviewVersions: [v1]}]}, at: kind}
   - {do: "CREATE things/x?dryRun=All", body: {}, until: {says: g.example.test}, name: the hook is slow, but: [message, reason, details, "status"]}
-  - {do: "JSON validatingwebhookconfigurations/${ns}", body: [{op: replace, path: /webhooks/0/clientConfig/url, value: "${hook}/${item}"}, {op: replace, path: /webhooks/0/name, value: "${item}.example.test"}], at: kind, each: [nojson]}
+  - {do: "JSON validatingwebhookconfigurations/${ns}", body: [{op: replace, path: /webhooks/0/timeoutSeconds, value: 10}, {op: replace, path: /webhooks/0/clientConfig/url, value: "${hook}/${item}"}, {op: replace, path: /webhooks/0/name, value: "${item}.example.test"}], at: kind, each: [nojson]}
   - {do: "CREATE things/x?dryRun=All", body: {}, until: {status: 500, says: nojson.example.test}, name: the hook answers no JSON, but: [message, "cause messages*"]}
   - {do: "JSON validatingwebhookconfigurations/${ns}", body: [{op: replace, path: /webhooks/0/name, value: f1.example.test}, {op: replace, path: /webhooks/0/clientConfig/url, value: "${hook}/uid"}], at: kind}
   - {do: "CREATE things/x?dryRun=All", body: {}, until: {status: 500, says: f1.example.test}, name: the hook answers another uid, but: [message, "cause messages*"]}
