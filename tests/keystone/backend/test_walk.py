@@ -476,7 +476,7 @@ async def _live(here: Scene) -> JsonObject:
 
 
 @pytest.mark.parametrize(("why", "told"), [
-    ("backend a is served (first); mend it", "Keystone keystone left it out: backend a is served (first); mend it"),
+    ("backend a is served (first); mend it", "keystone.corp.conf is not mounted; Keystone keystone last said: backend a is served (first); mend it"),
     (left_out.domain_not_ready("corp"), "keystone.corp.conf is not mounted yet"),
 ])  # fmt: skip
 async def test_a_backend_that_its_keystone_leaves_out_says_why(here: Scene, why: str, told: str) -> None:

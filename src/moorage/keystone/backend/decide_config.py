@@ -48,11 +48,11 @@ def nobody_comes_first(seen: Seen) -> Answer:
 
 
 def keystone_takes_it(seen: Seen) -> Answer:
-    """What is right by itself may not go together with its siblings: the Keystone's word for that is passed on."""
+    """What is right by itself may not go together with its siblings: the Keystone's word for that is passed on, and may be a pass old."""
     if seen.mount.carries or seen.keystone is None:
         return None
     why = left_out.cause(seen.keystone.of_backends, seen.backend.key.name, seen.backend.spec.domain.name)
-    message = f"Keystone {seen.keystone.name} left it out: {why}{_still_open(seen)}"
+    message = f"{seen.file} is not mounted; Keystone {seen.keystone.name} last said: {why}{_still_open(seen)}"
     return Waiting("WaitingForProjection", message, after=POLL) if why else None
 
 
