@@ -277,3 +277,14 @@ def test_the_next_time_that_is_told_is_a_time_at_which_it_happens(
     if moment is not None:
         assert due(moment, then, spec, zone, Spacing()) == Rotate()
         assert due(moment - SECOND, then, spec, zone, Spacing()) != Rotate()
+
+
+@pytest.mark.parametrize(("least", "closes", "seconds"), [(3600, "1h", 60), (5, "1h", 5), (3600, "40s", 20)])
+def test_a_head_start_costs_neither_the_next_turn_nor_the_window(least: int, closes: str, seconds: int) -> None:
+    opens = datetime(2027, 1, 2, 3, tzinfo=UTC)
+    nightly = Rotation.model_validate({"enabled": True, "window": {"opens": "0 3 * * *", "closesAfter": closes}})
+    anchor, spacing = opens - timedelta(hours=9), Spacing(None, timedelta(seconds=least), behind=True)
+    waits = due(opens, anchor, nightly, UTC, spacing)
+    assert isinstance(waits, Deferred)
+    assert waits.until == opens + timedelta(seconds=seconds)
+    assert due(waits.until, anchor, nightly, UTC, spacing) == Rotate()

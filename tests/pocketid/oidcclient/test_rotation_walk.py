@@ -239,6 +239,15 @@ async def test_no_turn_is_kept_for_an_older_secret_that_is_not_due(here: Scene) 
     assert await secrets_after(here, "2027-01-03T03:00:00", "one") == [3, 1]
 
 
+@pytest.mark.case("PIDR9")
+async def test_an_anchor_that_is_set_back_wins_no_turn(here: Scene) -> None:
+    names = await neighbours(here, KEY.name, "two", rotation=BRIEFLY)
+    assert await secrets_after(here, "2027-01-02T03:00:00", *names) == [2, 1]
+    await annotated(here, **{ROTATED_AT: "2001-01-01T00:00:00Z"})
+    await here.settle()
+    assert await secrets_after(here, "2027-01-03T03:00:00", *names) == [2, 2]
+
+
 @pytest.mark.case("PIDR11", "PIDR12")
 async def test_the_time_of_the_instance_is_restored_and_never_goes_back(here: Scene) -> None:
     here.travel("2027-01-01T12:00:00")

@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from datetime import datetime
 
 from moorage.core import conditions
-from moorage.core.cron import EPOCH
-from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating, key_of
+from moorage.core.cron import EPOCH, moment
+from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating
 from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.instance.types import KIND as INSTANCE
@@ -56,17 +56,26 @@ def _rotations(world: World, instance: Key) -> Iterator[str | None]:
 
 def an_older_one_is_due(world: World, instance: Key, seen: Seen) -> bool:
     """Whether another client of the instance could rotate now, and has gone longer without. Else the same ones would fill every short window."""
-    own = anchor_of(seen.history.rotated_at, seen.client.metadata.creation_timestamp or "", seen.now)
-    others = (obj for obj in world.cache.list(KIND.resource) if bound_key(obj) == instance and key_of(obj) != seen.key)
-    return any(_comes_before(obj, own, seen) for obj in others if obj["spec"].get("clientSecretRotation"))
+    own = _renewed(world.cache.get(KIND.resource, seen.key) or {})
+    clients = (obj for obj in world.cache.list(KIND.resource) if bound_key(obj) == instance)
+    return any(_renewed(obj) < own and _is_due(obj, seen) for obj in clients if obj["spec"].get("clientSecretRotation"))
 
 
-def _comes_before(obj: JsonObject, own: datetime, seen: Seen) -> bool:
+def _renewed(obj: JsonObject) -> datetime:
+    """When Pocket-ID made the newest secret of a client. Not its anchor: whoever may annotate a Secret could set that back and take every turn."""
+    held = (obj.get("status") or {}).get("secrets")
+    return moment(held[-1]["created"] if held else None) or EPOCH
+
+
+def _is_due(obj: JsonObject, seen: Seen) -> bool:
     """Only a client that is Ready as it is declared now can be counted on to take its turn."""
     status, meta = obj["status"], obj["metadata"]
-    anchor = anchor_of(status.get("lastRotatedAt"), meta["creationTimestamp"], seen.now)
-    if anchor >= own or is_terminating(obj) or status.get("observedGeneration") != meta["generation"]:
+    if is_terminating(obj) or status.get("observedGeneration") != meta["generation"] or not conditions.is_ready(obj):
         return False
-    if not conditions.is_ready(obj) or mode_of(client := KIND.parse(obj)) is not Mode.OWN:
+    try:
+        client = KIND.parse(obj)
+    except ValueError:  # its own pass tells
         return False
-    return isinstance(due(seen.now, anchor, client.spec.client_secret_rotation, seen.settings.zone, Spacing()), Rotate)
+    anchor = anchor_of(client.status.last_rotated_at, meta["creationTimestamp"], seen.now)
+    verdict = due(seen.now, anchor, client.spec.client_secret_rotation, seen.settings.zone, Spacing())
+    return mode_of(client) is Mode.OWN and isinstance(verdict, Rotate)

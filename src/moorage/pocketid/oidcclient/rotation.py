@@ -131,21 +131,24 @@ def _judge(
     if window and not window.current(now):
         return _closed(now, window, missed=interval is None)
     if spacing.last is not None and now < (free := spacing.last + spacing.least):
-        text = "another client of the instance rotated; OIDCClientRotation.minSpacing has not passed yet"
-        return Deferred(Deferral.MIN_SPACING, window.first(free) if window else free, text)
+        return Deferred(Deferral.MIN_SPACING, window.first(free) if window else free, _SPACED)
     if spacing.behind and now < (kept := _kept_until(now, start, window, spacing)):
-        text = "an older secret of the instance is rotated first; OIDCClientRotation.minSpacing keeps the two apart"
-        return Deferred(Deferral.MIN_SPACING, kept, text)
+        return Deferred(Deferral.MIN_SPACING, kept, _SPACED)
     return Rotate()
 
 
+_SPACED: Final = "it is the turn of another client of the instance; OIDCClientRotation.minSpacing has not passed yet"
+"""One text for the whole wait, so that it is one event."""
+
+
 def _kept_until(now: datetime, start: datetime, window: Window | None, spacing: Spacing) -> datetime:
-    """The end of the head start, which begins when all gates are open and leaves half of what remains of a window."""
+    """The end of the head start. It begins when all gates are open, ends before the next turn, and leaves half of what remains of a window."""
     free = max(start, spacing.last + spacing.least) if spacing.last else start
+    longest = min(HEAD_START, spacing.least)
     if window is None or (opened := window.current(now)) is None:
-        return free + HEAD_START
+        return free + longest
     free = max(free, opened)
-    return free + min(HEAD_START, (opened + window.length - free) / 2)
+    return free + min(longest, (opened + window.length - free) / 2)
 
 
 def _trigger(anchor: datetime, interval: timedelta | None, window: Window | None) -> datetime | None:
