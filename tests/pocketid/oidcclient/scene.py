@@ -54,6 +54,7 @@ class Scene:
     url: str
     told: list[Event] = field(default_factory=list)
     ahead: timedelta = timedelta(0)
+    stopped: datetime | None = None
     spares: frozenset[str] = frozenset()
     """Secrets that stay valid although nothing declares it, since nobody can tell them from the stored one (seed 004, Client Secret)."""
 
@@ -61,7 +62,7 @@ class Scene:
 
     def now(self) -> datetime:
         """The time of the operator; the server's goes with it."""
-        return datetime.now(UTC) + self.ahead
+        return (self.stopped or datetime.now(UTC)) + self.ahead
 
     def later(self, **span: float) -> None:
         """Let time pass, for the operator and for the server; takes what timedelta takes."""
@@ -70,7 +71,8 @@ class Scene:
         self.fake.clock.offset += passed.total_seconds()
 
     def travel(self, to: str) -> None:
-        """Go to a moment in UTC, such as 2027-03-28T00:59:59."""
+        """Go to a moment in UTC, such as 2027-03-28T00:59:59. The operator's clock stands there, so that a slow pass crosses no edge."""
+        self.stopped = datetime.now(UTC)
         self.later(seconds=(datetime.fromisoformat(to).replace(tzinfo=UTC) - self.now()).total_seconds())
 
     # --- the operator's part

@@ -92,6 +92,21 @@ async def test_without_a_readable_time_the_interval_counts_from_the_creation(her
     await here.proven()
 
 
+@pytest.mark.case("PIDR8")
+async def test_a_wait_is_told_once_when_it_begins_and_not_of_a_new_secret(here: Scene) -> None:
+    """The resource is older than its interval when it gets its first secret."""
+    await here.make(clientSecretRotation=BOTH)
+    here.travel(f"{here.now().year + 2}-01-01T12:00:00")
+    counts = []
+    async with here.world() as world:
+        walk = Walk(ROOM, world, lambda _ref, event: here.told.append(event))
+        for hours in (0, 3, 1):
+            here.later(hours=hours)
+            await walk(KEY)
+            counts.append(sum(event.reason == "RotationDeferred" for event in here.told))
+    assert counts == [0, 1, 1]
+
+
 @pytest.mark.case("PIDR3", "PIDR8", "PIDR14")
 async def test_an_interval_that_is_over_waits_for_its_window(here: Scene) -> None:
     """Closed one second before the opening, open at it, closed at its end; each look while it waits is counted."""
@@ -100,7 +115,6 @@ async def test_an_interval_that_is_over_waits_for_its_window(here: Scene) -> Non
     before = deferred("window_closed")
     assert not await rotates(here, "2027-01-02T02:59:59")
     assert deferred("window_closed") > before
-    assert "RotationDeferred" in [event.reason for event in here.told]
     assert (await here.ready())[0] == "True/Reconciled"
     assert await rotates(here, "2027-01-02T03:00:01")
     await annotated(here, **{ROTATED_AT: "2027-01-02T01:00:00Z"})
