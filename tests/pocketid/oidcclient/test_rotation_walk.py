@@ -97,7 +97,7 @@ async def test_a_wait_is_told_once_when_it_begins_and_not_of_a_new_secret(here: 
     """The resource is older than its interval when it gets its first secret."""
     await here.make(clientSecretRotation=BOTH)
     here.travel(f"{here.now().year + 2}-01-01T12:00:00")
-    counts = []
+    counts, before = [], deferred("window_closed")
     async with here.world() as world:
         walk = Walk(ROOM, world, lambda _ref, event: here.told.append(event))
         for hours in (0, 3, 1):
@@ -105,6 +105,7 @@ async def test_a_wait_is_told_once_when_it_begins_and_not_of_a_new_secret(here: 
             await walk(KEY)
             counts.append(sum(event.reason == "RotationDeferred" for event in here.told))
     assert counts == [0, 1, 1]
+    assert deferred("window_closed") == before + 2
 
 
 @pytest.mark.case("PIDR3", "PIDR8", "PIDR14")

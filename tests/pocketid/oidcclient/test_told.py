@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 
 import pytest
 from prometheus_client import REGISTRY, generate_latest
@@ -31,15 +31,17 @@ def number(name: str, **labels: str) -> float | None:
 @pytest.mark.case("PIDR14", "PIDR15")
 async def test_rotations_are_counted_and_the_numbers_go_with_the_client(here: Scene) -> None:
     rotation = {"enabled": True, "interval": "1h", "window": {"opens": "0 0 1 1 *", "closesAfter": "5m"}}
+    here.travel("2027-06-01T12:00:00")
+    deferred = number("oidcclient_rotation_deferred_total", reason="window_closed") or 0
     await here.make(clientSecretRotation=rotation)
     await here.settle()
     before = number("oidcclient_secret_rotations_total", result="success", trigger="initial")
     assert before is not None
     assert before >= 1
-    then = (datetime.now(UTC) - timedelta(hours=2)).strftime("%Y-%m-%dT%H:%M:%SZ")
+    then = (here.now() - timedelta(hours=2)).strftime("%Y-%m-%dT%H:%M:%SZ")
     await here.client.patch(SECRETS, Key(NAMESPACE, SECRET), {"metadata": {"annotations": {ROTATED_AT: then}}})
     await here.once()
-    assert number("oidcclient_rotation_deferred_total", reason="window_closed") == 1
+    assert number("oidcclient_rotation_deferred_total", reason="window_closed") == deferred + 1
     assert number("oidcclient_rotation_enabled") == 1
     assert number("oidcclient_rotation_interval_seconds") == 3600
     assert number("oidcclient_secrets") == 1

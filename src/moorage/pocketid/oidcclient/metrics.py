@@ -17,7 +17,7 @@ from moorage.pocketid.metrics import PREFIX
 from moorage.runtime.series import Labels, Series
 
 from .powers import adopts
-from .rotation import Deferral, Deferred, happened, opening
+from .rotation import Deferral, happened, opening
 from .secrets import Retired, Trigger
 from .seen import Seen
 from .types import KIND
@@ -75,8 +75,8 @@ def observe(seen: Seen, *, ready: bool) -> None:
     if adopts(seen):
         shared.operated(KIND.kind, "adopted")
     _begin(_labels(key))
-    if seen.secrets is not None and isinstance(seen.secrets.rotation, Deferred):
-        DEFERRED.inc(_labels(key), seen.secrets.rotation.reason)
+    if seen.secrets is not None and (waits := seen.secrets.deferred):
+        DEFERRED.inc(_labels(key), waits.reason)
     for name, value in _values(seen).items():
         if value is None:
             _GAUGES[name].drop(_labels(key))

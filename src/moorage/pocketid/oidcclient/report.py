@@ -117,9 +117,9 @@ def _stayed(seen: Seen) -> list[Event]:
 
 
 def _deferred(seen: Seen) -> list[Event]:
-    """That a rotation is due and waits; a secret that this pass made for another cause has ended the wait."""
+    """That a rotation is due and waits."""
     match seen.secrets:
-        case Secrets(rotation=Deferred(reason, datetime(), message), made=None):
+        case Secrets(deferred=Deferred(reason, datetime(), message)):
             return [Event("Normal", "RotationDeferred", f"{message} ({reason})")]
     return []
 

@@ -16,7 +16,7 @@ from moorage.core.secret import SecretText
 from moorage.core.snapshot import Snapshot
 from moorage.pocketid.rest_types import ClientSecret
 
-from .rotation import NEVER, NotDue, Verdict
+from .rotation import NEVER, Deferred, NotDue, Verdict
 from .secrets import Made, Trigger, alive, resolve
 from .types import PocketIDOIDCClient
 
@@ -121,6 +121,12 @@ class Secrets(Snapshot):
     def beginning(self) -> ClientSecret | None:
         """The first secret with the value that is pushed again; None for a value that is not."""
         return (self.living(self.first) or self.living(self.marked)) if self.again else None
+
+    @property
+    def deferred(self) -> Deferred | None:
+        """The rotation that waits. A secret made in this pass for another cause has ended the wait, but mends no schedule."""
+        waits = self.rotation
+        return waits if isinstance(waits, Deferred) and (self.made is None or waits.until is None) else None
 
     def living(self, id: str) -> ClientSecret | None:
         """The secret of that id, if it authenticates."""
