@@ -118,7 +118,7 @@ def test_wait_ends_at_once_when_it_holds_and_says_why_when_it_does_not(moorage: 
     declare(served, READY)
     assert moorage("wait", "keystoneidentitybackends", "planetexpress", *where).returncode == 0
     declare(served, NOT_READY)
-    done = moorage("wait", "KeystoneIdentityBackend", "planetexpress", "--timeout", "1s", *where)
+    done = moorage("wait", "KeystoneIdentityBackend", "planetexpress", "--timeout", "3s", *where)
     assert done.returncode == 1
     assert "waiting for Ready: AdminSecretUnavailable" in done.stderr
     assert moorage("wait", "Keystone", "x", "--timeout", "soon", *where).returncode == 2

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -20,7 +21,14 @@ ADMIN_PASSWORD = "change-me-please"
 BIND_PASSWORD = "good-news-everyone"
 BACKEND = "planetexpress"
 READER = "cn=reader,dc=planetexpress,dc=com"
-QUICK: JsonObject = {"uwsgi": {"processes": 1}, "extraConfig": {"identity": {"password_hash_rounds": "4"}}}
+_IN_THREE_DAYS = f"0 0 * * {(datetime.now(UTC).isoweekday() + 3) % 7}"
+CALM: JsonObject = {
+    "trustFlush": {"schedule": _IN_THREE_DAYS},
+    "fernet": {"rotationSchedule": _IN_THREE_DAYS},
+    "credentialKeys": {"rotationSchedule": _IN_THREE_DAYS},
+}
+"""Over a Keystone's spec: nothing comes due while a test counts writes or Jobs, at a full hour or at the start of a Sunday."""
+QUICK: JsonObject = CALM | {"uwsgi": {"processes": 1}, "extraConfig": {"identity": {"password_hash_rounds": "4"}}}
 """Over a Keystone's spec, where neither is the point: one worker a pod to import Keystone, passwords hashed for a test, not against a thief."""
 
 

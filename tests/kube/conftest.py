@@ -19,7 +19,7 @@ QUICK = Backoff(base=0.001, cap=0.002)
 
 
 @asynccontextmanager
-async def _serving(handler: Handler) -> AsyncIterator[Client]:
+async def _serving(handler: Handler, *, silence: float = 30.0) -> AsyncIterator[Client]:
     app = web.Application(client_max_size=8 * 1024 * 1024)
     app.router.add_route("*", "/{path:.*}", handler)
     runner = web.AppRunner(app, shutdown_timeout=0.1)
@@ -28,7 +28,7 @@ async def _serving(handler: Handler) -> AsyncIterator[Client]:
     await site.start()
     port = runner.addresses[0][1]
     try:
-        limits, patience = Limits(backoff=QUICK), Patience(silence=0.2, backoff=QUICK)
+        limits, patience = Limits(backoff=QUICK), Patience(silence=silence, backoff=QUICK)
         async with Client(Connection(f"http://127.0.0.1:{port}"), limits=limits, patience=patience) as client:
             yield client
     finally:

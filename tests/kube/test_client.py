@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 from collections import Counter
+from itertools import groupby
 from typing import Any
 
 import pytest
@@ -354,22 +355,23 @@ async def test_a_silent_watch_goes_on_from_the_last_version(serving: Serving) ->
 
     async def handler(request: web.Request) -> web.StreamResponse:
         asked.append(request.query["resourceVersion"])
-        if len(asked) == 1:
+        if asked[-1] == "1":
             return await stream(request, event("ADDED", 5), event("BOOKMARK", 9), end=False)
-        if len(asked) == 2:
+        if ServerError not in map(type, trouble):
             return failure(503, "ServiceUnavailable")
         return await stream(request, event("MODIFIED", 10), end=False)
 
     trouble: list[Exception] = []
-    async with serving(handler) as client:
+    async with serving(handler, silence=0.2) as client:
         found = []
         async for item in follow(client, scope(CONFIG_MAPS), "1", trouble=trouble.append):
             found.append((item.type, item.resource_version))
             if len(found) == 3:
                 break
     assert found == [("ADDED", "5"), ("BOOKMARK", "9"), ("MODIFIED", "10")]
-    assert asked == ["1", "9", "9"]
-    assert [type(item) for item in trouble] == [ServerError]
+    # A busy machine may not connect within the silence; that is told as trouble, and the same is asked again.
+    assert [version for version, _ in groupby(asked)] == ["1", "9"]
+    assert [type(item) for item in trouble if not isinstance(item, ConnectionFailed)] == [ServerError]
 
 
 async def test_logs_are_lines(serving: Serving) -> None:

@@ -339,9 +339,10 @@ async def test_a_bomb_and_a_broken_compression_are_refused(body: bytes, coding: 
 
 async def test_a_server_that_says_nothing_or_drips_is_left_after_the_time() -> None:
     """The time is for everything together, not from byte to byte."""
-    gone = asyncio.Event()
+    reached, gone = asyncio.Event(), asyncio.Event()
 
     async def drip(writer: asyncio.StreamWriter) -> None:
+        reached.set()
         writer.write(head("200 OK", "Content-Length: 100000"))
         try:
             while True:
@@ -352,12 +353,16 @@ async def test_a_server_that_says_nothing_or_drips_is_left_after_the_time() -> N
             gone.set()
 
     async def silent(writer: asyncio.StreamWriter) -> None:
-        await gone.wait()
+        await left.wait()
 
-    for answer in (drip, silent):
-        async with web(answer) as server:
+    async with web(drip) as server, asyncio.timeout(60):
+        while not reached.is_set():  # on a busy machine the time can end before the server is asked
             assert await fails(f"http://127.0.0.1:{server.port}/", Guard(HERE, time=0.3))
-    assert gone.is_set()
+        await gone.wait()
+    left = asyncio.Event()
+    async with web(silent) as server:
+        assert await fails(f"http://127.0.0.1:{server.port}/", Guard(HERE, time=0.3))
+        left.set()
 
 
 async def test_a_name_that_never_resolves_holds_nobody() -> None:

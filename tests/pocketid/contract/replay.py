@@ -10,6 +10,7 @@ import base64
 import io
 import json
 import re
+import time
 import uuid
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
@@ -183,14 +184,19 @@ def _known(played: Replay, value: Any) -> Any:
     if isinstance(value, str) and re.fullmatch(r"<id\d+>", value):
         return played.names.values.setdefault(value, str(uuid.uuid4()))
     if isinstance(value, str) and value.startswith("<time "):
-        return _moment(played.line["case"], value)
+        return _moment(played, value)
     return played.names.filled(value)
 
 
-def _moment(case: str, shape: str) -> str:
+def _moment(played: Replay, shape: str) -> str:
+    """By the server's clock. That stands from a time in two seconds on, so that only a fact lets them pass."""
+    case, clock = played.line["case"], played.fake.clock
+    if "in 2 s" in case:
+        clock.stopped = time.time_ns()
+    now = datetime.fromtimestamp(clock.now() / 1e9, UTC)
     away = timedelta(days=-1) if "past" in case else timedelta(seconds=2) if "in 2 s" in case else timedelta(days=30)
     zone = timezone(timedelta(hours=2)) if "offset" in shape else UTC
-    text = (datetime.now(UTC) + away).astimezone(zone).replace(microsecond=123456 if "frac" in shape else 0).isoformat()
+    text = (now + away).astimezone(zone).replace(microsecond=123456 if "frac" in shape else 0).isoformat()
     return text.replace("+00:00", "Z")
 
 
