@@ -103,6 +103,13 @@ class Keycloak:
         async with aiohttp.ClientSession() as session, session.post(url, data=form, ssl=self.trust) as answer:
             return str((await answer.json())["access_token"])
 
+    async def is_active(self, realm: str, token: str, client: str) -> bool:
+        """By introspection. The first one after a start loads its classes, on a busy machine for longer than the sidecar waits."""
+        form = {"token": token, "client_id": client, "client_secret": f"{client}-secret"}
+        url = f"{self.issuer(realm)}/protocol/openid-connect/token/introspect"
+        async with aiohttp.ClientSession() as session, session.post(url, data=form, ssl=self.trust) as answer:
+            return bool((await answer.json())["active"])
+
     async def manage(self, method: str, path: str, body: Any = None) -> Any:
         """The administration API: `path` under /admin/realms."""
         form = {"grant_type": "password", "client_id": "admin-cli", "username": ADMIN, "password": ADMIN_PASSWORD}
@@ -210,6 +217,7 @@ def realm(name: str, people: Sequence[dict[str, Any]], clients: Sequence[dict[st
         "displayName": name.title(),
         "enabled": True,
         "sslRequired": "external",
+        "accessTokenLifespan": int(2 * PATIENCE),  # a token outlives the slowest restart
         "groups": [{"name": "eng"}, {"name": "ops"}],
         "users": list(people),
         "clients": list(clients),

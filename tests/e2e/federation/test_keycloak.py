@@ -138,6 +138,7 @@ async def test_while_keycloak_is_down_its_people_stay_out_and_everybody_else_get
         for name, person in people.items():
             assert (await person.open(site.websso(name))).token, name
         assert (await site.administrator_gets_in()).status == 201
+    assert await site.provider.is_active(ACME, token, "keystone")
     assert (await site.bearer(token)).status == 201
     for name in (ACME, BETA, CORP):
         assert await site.token_of(name)

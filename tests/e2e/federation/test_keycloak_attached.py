@@ -144,5 +144,6 @@ async def _down(on: Cloud, real: Real) -> None:
     for name in PROVIDERS:
         await on.ask_again(name, "up")
         await on.until(BACKEND, name, lambda obj: not obj["status"]["metadata"].get("stale"))
+    assert await real.provider.is_active(ACME, token, "keystone")
     assert (await real.bearer(token)).status == 201
     assert await on.revision() == before
