@@ -25,7 +25,7 @@ cases:
   - {do: CREATE rolebindings/a, body: {roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: a}, subjects: [{kind: User, name: u}, {kind: Group, name: g}, {kind: ServiceAccount, name: s, namespace: n}]}}
   - {do: CREATE endpoints/a, body: {subsets: [{addresses: [{ip: 10.9.0.5}, {ip: 10.9.0.6}], ports: [{port: 80}]}]}}
   - {do: CREATE events/a, body: {involvedObject: {kind: ConfigMap, name: x, namespace: "${ns}"}, reason: Done, message: All well, type: Normal, count: 3, firstTimestamp: "2020-01-01T00:00:00Z", lastTimestamp: "2020-01-01T00:00:00Z", source: {component: test}}}
-  - {do: "GET ${item}", headers: {Accept: &t "application/json;as=Table;v=v1;g=meta.k8s.io"}, each: [configmaps, secrets, services, serviceaccounts, persistentvolumeclaims, deployments, replicasets, pods, jobs, cronjobs, leases, poddisruptionbudgets, networkpolicies, roles, rolebindings, endpoints, events]}
+  - {do: "GET ${item}", headers: {Accept: &t "application/json;as=Table;v=v1;g=meta.k8s.io"}, each: [configmaps, secrets, services, serviceaccounts, persistentvolumeclaims, deployments, replicasets, pods, jobs, cronjobs, leases, poddisruptionbudgets, networkpolicies, roles, rolebindings, endpoints, "events?fieldSelector=involvedObject.kind=ConfigMap"]}  # kube-apiserver tells of a Service by itself, when it sees it before its IPAddress
   - {do: "GET ${item}", headers: {Accept: *t}, at: [columnDefinitions], each: [namespaces, clusterroles, clusterrolebindings, customresourcedefinitions, validatingwebhookconfigurations, mutatingwebhookconfigurations]}
   - {do: GET configmaps/a, headers: {Accept: *t}}
   - {do: "GET configmaps?includeObject=${item}", name: "includeObject ${item}", headers: {Accept: *t}, each: [None, Metadata, Object, Odd]}
