@@ -52,7 +52,8 @@ class Watcher:
         opened.set()
         try:
             while len(self.names) < count:
-                size = int(await asyncio.wait_for(reader.readline(), 60), 16)
+                async with asyncio.timeout(60):
+                    size = int(await reader.readline(), 16)
                 if not size:
                     break
                 self.take(await reader.readexactly(size))

@@ -187,7 +187,8 @@ async def test_sizes_are_limited(client: Client) -> None:
     """A body over 3 MiB and an object over 1.5 MiB are 413, ConfigMap data over 1 MiB is 422."""
     assert (await client.ask("POST", CONFIG_MAPS, config_map("a", k="x" * (3 * 1024 * 1024)))).status == 413
     assert (await client.ask("POST", CONFIG_MAPS, config_map("a", k="x" * (1024 * 1024 + 1)))).status == 422
-    assert (await asyncio.wait_for(client.ask("GET", CONFIG_MAPS), 10)).status == 200
+    async with asyncio.timeout(10):
+        assert (await client.ask("GET", CONFIG_MAPS)).status == 200
 
 
 async def test_one_user_holds_so_many_watches_and_no_more(client: Client) -> None:

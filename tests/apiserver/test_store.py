@@ -245,7 +245,8 @@ async def test_a_writer_that_goes_away_leaves_its_write_and_the_turn_of_others(h
     await asyncio.sleep(0)
     first.cancel()
     third.cancel()
-    entry = await asyncio.wait_for(second, 30)
+    async with asyncio.timeout(30):
+        entry = await second
     assert entry is not None
     assert hub.get("things", "a") is entry
     await hub.write("things", "a", thing("a"), entry.rev)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import pytest
 
@@ -131,3 +131,26 @@ async def test_a_foreign_clock_is_not_trusted(client: Client) -> None:
     assert not await second.attempt()
     clock.now += 0.1
     assert await second.attempt()
+
+
+@pytest.mark.parametrize("turns", range(4))
+async def test_a_stop_in_the_moment_of_a_renewal_is_not_lost(client: Client, turns: int) -> None:
+    """Else a process that works no more would keep the Lease, and no other could begin."""
+    election = Election(client, LEASE, "first", replace(TERMS, retry=0), clock=Clock())
+    assert await election.attempt()
+    answer, asked = asyncio.Event(), asyncio.Event()
+
+    async def renewed() -> bool:
+        assert not holding.cancelling(), "renewed after the stop"
+        asked.set()
+        return await answer.wait()
+
+    election._claim = renewed  # type: ignore[method-assign]
+    holding = asyncio.create_task(election.hold())
+    await asked.wait()
+    answer.set()
+    for _ in range(turns):
+        await asyncio.sleep(0)
+    holding.cancel()
+    with pytest.raises(asyncio.CancelledError):
+        await holding

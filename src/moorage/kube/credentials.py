@@ -180,7 +180,8 @@ class ExecPlugin:
 
 async def _output_of(process: asyncio.subprocess.Process, spec: ExecSpec) -> bytes:
     try:
-        output, _ = await asyncio.wait_for(process.communicate(), spec.timeout)
+        async with asyncio.timeout(spec.timeout):
+            output, _ = await process.communicate()
     except TimeoutError as error:
         raise WireError(spec.command, f"the credential plugin gave no answer in {spec.timeout:g}s") from error
     finally:

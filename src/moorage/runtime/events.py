@@ -114,7 +114,8 @@ class Recorder:
     async def drain(self, seconds: float = 5.0) -> None:
         """Wait until all that was told is written, at most `seconds`."""
         try:
-            await asyncio.wait_for(self._idle.wait(), seconds)
+            async with asyncio.timeout(seconds):
+                await self._idle.wait()
         except TimeoutError:
             _log.warning("events were not written", waiting=len(self._waiting))
 

@@ -99,7 +99,8 @@ class Election:
             if left <= 0:
                 break
             try:
-                await asyncio.wait_for(self.attempt(), left)
+                async with asyncio.timeout(left):
+                    await self.attempt()
             except TimeoutError:
                 break
         self._until = float("-inf")

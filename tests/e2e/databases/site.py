@@ -92,7 +92,8 @@ async def load(clients: dict[str, Callable[[], Awaitable[Login]]]) -> AsyncItera
             next_one = clock() + PACE
             noted.note(name, await client(), 201)
             with contextlib.suppress(TimeoutError):
-                await asyncio.wait_for(ended.wait(), next_one - clock())
+                async with asyncio.timeout(next_one - clock()):
+                    await ended.wait()
 
     tasks = [asyncio.create_task(loop(name, client)) for name, client in clients.items()]
     try:

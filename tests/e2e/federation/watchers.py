@@ -49,7 +49,8 @@ async def watching(question: Callable[[], Awaitable[str]], pace: float = PACE) -
                     waiting.add(task)
                     task.add_done_callback(waiting.discard)
                 with contextlib.suppress(TimeoutError):
-                    await asyncio.wait_for(over.wait(), pace)
+                    async with asyncio.timeout(pace):
+                        await over.wait()
 
     task = asyncio.create_task(ask())
     try:

@@ -223,7 +223,8 @@ async def until(world: World, rt: ResourceType, holds: Any) -> None:
     try:
         while not holds():
             changed.clear()
-            await asyncio.wait_for(changed.wait(), 30)
+            async with asyncio.timeout(30):
+                await changed.wait()
     finally:
         end()
 

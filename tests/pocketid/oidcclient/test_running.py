@@ -232,7 +232,8 @@ async def test_one_that_would_come_first_does_not_take_what_another_is_making(
     gate = here.fake.faults.add("hold", method="POST", path="/api/oidc/clients")
     async with running(here) as hours:
         await here.make("second", **spec)
-        await asyncio.wait_for(gate.reached.wait(), 30)
+        async with asyncio.timeout(30):
+            await gate.reached.wait()
         await here.make("first", **spec)
         async with asyncio.timeout(30):
             while (await here.ready("first"))[0] != "False/Conflict":  # noqa: ASYNC110  a status tells nobody
@@ -257,7 +258,8 @@ async def test_a_namespace_that_goes_while_a_secret_is_made_keeps_no_client_and_
         body = resource(KIND, "app", {"callbackUrls": [CALLBACK]})
         body["metadata"]["namespace"] = leaving
         await here.client.create(KIND.resource, body)
-        await asyncio.wait_for(gate.reached.wait(), 30)
+        async with asyncio.timeout(30):
+            await gate.reached.wait()
         await here.client.delete(NAMESPACES, Key("", leaving))
         gate.release()
         await hours.run(10)

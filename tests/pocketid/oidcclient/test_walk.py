@@ -50,7 +50,8 @@ async def test_when_the_old_secret_is_retired_the_new_one_is_stored(here: Scene)
     await here.annotate(regenerate_client_secret="true")
     async with asyncio.TaskGroup() as group:
         group.create_task(here.settle())
-        await asyncio.wait_for(gate.reached.wait(), 30)
+        async with asyncio.timeout(30):
+            await gate.reached.wait()
         assert await here.proven() != old
         assert await here.login(id, old) == 200
         gate.release()
