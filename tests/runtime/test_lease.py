@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 
 import pytest
 
-from moorage.core.meta import Key
+from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.kube.client import Client
 from moorage.kube.errors import ConnectionFailed
 from moorage.kube.resources import CONFIG_MAPS, LEASES
@@ -108,6 +108,24 @@ async def test_released_leadership_is_taken_at_once(client: Client) -> None:
     await first.release()
     assert not first.leading
     assert await second.attempt()
+
+
+@pytest.mark.parametrize(("writer", "holder"), [("first", ""), ("second", "second")])
+async def test_a_release_outlasts_a_late_renewal_and_spares_a_successor(
+    client: Client, monkeypatch: pytest.MonkeyPatch, writer: str, holder: str
+) -> None:
+    """The Lease is written between the look at it and the release."""
+    election = candidate(client, "first", Clock())
+    assert await election.attempt()
+
+    async def overtaken(rt: ResourceType, lease: JsonObject) -> JsonObject:
+        monkeypatch.undo()
+        await client.patch(rt, LEASE, {"spec": {"holderIdentity": writer, "renewTime": "2020-01-01T00:00:00.000000Z"}})
+        return await client.replace(rt, lease)
+
+    monkeypatch.setattr(client, "replace", overtaken)
+    await election.release()
+    assert (await client.get(LEASES, LEASE))["spec"].get("holderIdentity", "") == holder
 
 
 async def test_two_candidates_that_start_together_give_one_leader(client: Client) -> None:

@@ -112,16 +112,18 @@ class Election:
             return
         self._until = float("-inf")
         try:
-            lease = await self.client.get(LEASES, self.key)
-            if lease["spec"].get("holderIdentity") == self.identity:
-                lease["spec"] |= {
-                    "holderIdentity": "",
-                    "leaseDurationSeconds": 1,
-                    "renewTime": _micro(datetime.now(UTC)),
-                }
-                await self.client.replace(LEASES, lease)
+            try:
+                await self._vacate()
+            except Conflict:  # with our last renewal: it was cut short here, and the server stored it all the same
+                await self._vacate()
         except MoorageError as error:
             _log.warning("the lease was not released", lease=str(self.key), error=str(error))
+
+    async def _vacate(self) -> None:
+        lease = await self.client.get(LEASES, self.key)
+        if lease["spec"].get("holderIdentity") == self.identity:
+            lease["spec"] |= {"holderIdentity": "", "leaseDurationSeconds": 1, "renewTime": _micro(datetime.now(UTC))}
+            await self.client.replace(LEASES, lease)
 
     async def attempt(self) -> bool:
         """Try once to take or renew the claim; whether we lead now. Failures of the server are logged."""
