@@ -20,8 +20,9 @@ from moorage.runtime.room import Event
 from moorage.runtime.world import World
 
 from . import metrics
+from .decide_turn import an_older_one_is_due
 from .lookups import Absent
-from .observe_secrets import an_older_one_is_due, confirm_stored, last_rotation
+from .observe_secrets import clients_of, confirm_stored, last_rotation
 from .plans import (
     AcceptRequest,
     ChangeSecrets,
@@ -88,7 +89,7 @@ async def _in_turn(world: World, seen: Seen) -> Seen:
     await world.turns.take((INSTANCE.resource, instance.key))
     seen = seen.after(now=world.now())  # the window may have closed meanwhile
     last = last_rotation(world, instance.key, seen.now)
-    rotation = rotation_of(seen, seen.history, last, behind=an_older_one_is_due(world, instance.key, seen))
+    rotation = rotation_of(seen, seen.history, last, behind=an_older_one_is_due(seen, clients_of(world, instance.key)))
     return seen.after(secrets=secrets.after(rotation=rotation))
 
 
