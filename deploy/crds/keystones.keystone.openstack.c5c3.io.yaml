@@ -853,6 +853,29 @@ spec:
               upgradePhase:
                 type: string
                 description: Phase of an upgrade; RollingUpdate while pods are replaced.
+              skippedBackends:
+                type: array
+                items:
+                  type: object
+                  description: An identity backend that is left out until a person mends it, or a sibling.
+                  properties:
+                    name:
+                      type: string
+                      description: Name of the KeystoneIdentityBackend.
+                    observedGeneration:
+                      type: integer
+                      format: int64
+                      description: Its metadata.generation that was looked at.
+                    message:
+                      type: string
+                      description: Why it is left out.
+                      maxLength: 1024
+                  required:
+                  - name
+                  - observedGeneration
+                  - message
+                description: Identity backends that are left out for a fault; not those that only wait.
+                maxItems: 200
         required:
         - spec
     subresources:

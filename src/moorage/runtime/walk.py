@@ -87,8 +87,8 @@ class Walk:
             await self._without_finalizer(obj)
             return Done()
         report = self.room.report(seen, answer)
-        warnings = await self._write_status(obj, report)
-        self._announce(obj, (*report.events, *(warnings or ())), changed=warnings is not None or writes.count > 0)
+        patch, stored = await self._write_status(obj, report)
+        self._announce(obj, (*report.events, *self._outdated(patch, stored)), changed=bool(patch) or writes.count > 0)
         return answer
 
     async def _rounds(self, world: World, seen: Seen) -> tuple[Outcome | Released, Seen]:
@@ -147,8 +147,8 @@ class Walk:
 
     # --- status
 
-    async def _write_status(self, obj: JsonObject, report: Report) -> tuple[Event, ...] | None:
-        """One merge patch with what differs, and what its answer gives to tell; or no request, and None.
+    async def _write_status(self, obj: JsonObject, report: Report) -> tuple[JsonObject, JsonObject]:
+        """One merge patch with what differs, or no request. Answers the patch and the status that came of it; both empty without one.
 
         It is guarded by resourceVersion: the status subresource takes no other precondition, and an object that was made
         anew under the same name must not get this status. When somebody else wrote meanwhile, it is computed again on
@@ -159,10 +159,10 @@ class Walk:
         live: JsonObject | None = self.world.cache.get(rt, key) or obj
         for _ in range(4):
             if live is None or live["metadata"].get("uid") != uid:
-                return None
+                return {}, {}
             patch = merge_patch(live.get("status") or {}, wanted_status(live, report, generation, now))
             if not patch:
-                return None
+                return {}, {}
             body = {"metadata": {"resourceVersion": live["metadata"].get("resourceVersion")}, "status": patch}
             try:
                 answer = await self.world.patch(rt, key, body, subresource="status")
@@ -170,12 +170,12 @@ class Walk:
                 refused = error
                 live = await self.world.refresh(rt, key)
             else:
-                return self._outdated(patch, answer)
+                return patch, answer.get("status") or {}
         raise refused
 
-    def _outdated(self, patch: JsonObject, answer: JsonObject) -> tuple[Event, ...]:
+    def _outdated(self, patch: JsonObject, stored: JsonObject) -> tuple[Event, ...]:
         """A server drops what the CRD of an older version does not know, and the next pass lacks it. Helm upgrades no CRD."""
-        lost = ", ".join(sorted(set(pruned(patch, answer.get("status") or {}, "status"))))
+        lost = ", ".join(sorted(set(pruned(patch, stored, "status"))))
         if not lost:
             return ()
         crd = f"{self.room.kind.plural}.{self.room.kind.group}"

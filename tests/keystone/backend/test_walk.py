@@ -14,7 +14,6 @@ from tests.crashpoints import Fence, every_crash_point, passes
 
 from moorage.core.meta import JsonObject, Key, Ref, owner_reference
 from moorage.core.outcome import Done, Failed, Waiting
-from moorage.keystone import left_out
 from moorage.keystone.backend import ROOM
 from moorage.keystone.backend.seen import domain_id_of
 from moorage.keystone.backend.types import FINALIZER
@@ -475,16 +474,16 @@ async def _live(here: Scene) -> JsonObject:
     return await here.stored() or {"metadata": {"deletionTimestamp": "gone"}}
 
 
-@pytest.mark.parametrize(("why", "told"), [
-    ("backend a is served (first); mend it", "keystone.corp.conf is not mounted; Keystone keystone last said: backend a is served (first); mend it"),
-    (left_out.domain_not_ready("corp"), "keystone.corp.conf is not mounted yet"),
+@pytest.mark.parametrize(("generation", "told"), [
+    (2, "keystone.corp.conf is not mounted; Keystone keystone last said: its own :-("),
+    (1, "keystone.corp.conf is not mounted yet"),
 ])  # fmt: skip
-async def test_a_backend_that_its_keystone_leaves_out_says_why(here: Scene, why: str, told: str) -> None:
-    """Its own cause, none of a sibling's; and not what it knows better itself."""
+async def test_a_backend_that_its_keystone_leaves_out_says_why(here: Scene, generation: int, told: str) -> None:
+    """Its own cause, none that a sibling's text makes up; and none of before it was mended."""
     await here.backend()
-    entries = [(f"a-{KEY.name}", "one"), (KEY.name, why), (f"{KEY.name}-b", "another")]
-    message = "Waiting for identity backends: " + "; ".join(left_out.entry(*item) for item in entries)
-    stored = (await here.client.get(KEYSTONE.resource, KEYSTONE_KEY))["status"]["conditions"]
-    stored.append(stored[0] | {"type": "IdentityBackendsReady", "status": "False", "message": message})
-    await here.client.patch(KEYSTONE.resource, KEYSTONE_KEY, {"status": {"conditions": stored}}, subresource="status")
+    await here.client.patch(ROOM.kind.resource, KEY, {"spec": {"ldap": {"url": "ldap://mended"}}})
+    causes = {"a": f"one); {KEY.name} (forged", KEY.name: "its own :-("}
+    skipped = [{"name": name, "observedGeneration": generation, "message": why} for name, why in causes.items()]
+    status = {"status": {"skippedBackends": skipped}}
+    await here.client.patch(KEYSTONE.resource, KEYSTONE_KEY, status, subresource="status")
     assert await settle(here) == Waiting("WaitingForProjection", told, after=15.0)

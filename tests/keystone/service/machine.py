@@ -19,6 +19,7 @@ from typing import Any
 from aiohttp import web
 from aiohttp.abc import AbstractResolver, ResolveResult
 from tests.crashpoints import Fence, cached_world, passes
+from tests.e2e.example import CALM
 from tests.keystone.service import given
 from tests.real.furnished import furnished
 
@@ -251,7 +252,7 @@ async def machine(
     async with _at(client, namespace) as found:
         for item in given.BROUGHT:
             await found.put(SECRET, given.secret(item["name"], item["data"]))
-        wire = KIND.to_wire(given.keystone(spec))
+        wire = KIND.to_wire(given.keystone(CALM | (spec or {})))
         wire["metadata"] = {"name": "keystone", "finalizers": list(finalizers)}
         await found.put(KIND.resource, wire)
         yield found

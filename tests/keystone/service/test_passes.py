@@ -423,3 +423,15 @@ async def test_a_newcomer_that_speaks_tls_evicts_no_backend_that_trusts_in_its_o
         await m.drive()
     assert list(await secret_data(m, await domains_secret(m) or "")) == ["keystone.corp.conf"]
     assert any("backend corp is served already" in event.message for event in m.told)
+
+
+async def test_a_backend_is_listed_as_skipped_until_its_fault_is_mended(m: Machine) -> None:
+    await attach(m, name="waiting", domain="waiting", ready=False)
+    await attach(m, name="broken", domain="broken", bind="nowhere")
+    await m.drive()
+    [skipped] = (await m.keystone())["status"]["skippedBackends"]
+    assert (skipped["name"], skipped["observedGeneration"]) == ("broken", 1)
+    assert "nowhere" in skipped["message"]
+    await m.put(SECRET, given.secret("nowhere", {"username": "cn=reader", "password": "found"}))
+    await m.drive()
+    assert "skippedBackends" not in (await m.keystone())["status"]

@@ -8,7 +8,6 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.outcome import Waiting
-from moorage.keystone import left_out
 
 from .render import Fault
 from .rule import POLL, Answer, Rule, first_answer
@@ -49,11 +48,10 @@ def nobody_comes_first(seen: Seen) -> Answer:
 
 def keystone_takes_it(seen: Seen) -> Answer:
     """What is right by itself may not go together with its siblings: the Keystone's word for that is passed on, and may be a pass old."""
-    if seen.mount.carries or seen.keystone is None:
+    if seen.mount.carries or seen.keystone is None or not seen.keystone.skips:
         return None
-    why = left_out.cause(seen.keystone.of_backends, seen.backend.key.name, seen.backend.spec.domain.name)
-    message = f"{seen.file} is not mounted; Keystone {seen.keystone.name} last said: {why}{_still_open(seen)}"
-    return Waiting("WaitingForProjection", message, after=POLL) if why else None
+    said = f"Keystone {seen.keystone.name} last said: {seen.keystone.skips}"
+    return Waiting("WaitingForProjection", f"{seen.file} is not mounted; {said}{_still_open(seen)}", after=POLL)
 
 
 def configuration_is_mounted(seen: Seen) -> Answer:

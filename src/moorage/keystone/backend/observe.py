@@ -15,7 +15,7 @@ from urllib.parse import urlsplit
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
-from moorage.core.meta import Key, is_terminating
+from moorage.core.meta import JsonObject, Key, is_terminating
 from moorage.core.secret import SecretText
 from moorage.keystone.addresses import internal_endpoint
 from moorage.keystone.identity import Identity, IdentityError, Login
@@ -107,7 +107,6 @@ def _keystone(world: World, backend: KeystoneIdentityBackend) -> KeystoneFacts |
     stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
     usable, why = _usable(stored)
     ready, bootstrapped = (conditions.find(stored, type_) for type_ in (READY, "BootstrapReady"))
-    backends = conditions.find(stored, "IdentityBackendsReady")
     return KeystoneFacts(
         name=name,
         terminating=is_terminating(obj),
@@ -118,8 +117,14 @@ def _keystone(world: World, backend: KeystoneIdentityBackend) -> KeystoneFacts |
         sidecar=bool((obj["spec"].get("federation") or {}).get("proxyImage")),
         trouble=ready.message if ready and not ready.is_true else "",
         bootstrapped_at=bootstrapped.last_transition_time if bootstrapped else "",
-        of_backends=backends.message if backends else "",
+        skips=_skips(obj, backend),
     )
+
+
+def _skips(keystone: JsonObject, backend: KeystoneIdentityBackend) -> str:
+    ours = backend.metadata.name, backend.metadata.generation
+    skipped = (keystone.get("status") or {}).get("skippedBackends") or ()
+    return next((item["message"] for item in skipped if (item["name"], item["observedGeneration"]) == ours), "")
 
 
 def _usable(stored: Sequence[Condition]) -> tuple[bool, str]:

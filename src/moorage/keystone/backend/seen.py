@@ -35,7 +35,7 @@ class KeystoneFacts:
     Args:
         sidecar: it declares an image for the sidecar.
         trouble: why it is not Ready, in its own words.
-        of_backends: the message of its condition IdentityBackendsReady.
+        skips: why it leaves this backend out, as it is declared now; "" when it does not say.
     """
 
     name: str
@@ -47,7 +47,7 @@ class KeystoneFacts:
     sidecar: bool = True
     trouble: str = ""
     bootstrapped_at: str = ""
-    of_backends: str = ""
+    skips: str = ""
 
 
 @dataclass(frozen=True, slots=True)

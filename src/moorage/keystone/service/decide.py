@@ -16,7 +16,6 @@ from typing import Final, TypeAlias
 from moorage.core.conditions import find
 from moorage.core.meta import is_terminating
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
-from moorage.keystone import left_out
 from moorage.keystone.addresses import PORT, SAML_SUFFIX
 from moorage.runtime.projection import rolled_out
 
@@ -146,7 +145,7 @@ def _forwards(seen: Seen) -> bool:
 
 def waiting_for(seen: Seen) -> str:
     """The sentence that names every backend that is left out, and why."""
-    reasons = [left_out.entry(left.name, left.why) for left in seen.wanted.left]
+    reasons = [str(left) for left in seen.wanted.left]
     return f"Waiting for identity backends: {_listed(reasons, '; ')}"
 
 

@@ -13,7 +13,6 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.keystone import left_out
 from moorage.keystone.backend.authorities import readable
 from moorage.keystone.backend.ldap import CA_SUFFIX
 from moorage.keystone.backend.ldap_trust import is_proven, is_secured, own_trust, trusts_the_system
@@ -36,6 +35,9 @@ class Left:
     why: str
     fault: bool = False
     reason: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.name} ({self.why})"
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,7 +187,7 @@ def _one(item: Attached, clashes: Mapping[str, str]) -> Mapping[str, bytes] | Le
     if why := clashes.get(item.name):
         return Left(item.name, why, fault=True)
     if not item.domain_ready:
-        return Left(item.name, left_out.domain_not_ready(item.domain))
+        return Left(item.name, f'domain "{item.domain}" is not ready')
     found = project(item.backend, item.materials)
     if isinstance(found, Fault):
         return Left(item.name, found.message, fault=not found.pending, reason=found.reason)

@@ -11,7 +11,6 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, TypeAlias
 
-from moorage.keystone import left_out
 from moorage.keystone.backend import federation as backend_federation
 from moorage.keystone.backend import saml
 from moorage.keystone.backend.authorities import certificates
@@ -147,7 +146,7 @@ def _one(item: Attached, clashes: Mapping[str, str], ground: Ground) -> Projecte
     if why := clashes.get(item.name):
         return Left(item.name, why, fault=True)
     if not item.domain_ready:
-        return Left(item.name, left_out.domain_not_ready(item.domain))
+        return Left(item.name, f'domain "{item.domain}" is not ready')
     if not ground.image:
         why = "spec.federation.proxyImage of the Keystone is not set"
         if ground.running and _open(item):

@@ -14,7 +14,6 @@ from moorage.core import conditions
 from moorage.core.conditions import Condition, false, find, true
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Failed, Outcome
-from moorage.keystone import left_out
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.room import Event, Report
 
@@ -24,6 +23,7 @@ from .met import Met
 from .plan import Plan
 from .seen import DEPLOYMENT, Seen
 from .troubles import API
+from .types import LONGEST_CAUSE, MOST_SKIPPED
 
 REQUIRED: Final = (
     "SecretsReady", "FernetKeysReady", "CredentialKeysReady", "NetworkPolicyReady", "DatabaseReady",
@@ -154,7 +154,18 @@ def _status(seen: Seen) -> JsonObject:
         "installedRelease": installed,
         "targetRelease": target if rolling else None,
         "upgradePhase": "RollingUpdate" if rolling and current else None,
+        "skippedBackends": _skipped(seen) or None,
     }
+
+
+def _skipped(seen: Seen) -> list[JsonObject]:
+    """For the backends to read: only their Keystone sees that their trust or their sizes do not go together."""
+    generations = {item.name: item.backend.metadata.generation for item in seen.inputs.backends}
+    return [
+        {"name": left.name, "observedGeneration": generations[left.name], "message": left.why[:LONGEST_CAUSE]}
+        for left in seen.wanted.left
+        if left.fault
+    ][:MOST_SKIPPED]
 
 
 def _runs_wanted_image(seen: Seen, live: JsonObject | None) -> bool:
@@ -170,7 +181,7 @@ def _backend_events(seen: Seen) -> Iterator[Event]:
     said = before.message if before else ""
     for left in seen.wanted.left[:SHOWN]:
         own = left.reason if left.reason in EVENTS else ""
-        if (left.fault or own) and left_out.entry(left.name, left.why) not in said:
+        if (left.fault or own) and str(left) not in said:
             yield Event(
                 "Warning", own or "IdentityBackendSkipped", f"identity backend {left.name} is skipped: {left.why}"
             )

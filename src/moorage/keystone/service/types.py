@@ -17,6 +17,9 @@ from . import blocks, blocks_access
 
 GROUP: Final = "keystone.openstack.c5c3.io"
 VERSION: Final = "v1alpha1"
+MOST_SKIPPED: Final = 200
+LONGEST_CAUSE: Final = 1024
+"""Entries of `status.skippedBackends`, and characters of each message: whatever backends declare, the status can be stored."""
 
 _ONE_REPLICA = (
     "!has(self.database.embedded) || !has(self.deployment) || !has(self.deployment.replicas)"
@@ -77,6 +80,14 @@ class KeystoneSpec(Model):
         return self.pods.replicas or (1 if self.database.embedded is not None else 3)
 
 
+class SkippedBackend(Model):
+    """An identity backend that is left out until a person mends it, or a sibling."""
+
+    name: str = field(doc="Name of the KeystoneIdentityBackend.")
+    observed_generation: int = field(doc="Its metadata.generation that was looked at.", format="int64")
+    message: str = field(doc="Why it is left out.", max_length=LONGEST_CAUSE)
+
+
 class KeystoneStatus(Model):
     """What is."""
 
@@ -86,6 +97,12 @@ class KeystoneStatus(Model):
     installed_release: str | None = field(None, doc="Release that serves.")
     target_release: str | None = field(None, doc="Release that is being rolled out.")
     upgrade_phase: str | None = field(None, doc="Phase of an upgrade; RollingUpdate while pods are replaced.")
+    skipped_backends: tuple[SkippedBackend, ...] = field(
+        (),
+        doc="Identity backends that are left out for a fault; not those that only wait.",
+        max_items=MOST_SKIPPED,
+        default_in_schema=False,
+    )
 
 
 class Keystone(Resource):

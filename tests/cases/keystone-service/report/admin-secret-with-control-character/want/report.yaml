@@ -16,5 +16,6 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends: null
 events:
 - 'Warning AdminSecretInvalid: Secret "keystone-admin", key "password": holds a control character'

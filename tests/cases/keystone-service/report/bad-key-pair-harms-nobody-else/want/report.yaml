@@ -18,6 +18,10 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends:
+  - name: corp
+    observedGeneration: 1
+    message: 'key pair Secret brought: tls.crt is no PEM certificate; put a PEM certificate and its RSA key there'
 events:
 - 'Warning IdentityBackendSkipped: identity backend corp is skipped: key pair Secret brought: tls.crt is no PEM certificate; put a PEM certificate and its
   RSA key there'

@@ -16,5 +16,9 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends:
+  - name: acme
+    observedGeneration: 1
+    message: client Secret nowhere does not exist
 events:
 - 'Warning IdentityBackendSkipped: identity backend acme is skipped: client Secret nowhere does not exist'

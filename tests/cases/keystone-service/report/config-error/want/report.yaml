@@ -8,5 +8,6 @@ status:
   installedRelease: null
   targetRelease: null
   upgradePhase: null
+  skippedBackends: null
 events:
 - 'Warning ConfigError: [token] expiration: holds a control character or is no option name'

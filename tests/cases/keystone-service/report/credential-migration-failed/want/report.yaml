@@ -18,6 +18,7 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends: null
 events:
 - 'Warning CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `kubectl logs -n openstack job/keystone-credential-migrate`. It is tried
   again within a minute'

@@ -18,5 +18,9 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends:
+  - name: acme
+    observedGeneration: 1
+    message: 'key password of bind Secret bind is empty: anonymous binds are not supported'
 events:
 - 'Warning IdentityBackendSkipped: identity backend acme is skipped: key password of bind Secret bind is empty: anonymous binds are not supported'

@@ -16,4 +16,8 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends:
+  - name: bare
+    observedGeneration: 1
+    message: bind Secret nowhere does not exist
 events: []

@@ -7,4 +7,5 @@ status:
   installedRelease: null
   targetRelease: null
   upgradePhase: null
+  skippedBackends: null
 events: []

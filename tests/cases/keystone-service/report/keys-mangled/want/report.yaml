@@ -13,6 +13,7 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends: null
 events:
 - 'Warning FernetKeysInvalid: Secret "keystone-fernet-keys": key "1" is not URL-safe base64 of 32 bytes. Restore it from a backup; to start anew, delete
   it'

@@ -17,5 +17,6 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends: null
 events:
 - 'Warning FederationProxyImageMissing: identity backend acme is skipped: spec.federation.proxyImage of the Keystone is not set'

@@ -8,5 +8,6 @@ status:
   installedRelease: null
   targetRelease: null
   upgradePhase: null
+  skippedBackends: null
 events:
 - 'Warning ConfigError: spec.autoscaling: Forbidden: is not supported by this release; set deployment.replicas'

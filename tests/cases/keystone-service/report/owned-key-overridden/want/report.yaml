@@ -16,5 +16,6 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends: null
 events:
 - 'Warning ExtraConfigOwnedKeyOverride: extraConfig overrides [token] provider'

@@ -18,6 +18,10 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends:
+  - name: acme
+    observedGeneration: 1
+    message: Secret "keystone-oidc-crypto-passphrase" has no "passphrase", or an empty one; delete the Secret to have a new one made
 events:
 - 'Warning IdentityBackendSkipped: identity backend acme is skipped: Secret "keystone-oidc-crypto-passphrase" has no "passphrase", or an empty one; delete
   the Secret to have a new one made'

@@ -15,4 +15,5 @@ status:
   installedRelease: null
   targetRelease: null
   upgradePhase: null
+  skippedBackends: null
 events: []

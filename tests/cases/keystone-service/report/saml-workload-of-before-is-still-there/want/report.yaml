@@ -16,4 +16,5 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends: null
 events: []

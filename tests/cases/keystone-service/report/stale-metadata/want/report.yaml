@@ -18,5 +18,6 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends: null
 events:
 - 'Warning FederationMetadataStale: acme runs on the last good metadata of its provider: https://idp.acme.test is not answered'

@@ -19,6 +19,13 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends:
+  - name: b4
+    observedGeneration: 1
+    message: all domain files together would have 1252090 bytes, at most 1048576 fit; who is served already stays
+  - name: b5
+    observedGeneration: 1
+    message: all domain files together would have 1252090 bytes, at most 1048576 fit; who is served already stays
 events:
 - 'Warning IdentityBackendSkipped: identity backend b4 is skipped: all domain files together would have 1252090 bytes, at most 1048576 fit; who is served
   already stays'

@@ -18,6 +18,10 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends:
+  - name: new
+    observedGeneration: 1
+    message: 'domain "acme" is claimed by backend old too, which is being deleted: change or delete one of the two'
 events:
 - 'Warning IdentityBackendSkipped: identity backend new is skipped: domain "acme" is claimed by backend old too, which is being deleted: change or delete
   one of the two'

@@ -18,6 +18,10 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends:
+  - name: other
+    observedGeneration: 1
+    message: 'the one place of a SAML backend is claimed by backend corp too, which comes first: change or delete one of the two'
 events:
 - 'Warning IdentityBackendSkipped: identity backend other is skipped: the one place of a SAML backend is claimed by backend corp too, which comes first:
   change or delete one of the two'

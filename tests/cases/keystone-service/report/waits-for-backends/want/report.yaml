@@ -18,6 +18,13 @@ status:
   installedRelease: 30.0.0
   targetRelease: null
   upgradePhase: null
+  skippedBackends:
+  - name: bare
+    observedGeneration: 1
+    message: bind Secret nowhere does not exist
+  - name: twin-b
+    observedGeneration: 1
+    message: 'domain "twin" is claimed by backend twin-a too, which comes first: change or delete one of the two'
 events:
 - 'Warning IdentityBackendSkipped: identity backend bare is skipped: bind Secret nowhere does not exist'
 - 'Warning IdentityBackendSkipped: identity backend twin-b is skipped: domain "twin" is claimed by backend twin-a too, which comes first: change or delete
