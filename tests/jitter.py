@@ -9,6 +9,7 @@ from __future__ import annotations
 import random
 import selectors
 import time
+from collections.abc import Iterator
 from typing import Any
 
 import pytest
@@ -18,7 +19,7 @@ _PAUSES = {0.0: 700, 0.001: 280, 0.02: 19, 0.3: 1}
 
 
 @pytest.fixture(autouse=True)
-def uneven_turns(monkeypatch: pytest.MonkeyPatch) -> None:
+def uneven_turns() -> Iterator[None]:
     """Each turn of a loop begins with a look at its sockets; the pause comes before."""
     select, dice = selectors.DefaultSelector.select, random.Random()
 
@@ -27,4 +28,6 @@ def uneven_turns(monkeypatch: pytest.MonkeyPatch) -> None:
         time.sleep(dice.uniform(0, longest))
         return select(selector, timeout)
 
-    monkeypatch.setattr(selectors.DefaultSelector, "select", late)
+    with pytest.MonkeyPatch.context() as patch:  # not the fixture: what a test patches would be undone later than usual
+        patch.setattr(selectors.DefaultSelector, "select", late)
+        yield

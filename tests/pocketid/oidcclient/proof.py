@@ -54,7 +54,8 @@ async def come_to_rest(here: Scene) -> None:
         before = world.client.writes
         for key in keys:
             await passes(ROOM, world, key, most=1)
-        assert (here.writes(), world.client.writes - before) == ([], 0), "a second pass writes"
+        written = here.writes(), world.client.writes - before
+        assert written == ([], 0), f"a second pass writes: {written}"
 
 
 @dataclass(frozen=True)
