@@ -493,3 +493,15 @@ async def test_something_besides_the_api_server_wakes_a_key(client: Client) -> N
         operator.world.of_pass(lambda: None).wake(WIDGETS, Key("default", "w"))
         await until(lambda: len(passes) > before)
     operator.world.wake(WIDGETS, Key("default", "w"))
+
+
+async def test_a_stop_before_all_is_listed_begins_no_pass(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
+    """It would take what is not listed yet for absent."""
+    made = await client.create(WIDGETS, widget("w"))
+    operator, stop = Operator([ROOM], client), asyncio.Event()
+    monkeypatch.setattr(operator.cache.reflector(CONFIG_MAPS), "run", asyncio.Event().wait)
+    task = asyncio.create_task(operator.run(stop))
+    await operator.cache.reflector(WIDGETS).synced.wait()
+    stop.set()
+    await task
+    assert await client.get(WIDGETS, Key("default", "w")) == made

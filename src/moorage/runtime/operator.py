@@ -197,6 +197,8 @@ class Operator:
     async def _lead(self, stop: asyncio.Event) -> None:
         """Work while leading, again and again, until `stop`."""
         await _first(stop.wait(), self._synced())
+        if stop.is_set():  # a pass would take what is not listed yet for absent
+            return
         if self._election is None:
             await self._work(stop.wait())
             return
