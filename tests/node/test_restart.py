@@ -11,6 +11,7 @@ from pathlib import Path
 
 from moorage.core.meta import Key
 from moorage.kube.resources import PODS
+from moorage.node import Node
 from moorage.node.network.addresses import PODS as NETWORK
 from moorage.node.network.addresses import claim
 from moorage.node.pods.container import alive, lives
@@ -176,3 +177,17 @@ async def test_two_nodes_on_one_machine_give_different_addresses(machine: Machin
         assert found["status"]["podIP"] not in {str(address) for address in other.block}
     finally:
         other.close()
+
+
+async def test_a_stop_before_the_first_list_ends_the_pods_of_an_earlier_node(machine: Machine) -> None:
+    await machine.stop()
+    await machine.start(leave_pods=True)
+    await machine.client.create(PODS, pod("left", *FOREVER))
+    await machine.until(PODS, "left", is_ready)
+    await eventually(lambda: asyncio.to_thread(lambda: machine.log("left") == ["up"]))
+    await machine.stop()
+    [run] = machine.data.glob("node/pods/*/containers/main/0")
+    stop = asyncio.Event()
+    stop.set()
+    await Node(machine.client, machine.data).run(stop)
+    assert not lives(run)

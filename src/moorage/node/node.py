@@ -83,6 +83,8 @@ class Node:
                 await self._end_orphans(self._host)
                 controllers = asyncio.create_task(run_all(self.api, self._connect(self._host)))
                 await _first(stop.wait(), stop, watching, controllers)
+            elif not leave_pods:  # no worker has adopted what an earlier node left
+                await asyncio.gather(*map(end_orphans, self._data.glob("node/pods/*")))
         finally:
             self._stopping = True
             await _cancelled(controllers)
