@@ -9,11 +9,14 @@ import signal
 import sys
 from pathlib import Path
 
+import pytest
+
 from moorage.core.meta import Key
 from moorage.kube.resources import PODS
 from moorage.node import Node
 from moorage.node.network.addresses import PODS as NETWORK
 from moorage.node.network.addresses import claim
+from moorage.node.pods import launch
 from moorage.node.pods.container import alive, lives
 
 from .conftest import Machine, eventually, is_ready, phase, pod
@@ -191,3 +194,26 @@ async def test_a_stop_before_the_first_list_ends_the_pods_of_an_earlier_node(mac
     stop.set()
     await Node(machine.client, machine.data).run(stop)
     assert not lives(run)
+
+
+@pytest.mark.parametrize("error", [OSError("the disk is full"), launch.StartError("bwrap", "is not installed")])
+async def test_a_stop_while_a_container_fails_to_start_is_not_lost(
+    machine: Machine, monkeypatch: pytest.MonkeyPatch, error: Exception
+) -> None:
+    """The worker would take the failure for one of its pass and go on, and the node would wait for it for ever."""
+    asked, stopped = asyncio.Event(), asyncio.Event()
+
+    async def start(*_: object) -> None:
+        asked.set()
+        await stopped.wait()
+        raise error
+
+    monkeypatch.setattr(launch, "start", start)
+    await machine.client.create(PODS, pod("fails", *FOREVER))
+    await asked.wait()
+    assert machine.node is not None
+    [(_, working)] = machine.node._workers.values()
+    working.cancel()
+    stopped.set()
+    await asyncio.wait([working], timeout=30)
+    assert working.cancelled()

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import shutil
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -50,7 +51,8 @@ async def start_container(worker: Worker, record: Record) -> None:
         _not_startable(worker, record, error)
         return
     except asyncio.CancelledError:
-        record.run = await starting  # a node that stops must know of it, to end it
+        with suppress(launch.StartError, OSError):  # neither may take the place of the stop
+            record.run = await starting  # a node that stops must know of it, to end it
         raise
     record.noted, record.waiting = False, status.CREATING
     worker.tell("Started", f"Started container {record.name}")
