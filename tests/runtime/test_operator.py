@@ -505,3 +505,13 @@ async def test_a_stop_before_all_is_listed_begins_no_pass(client: Client, monkey
     stop.set()
     await task
     assert await client.get(WIDGETS, Key("default", "w")) == made
+
+
+async def test_a_silent_server_holds_a_stop_no_longer_than_the_lease_lasts(
+    client: Client, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """From then on there is nothing to give back."""
+    options = Options(leadership=Leadership(Key("default", "moorage")))
+    async with asyncio.timeout(30), operating(client, options=options) as operator:
+        monkeypatch.setattr(client, "get", lambda *_: asyncio.Event().wait())
+        monkeypatch.setattr(operator._election, "left", lambda: 0.0)

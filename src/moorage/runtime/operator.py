@@ -212,7 +212,8 @@ class Operator:
                     await self._term(self._election, stop)
                     gauge.set(0)
         finally:
-            await self._election.release()
+            lapse = asyncio.sleep(self._election.left())  # after it there is nothing to give back
+            await _first(self._election.release(), lapse)
 
     async def _term(self, election: Election, stop: asyncio.Event) -> None:
         """One term. The claim is renewed until the last pass has ended."""
