@@ -23,7 +23,7 @@ from moorage.runtime import logs
 from moorage.runtime.admission_server import CertificateSource, Files, OwnAuthority, Place
 from moorage.runtime.controller import Pace
 from moorage.runtime.install import NAMESPACE, webhook_configurations
-from moorage.runtime.operator import Leadership, Operator, Options, WebhookServing
+from moorage.runtime.operator import Leadership, Operator, Options, WebhookServing, first_of
 from moorage.runtime.room import Room
 
 
@@ -66,7 +66,7 @@ async def _run(options: RunOptions) -> None:
         loop.add_signal_handler(name, stop.set)
     async with Client(_connection(options)) as client:
         if options.webhooks and options.webhook_url:
-            await _register(client, options.webhook_url)
+            await first_of(stop.wait(), _register(client, options.webhook_url))
         await Operator(_rooms(options.kinds), client, _options(options, client)).run(stop)
 
 

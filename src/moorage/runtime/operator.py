@@ -196,7 +196,7 @@ class Operator:
 
     async def _lead(self, stop: asyncio.Event) -> None:
         """Work while leading, again and again, until `stop`."""
-        await _first(stop.wait(), self._synced())
+        await first_of(stop.wait(), self._synced())
         if stop.is_set():  # a pass would take what is not listed yet for absent
             return
         if self._election is None:
@@ -206,19 +206,19 @@ class Operator:
         gauge.set(0)
         try:
             while not stop.is_set():
-                await _first(stop.wait(), self._election.acquire())
+                await first_of(stop.wait(), self._election.acquire())
                 if self._election.leading:
                     gauge.set(1)
                     await self._term(self._election, stop)
                     gauge.set(0)
         finally:
             lapse = asyncio.sleep(self._election.left())  # after it there is nothing to give back
-            await _first(self._election.release(), lapse)
+            await first_of(self._election.release(), lapse)
 
     async def _term(self, election: Election, stop: asyncio.Event) -> None:
         """One term. The claim is renewed until the last pass has ended."""
         async with _background(election.hold(), "lease", endless=False) as holding:
-            await self._work(_first(stop.wait(), asyncio.shield(holding)))
+            await self._work(first_of(stop.wait(), asyncio.shield(holding)))
 
     async def _synced(self) -> None:
         for reflector in self._reflectors.values():
@@ -300,7 +300,7 @@ def _ended(task: asyncio.Task[None]) -> None:
         _log.error("a background task ended", task=task.get_name(), exc_info=task.exception())
 
 
-async def _first(*works: Awaitable[Any]) -> None:
+async def first_of(*works: Awaitable[Any]) -> None:
     """Wait for the first to end; the others are cancelled and awaited. Its exception is raised."""
     tasks = [asyncio.ensure_future(work) for work in works]
     try:
