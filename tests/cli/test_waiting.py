@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator
 from typing import Any
 
 import pytest
 from tests.cli.conftest import Run
 
-from moorage.cli.waiting import until
+from moorage.cli.waiting import changes, until
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.client import Listing
-from moorage.kube.errors import Expired
+from moorage.kube.errors import ConnectionFailed, Expired
 from moorage.kube.resources import CONFIG_MAPS
 from moorage.kube.watch import WatchEvent
 
@@ -84,3 +85,15 @@ def test_a_span_of_nothing_is_refused(moorage: Run, words: tuple[str, ...], opti
     assert (done.returncode, done.stdout) == (2, "")
     assert done.stderr.startswith(f"error: {option}: ")
     assert "is not longer than zero" in done.stderr
+
+
+async def test_whoever_waits_for_changes_hears_that_the_server_is_gone() -> None:
+    """Else the last table would stand for ever, as if nothing changed."""
+
+    class Gone:
+        async def list(self, *_: Any, fields: str) -> None:
+            raise ConnectionFailed("the server", "connection refused")
+
+    with pytest.raises(ConnectionFailed):
+        async with asyncio.timeout(30):
+            await anext(changes(Gone(), ""))  # type: ignore[arg-type]

@@ -12,13 +12,23 @@ if TYPE_CHECKING:
 
 
 async def changes(client: Client, namespace: str) -> AsyncIterator[None]:
-    """Yields whenever any resource of our kinds changes in this namespace (empty: in all)."""
+    """Yields whenever any resource of our kinds changes in this namespace (empty: in all).
+
+    Raises:
+        WireError: a watch cannot be taken up again.
+    """
     from moorage.cli.systems import KINDS
+    from moorage.kube.errors import Forbidden, NotFound
 
     woken = asyncio.Event()
 
     async def follow(resource: ResourceType) -> None:
-        async for _ in objects(client, resource, namespace):
+        try:
+            async for _ in objects(client, resource, namespace):
+                woken.set()
+        except (Forbidden, NotFound):
+            return  # the other kinds are followed all the same
+        finally:
             woken.set()
 
     tasks = [asyncio.create_task(follow(kind.resource)) for kind in KINDS]
@@ -26,10 +36,14 @@ async def changes(client: Client, namespace: str) -> AsyncIterator[None]:
         while True:
             await woken.wait()
             woken.clear()
+            for task in tasks:
+                if task.done():
+                    task.result()
             yield
     finally:
         for task in tasks:
             task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
 
 
 async def objects(
