@@ -8,11 +8,13 @@ import os
 import signal
 import sys
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from moorage.core.meta import Key
-from moorage.kube.resources import PODS
+from moorage.kube.errors import ConnectionFailed
+from moorage.kube.resources import ENDPOINTS, PODS, SERVICES
 from moorage.node import Node
 from moorage.node.network.addresses import PODS as NETWORK
 from moorage.node.network.addresses import claim
@@ -217,3 +219,21 @@ async def test_a_stop_while_a_container_fails_to_start_is_not_lost(
     stopped.set()
     await asyncio.wait([working], timeout=30)
     assert working.cancelled()
+
+
+async def test_a_node_outlives_a_timeout_while_it_clears_up_after_a_service(
+    machine: Machine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    delete = machine.client.delete
+
+    async def once(*_: Any, **__: Any) -> None:
+        monkeypatch.setattr(machine.client, "delete", delete)
+        raise ConnectionFailed("the server", "no answer in time")
+
+    spec = {"selector": {"app": "web"}, "ports": [{"port": 8080}]}
+    await machine.client.create(SERVICES, {"metadata": {"name": "web", "namespace": "default"}, "spec": spec})
+    await machine.until(ENDPOINTS, "web", bool)
+    monkeypatch.setattr(machine.client, "delete", once)
+    await delete(SERVICES, Key("default", "web"))
+    async with asyncio.timeout(30):
+        await machine.gone(ENDPOINTS, "web")

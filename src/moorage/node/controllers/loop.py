@@ -63,12 +63,12 @@ class Controller:
 
     async def _one(self, api: Api, key: Key) -> None:
         obj = api.get(self.resource, key)
-        if obj is None:
-            self.queue.forget(key)
-            if self.gone is not None:
-                await self.gone(key)
-            return
         try:
+            if obj is None:
+                if self.gone is not None:
+                    await self.gone(key)
+                self.queue.forget(key)
+                return
             after = await self.reconcile(api, obj)
         except Conflict:
             self.queue.retry(key)

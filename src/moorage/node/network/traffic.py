@@ -178,8 +178,8 @@ class Traffic:
             await self._open.pop((owner, number)).forwarder.close()
         endpoints = self.api.get(ENDPOINTS, key)
         if endpoints is not None and self.api.get(SERVICES, key) is None and key in self._written:
-            self._written.discard(key)
             await self.api.delete(ENDPOINTS, endpoints)
+            self._written.discard(key)
 
     async def _write_endpoints(self, service: JsonObject) -> None:
         key = key_of(service)
