@@ -18,8 +18,9 @@ from moorage.kube.resources import ENDPOINTS, PODS, SERVICES
 from moorage.node import Node
 from moorage.node.network.addresses import PODS as NETWORK
 from moorage.node.network.addresses import claim
-from moorage.node.pods import launch
+from moorage.node.pods import launch, worker
 from moorage.node.pods.container import alive, lives
+from moorage.node.pods.shim import write_json
 
 from .conftest import Machine, eventually, is_ready, phase, pod
 from .test_pods import FOREVER
@@ -237,3 +238,17 @@ async def test_a_node_outlives_a_timeout_while_it_clears_up_after_a_service(
     await delete(SERVICES, Key("default", "web"))
     async with asyncio.timeout(30):
         await machine.gone(ENDPOINTS, "web")
+
+
+async def test_a_pod_whose_folder_cannot_be_written_at_first_starts_later(
+    machine: Machine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def once(*_: object) -> None:
+        monkeypatch.setattr(worker, "write_json", write_json)
+        raise OSError("the disk is full")
+
+    monkeypatch.setattr(worker, "_LOOK_AGAIN", 0.0)
+    monkeypatch.setattr(worker, "write_json", once)
+    await machine.client.create(PODS, pod("late", "/bin/true", restartPolicy="Never"))
+    async with asyncio.timeout(30):
+        await machine.until(PODS, "late", phase("Succeeded"))

@@ -57,6 +57,7 @@ class Worker:
         self.heard = asyncio.Event()
         """Set, and replaced by a new one, when the API server says something new of the pod."""
         self._wake, self._forget, self._next_look = asyncio.Event(), forget, 0.0
+        self._recovered = False
 
     # --- from outside
 
@@ -76,7 +77,6 @@ class Worker:
 
     async def run(self) -> None:
         """Works until the pod is gone."""
-        await self.recover()
         loop = asyncio.get_running_loop()
         while True:
             try:
@@ -101,7 +101,7 @@ class Worker:
 
     async def end(self) -> None:
         """Ends the containers gracefully; the pod stays on the API server and starts again with the next node."""
-        if not self.records:
+        if not self._recovered:
             await self.recover()
         await end_pod(self, drained=True)
         await self._report()
@@ -111,6 +111,8 @@ class Worker:
     async def _pass(self) -> bool:
         """One look at everything; True when the pod is gone."""
         self._next_look = asyncio.get_running_loop().time() + self.host.options.resync
+        if not self._recovered:
+            await self.recover()
         if self.gone or is_terminating(self.pod):
             await self._finish()
             return True
@@ -146,10 +148,13 @@ class Worker:
         write_json(str(self.folder), "pod.json", facts)
         spec = self.pod["spec"]
         for item in [*(spec.get("initContainers") or ()), *spec["containers"]]:
+            if item["name"] in self.records:  # by an attempt that was cut short
+                continue
             record = await Record.load(item, self.folder / "containers" / item["name"])
             self.records[item["name"]] = record
             if record.running:
                 self.watch(record)
+        self._recovered = True
 
     def _prepare(self) -> bool:
         """Hosts file and volumes; False when something is missing (the containers then say what)."""
