@@ -8,7 +8,6 @@ from __future__ import annotations
 import asyncio
 import socket
 import ssl
-from contextlib import suppress
 
 from .connection import Connection, Shared
 
@@ -58,10 +57,8 @@ class Listener:
         for connection in list(self._shared.connections):
             connection.finish()
         tasks = self._shared.tasks
-        with suppress(TimeoutError):
-            async with asyncio.timeout(grace):
-                while tasks:
-                    await asyncio.wait(list(tasks))
+        if tasks:  # not asyncio.timeout: in a task that is being cancelled, that of Python 3.11.2 raises CancelledError
+            await asyncio.wait(list(tasks), timeout=grace)
         for task in list(tasks):
             task.cancel()
         for connection in list(self._shared.connections):
