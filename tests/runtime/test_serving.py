@@ -3,7 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+import ssl
+from contextlib import suppress
+from datetime import UTC, datetime
 
+from moorage.kube.tls import load_pair
+from moorage.serving.certificates import issue, make_authority
 from moorage.serving.connection import Exchange, Response, Shared
 from moorage.serving.listener import Listener
 
@@ -35,3 +40,22 @@ async def test_a_task_that_is_cancelled_cuts_late_requests_all_the_same() -> Non
     async with asyncio.timeout(30):
         assert await reader.read() == b""
     writer.close()
+
+
+async def test_a_handshake_that_ends_after_the_stop_gets_no_connection() -> None:
+    """The listener does not know of it before; the API server would answer it from a closed store."""
+    authority = make_authority("test", datetime.now(UTC))
+    pair, context = issue(authority, ["localhost"], datetime.now(UTC)), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    load_pair(context, pair.certificate, pair.key)
+    trusting = ssl.create_default_context(cadata=authority.certificate)
+    listener = Listener(Shared(never), context)
+    port = await listener.open("127.0.0.1", 0)
+    reader, late = await asyncio.open_connection("127.0.0.1", port)
+    _, behind = await asyncio.open_connection("127.0.0.1", port, ssl=trusting, server_hostname="localhost")
+    behind.transport.abort()  # it was accepted, and so was the one before it
+    await listener.close(0)
+    with suppress(ConnectionError):
+        await late.start_tls(trusting, server_hostname="localhost")
+        async with asyncio.timeout(30):
+            assert await reader.read() == b""
+    late.transport.abort()

@@ -88,6 +88,7 @@ class Shared:
     limit: int = BODY_LIMIT
     identify: Callable[[Mapping[str, Any] | None], Any] = lambda _certificate: None
     no_such_method: tuple[str, str] = ("Method Not Allowed", _TEXT)
+    closed: bool = False
     connections: set[Connection] = field(default_factory=set)
     tasks: set[asyncio.Task[None]] = field(default_factory=set)
 
@@ -114,6 +115,9 @@ class Connection(asyncio.Protocol):
         self._full = len(self._shared.connections) >= self._shared.most
         self._since = self._loop.time()
         self._shared.connections.add(self)
+        if self._shared.closed:  # accepted before the end, but its handshake took longer
+            self._last = True
+            self.transport.abort()
 
     def connection_lost(self, _error: Exception | None) -> None:
         self._shared.connections.discard(self)

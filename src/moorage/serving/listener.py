@@ -37,7 +37,7 @@ class Listener:
         return Connection(self._shared)
 
     def _began(self, server: asyncio.Server) -> int:
-        self._server = server
+        self._server, self._shared.closed = server, False
         self._timer = asyncio.get_running_loop().call_later(_CHECK_EVERY, self._check)
         found: int = server.sockets[0].getsockname()[1]
         return found
@@ -50,6 +50,7 @@ class Listener:
 
     async def close(self, grace: float) -> None:
         """Stop listening, let running requests end for `grace` seconds, then cut."""
+        self._shared.closed = True
         if self._server is not None:
             self._server.close()
         if self._timer is not None:
