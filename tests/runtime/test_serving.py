@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import socket
 import ssl
 from contextlib import suppress
 from datetime import UTC, datetime
 
+import pytest
+from tests.real.ports import free_port
+
 from moorage.kube.tls import load_pair
+from moorage.node.network.forward import Forwarder
 from moorage.serving.certificates import issue, make_authority
 from moorage.serving.connection import Exchange, Response, Shared
 from moorage.serving.listener import Listener
@@ -59,3 +64,17 @@ async def test_a_handshake_that_ends_after_the_stop_gets_no_connection() -> None
         async with asyncio.timeout(30):
             assert await reader.read() == b""
     late.transport.abort()
+
+
+@pytest.mark.parametrize("turns", range(1, 7))
+@pytest.mark.parametrize("forwards", [False, True])
+async def test_a_stop_as_listening_begins_leaves_no_socket(turns: int, forwards: bool) -> None:
+    """In whichever turn of the loop it comes."""
+    listener, forwarder, address = Listener(Shared(never)), Forwarder(lambda _: ()), ("127.0.0.1", free_port())
+    task = asyncio.create_task(forwarder.listen(*address) if forwards else listener.open(*address))
+    for _ in range(turns):
+        await asyncio.sleep(0)
+    task.cancel()
+    await asyncio.wait([task])
+    await (forwarder.close() if forwards else listener.close(0))
+    socket.create_server(address).close()

@@ -8,11 +8,24 @@ from __future__ import annotations
 import asyncio
 import socket
 import ssl
+from collections.abc import Callable
+from typing import Any
 
 from .connection import Connection, Shared
 
 _BACKLOG = 1024
 _CHECK_EVERY = 5.0
+
+
+async def create_server(protocol: Callable[[], asyncio.Protocol], **how: Any) -> asyncio.Server:
+    """As the loop's, which forgets a socket that listens already when it is cancelled in its last turn."""
+    server: asyncio.Server = await asyncio.get_running_loop().create_server(protocol, start_serving=False, **how)
+    try:
+        await server.start_serving()
+    except BaseException:
+        server.close()
+        raise
+    return server
 
 
 class Listener:
@@ -25,13 +38,13 @@ class Listener:
 
     async def open(self, host: str, port: int) -> int:
         """Listen on an address; the port that was got."""
-        loop = asyncio.get_running_loop()
-        return self._began(await loop.create_server(self._connection, host, port, ssl=self._context, backlog=_BACKLOG))
+        return self._began(
+            await create_server(self._connection, host=host, port=port, ssl=self._context, backlog=_BACKLOG)
+        )
 
     async def listen(self, bound: socket.socket) -> int:
         """Listen on a socket that has its address; its port."""
-        loop = asyncio.get_running_loop()
-        return self._began(await loop.create_server(self._connection, sock=bound, ssl=self._context, backlog=_BACKLOG))
+        return self._began(await create_server(self._connection, sock=bound, ssl=self._context, backlog=_BACKLOG))
 
     def _connection(self) -> Connection:
         return Connection(self._shared)

@@ -10,6 +10,8 @@ import asyncio
 from collections.abc import Callable, Sequence
 from typing import cast
 
+from moorage.serving.listener import create_server
+
 Backend = tuple[str, int]
 Choose = Callable[[str], Sequence[Backend]]
 """Backends for a client address, best first; a later one is tried when an earlier one refuses."""
@@ -35,8 +37,9 @@ class Forwarder:
         Raises:
             OSError: the address is taken, or the port needs a privilege.
         """
-        loop = asyncio.get_running_loop()
-        self._server = await loop.create_server(lambda: _Client(self._choose, self._links), host, port, backlog=512)
+        self._server = await create_server(
+            lambda: _Client(self._choose, self._links), host=host, port=port, backlog=512
+        )
 
     async def stop_listening(self) -> None:
         """Accepts no more; connections that stand go on."""
