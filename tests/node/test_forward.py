@@ -7,6 +7,7 @@ import os
 import socket
 from ipaddress import IPv4Network
 from pathlib import Path
+from typing import Any
 
 import pytest
 import uvloop
@@ -14,7 +15,7 @@ import uvloop
 from moorage.core.meta import Key
 from moorage.node.network.addresses import AddressesExhausted, Pool, claim
 from moorage.node.network.affinity import Affinity
-from moorage.node.network.forward import Forwarder
+from moorage.node.network.forward import Forwarder, _Client
 from moorage.node.network.names import hosts_text, service_lines, write_hosts
 
 LOCAL = "127.0.0.1"
@@ -239,3 +240,24 @@ def test_under_uvloop_what_a_client_sends_before_the_backend_is_connected_arrive
         server.close()
 
     uvloop.run(scenario())
+
+
+async def test_a_client_that_is_dropped_as_its_backend_accepts_leaves_nothing_open(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    first, sides = _Client._first, []
+
+    async def dropped(client: _Client, backends: Any) -> Any:
+        side: Any = await first(client, backends)
+        sides.append(side)
+        client.abort()
+        return side
+
+    monkeypatch.setattr(_Client, "_first", dropped)
+    with socket.create_server((LOCAL, 0)) as backend:
+        forward, mine = await forwarder(backend.getsockname())
+        reader, writer = await asyncio.open_connection(LOCAL, mine)
+        await reader.read()
+        writer.close()
+        await forward.close()
+        assert sides[0].transport.is_closing()

@@ -83,6 +83,10 @@ class _Side(asyncio.Protocol):
         if other is not None and other.transport is not None:
             other.transport.abort() if exc else other.transport.close()
 
+    def abort(self) -> None:
+        if self.transport is not None:
+            self.transport.abort()
+
     def pause_writing(self) -> None:
         if self.other is not None and self.other.transport is not None:
             self.other.transport.pause_reading()
@@ -128,15 +132,13 @@ class _Client(_Side):
             self._task.cancel()
         super().connection_lost(exc)
 
-    def abort(self) -> None:
-        if self.transport is not None:
-            self.transport.abort()
-
     async def _connect(self, mine: asyncio.Transport) -> None:
         peer = mine.get_extra_info("peername") or ("",)
         backend = await self._first(self._choose(str(peer[0])))
         if backend is None or mine.is_closing():
             mine.abort()
+            if backend is not None:
+                backend.abort()
             return
         self.other, backend.other = backend, self
         for data in self._early:
