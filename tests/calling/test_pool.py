@@ -283,3 +283,19 @@ async def test_silence_counts_from_the_last_piece_and_costs_one_timer() -> None:
         await waiting
     flow.abort()
     assert clock.timers == []
+
+
+async def test_a_call_that_is_cancelled_twice_gives_up_connecting() -> None:
+    """By its timeout and then by a stop: the connection would be made after the pool was closed."""
+    asked = asyncio.Event()
+    found: asyncio.Future[list[tuple[str, int]]] = asyncio.Future()
+
+    async def addresses() -> list[tuple[str, int]]:
+        asked.set()
+        return await found
+
+    call = asyncio.create_task(Pool("x", 80, addresses=addresses).exchange(ASK % 1, Door()))
+    await asked.wait()
+    while call.cancel():  # noqa: ASYNC110  once a turn
+        await asyncio.sleep(0)
+    assert found.cancelled()

@@ -99,8 +99,10 @@ class Pool:
         try:
             done, _ = await asyncio.wait({attempt}, timeout=door.seconds)
         except asyncio.CancelledError:
-            await asyncio.wait({attempt}, timeout=_FAREWELL)
-            _drop(attempt)
+            try:
+                await asyncio.wait({attempt}, timeout=_FAREWELL)
+            finally:
+                _drop(attempt)
             raise
         if not done:
             _drop(attempt)
