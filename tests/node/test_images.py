@@ -6,6 +6,7 @@ import asyncio
 import fcntl
 import os
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -132,3 +133,18 @@ def test_requirements_name_no_index_and_pin_every_hash() -> None:
     pins = [index for index, line in enumerate(lines) if "==" in line and not line.lstrip().startswith("#")]
     assert pins
     assert all("--hash=sha256:" in lines[index + 1] for index in pins)
+
+
+async def test_a_stop_that_comes_with_the_end_of_a_tool_is_no_failed_build(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    wait = asyncio.subprocess.Process.wait
+
+    async def stopped(process: Any) -> None:
+        monkeypatch.setattr(asyncio.subprocess.Process, "wait", wait)
+        await wait(process)
+        raise asyncio.CancelledError
+
+    monkeypatch.setattr(asyncio.subprocess.Process, "wait", stopped)
+    with pytest.raises(asyncio.CancelledError):
+        await Build(load(HOST_IMAGE.folder), tmp_path, print)._tool_run(["true"])
