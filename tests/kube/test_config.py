@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import json
 import os
@@ -244,3 +245,14 @@ async def test_a_missing_plugin_shows_its_install_hint() -> None:
     source = ExecPlugin(ExecSpec("/no/such/plugin", install_hint="Install it from example.org."))
     with pytest.raises(WireError, match="Install it from example"):
         await source.current()
+
+
+async def test_a_plugin_is_given_up_although_its_child_holds_the_output(tmp_path: Path) -> None:
+    """As a script around a cloud's command has one. This one lives until the test closes the pipe."""
+    os.mkfifo(pipe := tmp_path / "pipe")
+    asking = asyncio.create_task(ExecPlugin(ExecSpec("/bin/sh", ("-c", f"cat {pipe}; true"))).current())
+    with await asyncio.to_thread(pipe.open, "wb") as held:
+        await asyncio.to_thread(held.write, bytes(2**20))  # more than pipes hold: the output is being read
+        asking.cancel()
+        await asyncio.wait([asking], timeout=30)
+        assert asking.cancelled()

@@ -185,9 +185,9 @@ async def _output_of(process: asyncio.subprocess.Process, spec: ExecSpec) -> byt
     except TimeoutError as error:
         raise WireError(spec.command, f"the credential plugin gave no answer in {spec.timeout:g}s") from error
     finally:
-        if process.returncode is None:
-            process.kill()
-            await process.wait()
+        # Kills it and closes the pipe. After `kill` alone, `wait` lasts as long as any child of it holds the other end.
+        process._transport.close()  # type: ignore[attr-defined]
+        await process.wait()
     if process.returncode:
         raise WireError(spec.command, f"the credential plugin failed with exit code {process.returncode}")
     return output
