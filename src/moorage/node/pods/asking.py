@@ -113,5 +113,6 @@ def _any_certificate() -> ssl.SSLContext:
 
 async def _closed(writer: asyncio.StreamWriter) -> None:
     writer.close()
+    writer.transport.abort()  # a container that hangs does not answer the farewell of TLS
     with contextlib.suppress(OSError):
         await writer.wait_closed()
