@@ -9,7 +9,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 
 import pytest
-from tests.real.ports import free_port
+from tests.real.ports import free_address
 
 from moorage.kube.tls import load_pair
 from moorage.node.network.forward import Forwarder
@@ -70,7 +70,7 @@ async def test_a_handshake_that_ends_after_the_stop_gets_no_connection() -> None
 @pytest.mark.parametrize("forwards", [False, True])
 async def test_a_stop_as_listening_begins_leaves_no_socket(turns: int, forwards: bool) -> None:
     """In whichever turn of the loop it comes."""
-    listener, forwarder, address = Listener(Shared(never)), Forwarder(lambda _: ()), ("127.0.0.1", free_port())
+    listener, forwarder, address = Listener(Shared(never)), Forwarder(lambda _: ()), (free_address(18443), 18443)
     task = asyncio.create_task(forwarder.listen(*address) if forwards else listener.open(*address))
     for _ in range(turns):
         await asyncio.sleep(0)

@@ -23,8 +23,9 @@ from moorage.runtime import logs
 from moorage.runtime.admission_server import CertificateSource, Files, OwnAuthority, Place
 from moorage.runtime.controller import Pace
 from moorage.runtime.install import NAMESPACE, webhook_configurations
-from moorage.runtime.operator import Leadership, Operator, Options, WebhookServing, first_of
+from moorage.runtime.operator import Leadership, Operator, Options, WebhookServing
 from moorage.runtime.room import Room
+from moorage.runtime.tasks import first_of
 
 
 @dataclass(frozen=True, slots=True)

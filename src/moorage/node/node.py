@@ -35,6 +35,7 @@ from moorage.node.pods.host import Host
 from moorage.node.pods.launch import install
 from moorage.node.pods.orphans import end_orphans
 from moorage.node.pods.worker import Worker
+from moorage.runtime.tasks import first_of
 
 _log = structlog.get_logger("moorage.node")
 
@@ -76,15 +77,16 @@ class Node:
         watching = asyncio.create_task(self.api.run())
         controllers: asyncio.Task[None] | None = None
         try:
-            await _first(self.api.synced(), stop, watching)
+            await first_of(self.api.synced(), stop.wait(), asyncio.shield(watching))
             if not stop.is_set():
                 await self.traffic.resume()
                 serving()
                 await self._end_orphans(self._host)
                 controllers = asyncio.create_task(run_all(self.api, self._connect(self._host)))
-                await _first(stop.wait(), stop, watching, controllers)
+                # A background task that fails meanwhile fails the node.
+                await first_of(stop.wait(), asyncio.shield(watching), asyncio.shield(controllers))
             elif not leave_pods:  # no worker has adopted what an earlier node left
-                await asyncio.gather(*map(end_orphans, self._data.glob("node/pods/*")))
+                await asyncio.gather(*map(end_orphans, self._pod_folders()))
         finally:
             self._stopping = True
             await _cancelled(controllers)
@@ -189,13 +191,15 @@ class Node:
     async def _end_orphans(self, host: Host) -> None:
         """Pods of an earlier node that the API server does not have any more."""
         wanted = {str(pod["metadata"]["uid"]) for pod in self.api.list(PODS)}
-        folder = self._data / "node" / "pods"
-        left = [item for item in folder.iterdir() if item.name not in wanted] if folder.is_dir() else []
+        left = [item for item in self._pod_folders() if item.name not in wanted]
         await asyncio.gather(*(end_orphans(item) for item in left))
         for item in left:
             self._forget_logs(item)
             host.cgroups.remove(item.name)
             shutil.rmtree(item, ignore_errors=True)
+
+    def _pod_folders(self) -> list[Path]:
+        return list(self._data.glob("node/pods/*"))
 
     def _forget_logs(self, folder: Path) -> None:
         with contextlib.suppress(OSError, ValueError, KeyError):
@@ -203,21 +207,6 @@ class Node:
             if self.api.get(PODS, Key(facts["namespace"], facts["name"])) is None:
                 logs = self._data / "logs"
                 remove(logs / facts["namespace"] / facts["name"], logs)
-
-
-async def _first(work: object, stop: asyncio.Event, *tasks: asyncio.Task[None] | None) -> None:
-    """Waits for `work` or `stop`; a background task that fails meanwhile fails the node."""
-    assert asyncio.iscoroutine(work)
-    mine = [asyncio.ensure_future(work), asyncio.ensure_future(stop.wait())]
-    others = [task for task in tasks if task is not None]
-    try:
-        done, _ = await asyncio.wait([*mine, *others], return_when=asyncio.FIRST_COMPLETED)
-        for task in done:
-            task.result()
-    finally:
-        for task in mine:
-            task.cancel()
-        await asyncio.gather(*mine, return_exceptions=True)
 
 
 async def _cancelled(task: asyncio.Task[None] | None) -> None:

@@ -12,12 +12,10 @@ import contextlib
 import math
 import socket
 import uuid
-from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Coroutine, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
-
-import structlog
 
 from moorage.core.addresses import Network
 from moorage.core.meta import JsonObject, Key, ResourceType
@@ -38,9 +36,8 @@ from .metrics import Metrics
 from .reflector import Reflector
 from .room import Room
 from .serving import Listener
+from .tasks import background, first_of
 from .world import Caches, World
-
-_log = structlog.get_logger("moorage.operator")
 
 
 @dataclass(frozen=True, slots=True)
@@ -189,9 +186,9 @@ class Operator:
                 stack.push_async_callback(listener.stop)
             if self.options.webhooks is not None:
                 self._admission = self._admission_server(self.options.webhooks)
-                await stack.enter_async_context(_background(self._admission.run(), "admission"))
+                await stack.enter_async_context(background(self._admission.run(), "admission"))
             for rt, reflector in self._reflectors.items():
-                await stack.enter_async_context(_background(reflector.run(), f"reflector-{rt.plural}"))
+                await stack.enter_async_context(background(reflector.run(), f"reflector-{rt.plural}"))
             await self._lead(stop)
 
     async def _lead(self, stop: asyncio.Event) -> None:
@@ -217,7 +214,7 @@ class Operator:
 
     async def _term(self, election: Election, stop: asyncio.Event) -> None:
         """One term. The claim is renewed until the last pass has ended."""
-        async with _background(election.hold(), "lease", endless=False) as holding:
+        async with background(election.hold(), "lease", endless=False) as holding:
             await self._work(first_of(stop.wait(), asyncio.shield(holding)))
 
     async def _synced(self) -> None:
@@ -233,7 +230,7 @@ class Operator:
     async def _work(self, until: Awaitable[Any]) -> None:
         """Run all controllers until `until` ends. While they stop, what they write is fenced, not trusted."""
         recorder = Recorder(self.world.client, "moorage", dropped=lambda c: self.metrics.events_dropped.labels(c).inc())
-        async with _background(recorder.run(), "events"):
+        async with background(recorder.run(), "events"):
             for room in self.rooms:
                 made = Controller(room, self.world, self.metrics, tell=recorder.tell, pace=self.options.pace)
                 self.controllers[room.name] = made
@@ -278,38 +275,3 @@ class Operator:
 
         app = serve(self.options.admissions, self.siblings, counted=counted)
         return AdmissionServer(app, webhooks.bind, webhooks.source, period=webhooks.period)
-
-
-@contextlib.asynccontextmanager
-async def _background(
-    work: Coroutine[Any, Any, None], name: str, *, endless: bool = True
-) -> AsyncIterator[asyncio.Task[None]]:
-    """A task for as long as the block runs. An endless one that ends by itself is a bug and is logged."""
-    task = asyncio.create_task(work, name=name)
-    if endless:
-        task.add_done_callback(_ended)
-    try:
-        yield task
-    finally:
-        task.cancel()
-        await asyncio.gather(task, return_exceptions=True)
-
-
-def _ended(task: asyncio.Task[None]) -> None:
-    if not task.cancelled():
-        _log.error("a background task ended", task=task.get_name(), exc_info=task.exception())
-
-
-async def first_of(*works: Awaitable[Any]) -> None:
-    """Wait for the first to end; the others are cancelled and awaited. Its exception is raised."""
-    tasks = [asyncio.ensure_future(work) for work in works]
-    try:
-        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-    finally:
-        for task in tasks:
-            if not task.done():
-                task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
-    for task in tasks:
-        if not task.cancelled() and (error := task.exception()) is not None:
-            raise error

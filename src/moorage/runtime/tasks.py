@@ -1,0 +1,50 @@
+"""Tasks that do not outlive whoever began them.
+
+Enters: coroutines. Leaves: nothing that still runs. Each is cancelled once and then awaited, so none may swallow a cancellation.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import AsyncIterator, Awaitable, Coroutine
+from typing import Any
+
+import structlog
+
+_log = structlog.get_logger("moorage.operator")
+
+
+@contextlib.asynccontextmanager
+async def background(
+    work: Coroutine[Any, Any, None], name: str, *, endless: bool = True
+) -> AsyncIterator[asyncio.Task[None]]:
+    """A task for as long as the block runs. An endless one that ends by itself is a bug and is logged."""
+    task = asyncio.create_task(work, name=name)
+    if endless:
+        task.add_done_callback(_ended)
+    try:
+        yield task
+    finally:
+        task.cancel()
+        await asyncio.gather(task, return_exceptions=True)
+
+
+def _ended(task: asyncio.Task[None]) -> None:
+    if not task.cancelled():
+        _log.error("a background task ended", task=task.get_name(), exc_info=task.exception())
+
+
+async def first_of(*works: Awaitable[Any]) -> None:
+    """Wait for the first to end; the others are cancelled and awaited. Its exception is raised."""
+    tasks = [asyncio.ensure_future(work) for work in works]
+    try:
+        await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+    finally:
+        for task in tasks:
+            if not task.done():
+                task.cancel()
+        await asyncio.gather(*tasks, return_exceptions=True)
+    for task in tasks:
+        if not task.cancelled() and (error := task.exception()) is not None:
+            raise error
