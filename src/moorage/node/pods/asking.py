@@ -112,7 +112,8 @@ def _any_certificate() -> ssl.SSLContext:
 
 
 async def _closed(writer: asyncio.StreamWriter) -> None:
-    writer.close()
+    if not writer.is_closing():  # in Python 3.11.2 a TLS transport that was closed twice cannot be aborted
+        writer.close()
     writer.transport.abort()  # a container that hangs does not answer the farewell of TLS
     with contextlib.suppress(OSError):
         await writer.wait_closed()
