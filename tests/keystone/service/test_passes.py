@@ -435,3 +435,14 @@ async def test_a_backend_is_listed_as_skipped_until_its_fault_is_mended(m: Machi
     await m.put(SECRET, given.secret("nowhere", {"username": "cn=reader", "password": "found"}))
     await m.drive()
     assert "skippedBackends" not in (await m.keystone())["status"]
+
+
+async def test_the_status_is_stored_however_long_the_causes_are(m: Machine) -> None:
+    """A condition's message holds 32,768 characters, and a backslash is quoted as two."""
+    await attach(m, url="ldaps://x")
+    for number in range(16):
+        backend = given.backend({"name": f"long-{number}", "url": "ldaps://y"})
+        backend["spec"]["extraOptions"] = {"tls_cacertdir": "/" + "\\" * 1020 + "x"}
+        await m.put(BACKEND.resource, backend)
+    await m.drive()
+    assert len((await m.keystone())["status"]["skippedBackends"]) == 16

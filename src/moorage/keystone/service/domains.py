@@ -20,6 +20,7 @@ from moorage.keystone.backend.render import Fault, project
 
 from .collisions import collisions, ranked
 from .seen import Attached
+from .types import LONGEST_CAUSE
 
 AUTHORITIES: Final = "authorities.pem"
 """Data key of the authorities of all directories, where they differ; no domain's file is called so."""
@@ -37,7 +38,7 @@ class Left:
     reason: str = ""
 
     def __str__(self) -> str:
-        return f"{self.name} ({self.why})"
+        return f"{self.name} ({self.why[:LONGEST_CAUSE]})"
 
 
 @dataclass(frozen=True, slots=True)
