@@ -227,7 +227,7 @@ async def _until_stopped(stop: asyncio.Event, operator: Operator, node: Node, ku
     await asyncio.gather(tasks[0], return_exceptions=True)
     stop_node.set()
     await asyncio.gather(tasks[1], return_exceptions=True)
-    _raise_first([task for task in done if task.get_name() != "stop"])
+    _raise_first(sorted(tasks, key=lambda task: task not in done))  # the cause of the stop before what came of it
 
 
 def _raise_first(ended: Sequence[asyncio.Task[object]]) -> None:

@@ -1,0 +1,27 @@
+"""The end of one-machine mode."""
+
+from __future__ import annotations
+
+import asyncio
+from pathlib import Path
+from unittest.mock import AsyncMock
+
+import pytest
+
+from moorage.cli.machine import _until_stopped
+
+
+@pytest.mark.parametrize("failing", ["operator", "node"])
+async def test_a_failure_during_the_stop_is_told(failing: str) -> None:
+    """Pods may be left: exit code 0 would say that none is."""
+
+    async def fails(stop: asyncio.Event, **_: object) -> None:
+        await stop.wait()
+        raise OSError("the disk is gone")
+
+    parts = {"operator": AsyncMock(), "node": AsyncMock()}
+    parts[failing].run = fails
+    stop = asyncio.Event()
+    stop.set()
+    with pytest.raises(OSError, match="the disk is gone"):
+        await _until_stopped(stop, parts["operator"], parts["node"], Path())
