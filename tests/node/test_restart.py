@@ -185,7 +185,8 @@ async def test_two_nodes_on_one_machine_give_different_addresses(machine: Machin
         other.close()
 
 
-async def test_a_stop_before_the_first_list_ends_the_pods_of_an_earlier_node(machine: Machine) -> None:
+async def left_running(machine: Machine) -> Path:
+    """The folder of a run that outlived its node."""
     await machine.stop()
     await machine.start(leave_pods=True)
     await machine.client.create(PODS, pod("left", *FOREVER))
@@ -193,6 +194,11 @@ async def test_a_stop_before_the_first_list_ends_the_pods_of_an_earlier_node(mac
     await eventually(lambda: asyncio.to_thread(lambda: machine.log("left") == ["up"]))
     await machine.stop()
     [run] = machine.data.glob("node/pods/*/containers/main/0")
+    return run
+
+
+async def test_a_stop_before_the_first_list_ends_the_pods_of_an_earlier_node(machine: Machine) -> None:
+    run = await left_running(machine)
     stop = asyncio.Event()
     stop.set()
     await Node(machine.client, machine.data).run(stop)
@@ -252,3 +258,18 @@ async def test_a_pod_whose_folder_cannot_be_written_at_first_starts_later(
     await machine.client.create(PODS, pod("late", "/bin/true", restartPolicy="Never"))
     async with asyncio.timeout(30):
         await machine.until(PODS, "late", phase("Succeeded"))
+
+
+async def test_a_stop_ends_a_pod_that_could_not_be_adopted(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
+    tried = asyncio.Event()
+
+    def refused(*_: object) -> None:
+        tried.set()
+        raise OSError("the disk is full")
+
+    run = await left_running(machine)
+    monkeypatch.setattr(worker, "write_json", refused)
+    await machine.start()
+    await tried.wait()
+    await machine.stop()
+    assert not lives(run)

@@ -28,6 +28,7 @@ from moorage.node.pods.ending import Deadline, end_container, end_pod
 from moorage.node.pods.environment import Missing
 from moorage.node.pods.folders import remove
 from moorage.node.pods.host import Host
+from moorage.node.pods.orphans import end_orphans
 from moorage.node.pods.plan import hostname
 from moorage.node.pods.probes import Events, Prober
 from moorage.node.pods.record import Record
@@ -102,7 +103,11 @@ class Worker:
     async def end(self) -> None:
         """Ends the containers gracefully; the pod stays on the API server and starts again with the next node."""
         if not self._recovered:
-            await self.recover()
+            try:
+                await self.recover()
+            except Exception:
+                await end_orphans(self.folder)  # it needs neither an address nor a disk that can be written
+                raise
         await end_pod(self, drained=True)
         await self._report()
 
