@@ -13,7 +13,7 @@ from moorage.kube.resources import CRON_JOBS, DEPLOYMENTS, ENDPOINTS, JOBS, PDBS
 from .conftest import PYTHON, Machine, eventually, is_ready, pod
 
 SERVER = (
-    "import http.server, os, signal, sys, threading\n"
+    "import http.server, os, select, signal, sys, threading\n"
     "class Hello(http.server.BaseHTTPRequestHandler):\n"
     "    protocol_version = 'HTTP/1.1'\n"
     "    def do_GET(self):\n"
@@ -22,7 +22,10 @@ SERVER = (
     "    def log_message(self, *_): pass\n"
     "server = http.server.ThreadingHTTPServer((os.environ['POD_IP'], 8080), Hello)\n"
     "signal.signal(signal.SIGTERM, lambda *_: threading.Thread(target=server.shutdown).start())\n"
+    "server.daemon_threads = False\n"  # who has connected before SIGTERM is answered, accepted yet or not
     "server.serve_forever(poll_interval=0.02)\n"
+    "while select.select([server], [], [], 0)[0]: server.handle_request()\n"
+    "server.server_close()\n"
 )
 
 
