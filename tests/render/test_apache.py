@@ -131,3 +131,14 @@ def test_a_directive_name_is_a_word(name: str) -> None:
     """Nothing but letters and digits."""
     with pytest.raises(UnsafeText):
         directive(name, "x")
+
+
+@pytest.mark.parametrize("encode", [directive, exact])
+@pytest.mark.parametrize(
+    "name", ["OIDCCryptoPassphrase", "OIDCClientSecret", "OIDCOAuthClientSecret", "AuthLDAPBindPassword"]
+)
+def test_a_secret_that_would_run_as_a_command_is_refused(encode, name):
+    with pytest.raises(UnsafeText) as error:
+        encode(name, "exec:/bin/echo hidden")
+    assert error.value.directive == name
+    assert "hidden" not in str(error.value)

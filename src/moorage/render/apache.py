@@ -1,7 +1,7 @@
 """Apache httpd configuration text that the real server reads back byte for byte.
 
 Enters: names and values. Leaves: lines. It must never write a value that reads back as another one, nor one that becomes a second
-directive: what cannot be written is refused, and an empty value always is. It knows no directive by name.
+directive: what cannot be written is refused, and an empty value always is.
 Source: httpd `ap_getword_conf` and `ap_resolve_env`, proven by tests/render/test_apache.py on the real server; cases B18, C12.
 """
 
@@ -18,6 +18,7 @@ _BARE: Final = re.compile(r"[A-Za-z0-9_./:,=%!-]+")
 _NAME: Final = re.compile(r"[A-Za-z][A-Za-z0-9]*")
 _EXPANDED: Final = "${"
 _DOLLAR: Final = "MOORAGE_DOLLAR"
+_SECRET_DIRECTIVE: Final = re.compile(r"secret|passphrase|password", re.IGNORECASE)
 PREAMBLE: Final[Lines] = (f'Define {_DOLLAR} "$"',)
 """What must stand before the first `exact` value."""
 
@@ -28,6 +29,11 @@ class UnsafeText(ValueError):
     def __init__(self, directive: str, why: str) -> None:
         self.directive, self.why = directive, why
         super().__init__(f"{directive}: a value {why}")
+
+
+def is_command(secret: str) -> bool:
+    """Whether Apache modules would run this secret as a command. No quoting prevents that."""
+    return secret.startswith("exec:")
 
 
 def directive(name: str, *values: str) -> str:
@@ -46,7 +52,7 @@ def exact(name: str, *values: str) -> str:
     that would expand the variable after all. PREAMBLE must stand before.
 
     Raises:
-        UnsafeText: a value is empty or holds a control character.
+        UnsafeText: a value is empty, holds a control character, or is a secret that would be run as a command.
     """
     return " ".join(
         [_named(name), *(_quoted(_checked(name, value)).replace("${", f"${{{_DOLLAR}}}{{") for value in values)]
@@ -84,6 +90,8 @@ def _checked(name: str, value: str) -> str:
         raise UnsafeText(name, "is empty")
     if _CONTROL.search(value):
         raise UnsafeText(name, "holds a control character")
+    if _SECRET_DIRECTIVE.search(name) and is_command(value):
+        raise UnsafeText(name, "starts with exec:, which the module would run")
     return value
 
 

@@ -227,7 +227,8 @@ def _client_secret(oidc: Oidc, materials: Materials) -> str:
     """
     wanted = Wanted(_CLIENT, oidc.client_secret_ref.name, "ClientSecretUnavailable")
     secret = wanted.line(materials, "clientSecret")
-    if oidc.introspects and secret.startswith("exec:"):
+    # Recent versions of mod_auth_openidc also run a secret that they read from the client metadata file.
+    if apache.is_command(secret):
         raise Skip(
             "UnsafeValue", f"key clientSecret of {_CLIENT} {wanted.name} starts with exec:, which the module would run"
         )

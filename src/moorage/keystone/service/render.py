@@ -13,6 +13,7 @@ from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.keystone.backend.materials import Document, Fault
 from moorage.keystone.key_pair import Pair, read_pair
+from moorage.render import apache
 from moorage.render.bundle import Bundle
 
 from . import federated_pods, manifests, pods
@@ -125,9 +126,16 @@ def _passphrase(inputs: Inputs) -> str | Fault | None:
         return None
     name = inputs.passphrase["metadata"]["name"]
     try:
-        return secret_text(inputs.passphrase, name, PASSPHRASE)
+        passphrase = secret_text(inputs.passphrase, name, PASSPHRASE)
+        # Encode it now, so that a refused value affects only the OIDC backends and not the whole sidecar.
+        apache.exact("OIDCCryptoPassphrase", passphrase)
     except SecretFault as fault:
-        return Fault("PassphraseUnavailable", f"{fault}; delete the Secret to have a new one made")
+        problem = str(fault)
+    except apache.UnsafeText as error:
+        problem = f"key {PASSPHRASE} of Secret {name} {error.why}"
+    else:
+        return passphrase
+    return Fault("PassphraseUnavailable", f"{problem}; delete the Secret to have a new one made")
 
 
 def _sidecar(inputs: Inputs, federation: Federation, files: Bundle | None) -> federated_pods.Sidecar | None:
