@@ -6,12 +6,13 @@ one by one. It decides nothing. Source: Keystone API reference v3; spec/keystone
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from typing import Literal
 
 from moorage.core.meta import JsonObject
 
+from .identity_errors import IncompleteList
 from .identity_requests import Caller, member, quoted
 
 
@@ -58,9 +59,14 @@ class Access:
         answer = await self._caller.call("POST", "/groups", body={"group": wanted})
         return str(member(answer, "group", "id")["id"])
 
-    async def roles(self) -> dict[str, str]:
-        """Ids of the roles outside domains by name; a domain's own roles cannot be granted to everybody."""
-        found = await self._caller.pages("/roles", "roles", {})
+    async def roles(self, needed: Collection[str] = ()) -> dict[str, str]:
+        """Return the IDs of global roles by name. If Keystone truncates the list, look up the `needed` ones."""
+        try:
+            found = await self._caller.pages("/roles", "roles", {})
+        except IncompleteList:
+            if not needed:
+                raise
+            found = [role for name in needed for role in await self._caller.pages("/roles", "roles", {"name": name})]
         return _by_name(item for item in found if not item.get("domain_id"))
 
     async def project(self, domain: str, name: str) -> str:

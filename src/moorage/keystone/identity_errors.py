@@ -3,6 +3,7 @@
 IdentityError
 ├── Unreachable      no answer: refused, reset, timed out, no such name
 ├── Nonsense         an answer that is no Identity API answer (redirect, HTML, too large)
+│   └── IncompleteList
 ├── Unauthorized     401, or 404 about the token itself, also after a fresh login
 ├── Forbidden        403
 ├── NotFound         404
@@ -45,6 +46,10 @@ class Nonsense(IdentityError):
     """What answered is not the Identity API."""
 
     code = "identity_nonsense"
+
+
+class IncompleteList(Nonsense):
+    """Keystone returned only part of a list, so a missing item proves nothing."""
 
 
 class Unauthorized(IdentityError):

@@ -20,12 +20,16 @@ from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.net.calls import Call, Calls
 
-from .identity_errors import Nonsense, Unauthorized, Unreachable, clean, error_of
+from .identity_errors import IncompleteList, Nonsense, Unauthorized, Unreachable, clean, error_of
 from .identity_tokens import Login, Token, Tokens
 
 TIMEOUT: Final = 20.0
 """Seconds that one request may take."""
 PAGE_LIMIT: Final = 1000
+_PAGE_SIZE: Final = 5000
+"""Keystone lowers this to its `max_db_limit`."""
+_PAGINATED: Final = frozenset({"/domains", "/groups", "/projects", "/users"})
+"""Lists that Keystone silently cuts at `max_db_limit` unless the request has a `limit`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,17 +65,34 @@ class Caller:
         return self._login.url
 
     async def pages(self, path: str, collection: str, query: Mapping[str, str]) -> list[JsonObject]:
-        """All items of a list, page by page. Only the query of a next link is used: its host is whatever Keystone believes to be."""
-        found: list[JsonObject] = []
+        """Return every item of a list.
+
+        Raises:
+            IncompleteList: Keystone truncates the list and offers no way to read the rest.
+        """
         params = list(query.items())
+        if path not in _PAGINATED:
+            # These lists ignore `marker`. They are complete unless `list_limit` is set, which `limit` overrides.
+            page = await self.call("GET", path, params=params)
+            if not page.get("truncated") and not _next_link(page):
+                return _items(page, collection)
+        params.append(("limit", str(_PAGE_SIZE)))
+        found: list[JsonObject] = []
+        followed: set[str] = set()
         for _ in range(PAGE_LIMIT):
-            answer = await self.call("GET", path, params=params)
-            found += [item for item in answer.get(collection) or [] if isinstance(item, dict)]
-            following = (answer.get("links") or {}).get("next")
-            if not following:
+            page = await self.call("GET", path, params=params)
+            found += _items(page, collection)
+            link = _next_link(page)
+            if not link and not page.get("truncated"):
                 return found
-            params = parse_qsl(urlsplit(str(following)).query, keep_blank_values=True)
-        raise Nonsense(f"GET {path}", f"the list does not end after {PAGE_LIMIT} pages")
+            if not link or link in followed:
+                break
+            followed.add(link)
+            # Only the query is used: the link names Keystone's public host, which must not receive our token.
+            params = parse_qsl(urlsplit(link).query, keep_blank_values=True)
+        raise IncompleteList(
+            f"GET {path}", "Keystone truncates this list; unset list_limit or raise max_db_limit in keystone.conf"
+        )
 
     async def call(
         self, method: str, path: str, *, params: list[tuple[str, str]] | None = None, body: JsonObject | None = None
@@ -174,6 +195,14 @@ def member(answer: JsonObject, name: str, *required: str) -> JsonObject:
     if not isinstance(item, dict) or not all(isinstance(item.get(key), str) for key in required):
         raise Nonsense(name, f"the answer holds no {name}")
     return item
+
+
+def _items(page: JsonObject, collection: str) -> list[JsonObject]:
+    return [item for item in page.get(collection) or [] if isinstance(item, dict)]
+
+
+def _next_link(page: JsonObject) -> str:
+    return str((page.get("links") or {}).get("next") or "")
 
 
 def _grounds(token: JsonObject) -> tuple[str, ...]:

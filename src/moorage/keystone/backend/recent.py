@@ -143,7 +143,7 @@ class Names:
             return {}
         kept = self._recall(identity.url, "roles", now)
         if not names <= kept.keys():
-            kept = self._keep(identity.url, "roles", await identity.access.roles(), now)
+            kept = self._keep(identity.url, "roles", await identity.access.roles(names), now)
         return kept
 
     async def _projects(

@@ -1,0 +1,73 @@
+"""Lists read from a real Keystone are complete, or fail; they are never silently partial."""
+
+import contextlib
+import sqlite3
+import uuid
+from datetime import UTC, datetime
+
+import pytest
+from tests.real.keystone import PASSWORD, keystone
+
+from moorage.core.secret import SecretText
+from moorage.keystone.identity import Identity, Login, Tokens
+from moorage.keystone.identity_errors import IncompleteList
+from moorage.net.calls import Calls
+
+pytestmark = pytest.mark.e2e
+
+INSERT = {
+    "project": "INSERT INTO project (id, name, extra, enabled, domain_id, parent_id, is_domain)"
+    " VALUES (?, ?, '{}', 1, 'default', 'default', 0)",
+    "group": "INSERT INTO \"group\" (id, name, extra, domain_id) VALUES (?, ?, '{}', 'default')",
+    "role": "INSERT INTO role (id, name, extra, domain_id) VALUES (?, ?, '{}', '<<null>>')",
+}
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    with keystone(tmp_path_factory.mktemp("keystone"), conf="[role]\nlist_limit = 3\n") as running:
+        yield running
+
+
+@pytest.fixture
+async def client(server):
+    async with Calls() as http:
+        yield Identity(http, Login(server.url, "admin", SecretText(PASSWORD)), Tokens(lambda: datetime.now(UTC)))
+
+
+@contextlib.contextmanager
+def rows(server, table, count):
+    """Write rows straight into the database: creating them through the API takes minutes."""
+    ids = {f"bulk-{number}": uuid.uuid4().hex for number in range(count)}
+    with contextlib.closing(sqlite3.connect(server.folder / "state" / "keystone.db")) as database:
+        with database:
+            database.executemany(INSERT[table], [(id, name) for name, id in ids.items()])
+        try:
+            yield ids
+        finally:
+            with database:
+                database.execute(f"DELETE FROM \"{table}\" WHERE name LIKE 'bulk-%'")
+
+
+async def test_more_than_a_thousand_projects_are_listed(server, client):
+    with rows(server, "project", 1050) as expected:
+        assert (await client.access.projects("default")).items() >= expected.items()
+
+
+@pytest.mark.parametrize("count", [1000, 1050])
+async def test_all_groups_are_listed(server, client, count):
+    with rows(server, "group", count) as expected:
+        assert await client.access.groups("default") == expected
+
+
+async def test_roles_are_listed_despite_list_limit(server, client):
+    with rows(server, "role", 10) as expected:
+        assert (await client.access.roles()).items() >= expected.items()
+    assert client.calls["GET"] == 2
+
+
+async def test_roles_that_cannot_be_listed_are_found_by_name(server, client):
+    with rows(server, "role", 1050) as expected:
+        with pytest.raises(IncompleteList, match="list_limit"):
+            await client.access.roles()
+        assert await client.access.roles({"bulk-999", "absent"}) == {"bulk-999": expected["bulk-999"]}
