@@ -255,8 +255,39 @@ def _check_extra(ldap: Ldap, extra: Mapping[str, str]) -> Iterator[Finding]:
     unknown = [name for name in sorted(extra) if _NAME.fullmatch(name) and _is_unknown(ldap, name)]
     if unknown:
         yield f"spec.extraOptions: Keystone does not know these options of [ldap]: {', '.join(unknown)}"
+    yield from (f"spec.extraOptions: {warning}" for warning in _enabled_flag_warnings(extra))
+
+
+def _enabled_flag_warnings(extra: Mapping[str, str]) -> Iterator[str]:
+    """Find combinations of user_enabled_* options with which Keystone misreads who is enabled."""
     if "user_enabled_mask" in extra and "user_enabled_attribute" not in extra:
-        yield "spec.extraOptions: user_enabled_mask has no effect without user_enabled_attribute"
+        yield "user_enabled_mask has no effect without user_enabled_attribute"
+        return
+    if extra.get("user_enabled_emulation", "").lower() in TRUE_WORDS:
+        return
+    attribute = extra.get("user_enabled_attribute", "enabled")
+    default = extra.get("user_enabled_default")
+    inverted = extra.get("user_enabled_invert", "").lower() in TRUE_WORDS
+    if extra.get("user_enabled_mask", "").strip().strip("0"):
+        if not _COUNT.fullmatch((default or "").strip()):
+            yield (
+                f"with user_enabled_mask, Keystone fails on entries without {shown(attribute)}; "
+                'set user_enabled_default to a number ("512" for Active Directory)'
+            )
+    elif attribute.lower() == "useraccountcontrol":
+        yield 'userAccountControl is a bit field; set user_enabled_mask to "2" and user_enabled_default to "512"'
+    elif inverted and default is None:
+        yield (
+            f"user_enabled_invert also inverts the default, so users without {shown(attribute)} are disabled; "
+            'set user_enabled_default to "false"'
+        )
+    elif not inverted and attribute.lower() in ("nsaccountlock", "logindisabled"):
+        yield (
+            f"{attribute} is true for locked users, whom Keystone would read as enabled; "
+            'set user_enabled_invert to "true" and user_enabled_default to "false"'
+        )
+    elif default is not None and default.lower() not in ("true", "false"):
+        yield 'without user_enabled_mask, Keystone reads this user_enabled_default as false; write "true" or "false"'
 
 
 def _is_unknown(ldap: Ldap, name: str) -> bool:
