@@ -259,6 +259,24 @@ async def rollouts(cloud: Cloud) -> int:
     return int(live["metadata"]["annotations"]["deployment.kubernetes.io/revision"])
 
 
+async def show_held_password(cloud: Cloud, base: str) -> None:
+    """Put a wrong bind password into the Secret and check that users can still log in."""
+    say("a wrong bind password in the Secret is held back:")
+    before = await rollouts(cloud)
+    await cloud.secret("planetexpress-bind", {"password": "wrong"})
+    await cloud.follow(cloud.backend, BACKEND, lambda o: condition(o, "DirectoryReachable", "False"))
+    await cloud.follow(
+        cloud.keystone,
+        Key(SPACE, "keystone"),
+        lambda o: any("held back" in item.get("message", "") for item in o["status"]["conditions"]),
+    )
+    logins = {user: (await login(base, user, user))[0] for user in ("fry", "leela", "professor")}
+    rolled = await rollouts(cloud) - before
+    say(f"  rollouts: {rolled}; logins continue: {', '.join(f'{user} {code}' for user, code in logins.items())}")
+    if rolled or set(logins.values()) != {201}:
+        raise SystemExit("the wrong bind password was not held back")
+
+
 async def story(client: Client, directory: Directory) -> None:
     """The whole demo after the machine is up."""
     cloud = Cloud(client)
@@ -280,9 +298,7 @@ async def story(client: Client, directory: Directory) -> None:
     status, _, _ = await login(base, "leela", "leela")
     say(f"  rollouts: {await rollouts(cloud) - before}; leela's login: {status}")
 
-    say("a wrong password in the Secret, as the status shows it:")
-    await cloud.secret("planetexpress-bind", {"password": "wrong"})
-    await cloud.follow(cloud.backend, BACKEND, lambda o: condition(o, "DirectoryReachable", "False"))
+    await show_held_password(cloud, base)
     await cloud.secret("planetexpress-bind", {"password": "better-news"})
     await cloud.follow(cloud.backend, BACKEND, lambda o: condition(o, "Ready") and condition(o, "DirectoryReachable"))
 

@@ -836,6 +836,43 @@ spec:
                 format: int64
                 description: How often the domain of an LDAP backend was made anew or got its name back; each time Keystone
                   rolls once.
+              directoryRejection:
+                type: object
+                description: Why the declared LDAP settings do not work. Preserves a hold and its backoff across operator
+                  restarts.
+                properties:
+                  revision:
+                    type: string
+                    description: Identifies the versions of the spec and Secrets that were probed.
+                  reason:
+                    type: string
+                    description: Reason that the probe reported.
+                  message:
+                    type: string
+                    description: Message that the probe reported.
+                  impact:
+                    type: integer
+                    format: int32
+                    description: '1: Keystone would find no groups. 2: it would find no users. 3: the connection, bind or
+                      user search fails.'
+                    minimum: 1
+                    maximum: 3
+                  failedBinds:
+                    type: integer
+                    format: int32
+                    description: Number of consecutive rejected binds.
+                  retryAt:
+                    type: string
+                    description: Earliest time of the next bind attempt.
+                    format: date-time
+                  probeAt:
+                    type: string
+                    description: Value of the moorage.internal/probe-at annotation at the last attempt.
+                required:
+                - revision
+                - reason
+                - message
+                - impact
               samlSPMetadataSecretName:
                 type: string
                 description: Secret with the service provider's SAML metadata.

@@ -116,6 +116,15 @@ groups:
           summary: Identity backend {{ $labels.namespace }}/{{ $labels.backend }} has not been ready for 15 minutes.
           description: >-
             moorage status -n {{ $labels.namespace }} says the cause in one sentence; docs/guides/not-ready.md says what to do for each.
+      - alert: IdentityBackendDirectoryProbeFailing
+        expr: keystone_operator_identity_backend_directory_reachable == 0 unless on (instance) leader_election_master_status == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The LDAP probe of backend {{ $labels.namespace }}/{{ $labels.backend }} is failing.
+          description: >-
+            Run moorage status -n {{ $labels.namespace }} for the cause. With reason ChangeHeldBack, Keystone still uses the previous
+            configuration. Otherwise, users of this directory may be unable to log in. See docs/guides/ldap.md.
       - alert: IdentityBackendMetadataStale
         expr: keystone_operator_identity_backend_metadata_age_seconds > 2 * 3600 unless on (instance) leader_election_master_status == 0
         for: 30m

@@ -57,7 +57,7 @@ def target(served: Directory, **changes: object) -> Target:
 @pytest.mark.case("K20")
 def test_a_working_directory_is_told_with_a_sample_of_users(served: Directory) -> None:
     """Plain, STARTTLS and ldaps with the private CA, by address and by a name that only Keystone's network knows."""
-    wanted = Found("True", "DirectoryAnswers", f"bind works and 3 users stand below ou=people,{CORP}")
+    wanted = Found("True", "DirectoryAnswers", f"bind works and 3 users were found below ou=people,{CORP}")
     assert probe(target(served)) == wanted
     assert probe(target(served, start_tls=True)) == wanted
     assert probe(target(served, urls=(f"ldaps://127.0.0.1:{served.tls_port}",))) == wanted
@@ -108,7 +108,7 @@ def test_a_dead_address_is_named_and_the_next_one_is_tried(served: Directory) ->
 def test_an_empty_tree_and_a_single_user_are_told_as_such(served: Directory) -> None:
     """A declared base without users is what people look for."""
     assert "no users" in probe(target(served, base=f"ou=empty,{CORP}")).message
-    assert " 1 user stand" in probe(target(served, query="(uid=u1)")).message
+    assert " 1 user was found" in probe(target(served, query="(uid=u1)")).message
 
 
 @pytest.mark.e2e
@@ -116,6 +116,50 @@ def test_many_users_are_not_counted(tmp_path: Path) -> None:
     """The search ends at ten, so a large directory is not read, and the sentence does not change with each user."""
     with corp(tmp_path, users=25) as running:
         assert "10 or more users" in probe(target(running)).message
+
+
+@pytest.mark.e2e
+def test_a_referral_is_reported_and_never_followed(tmp_path: Path) -> None:
+    with corp(tmp_path) as running, socket.create_server(("127.0.0.1", 0)) as referred:
+        running.stop()
+        conf = tmp_path / "slapd.conf"
+        conf.write_text(f"referral ldap://127.0.0.1:{referred.getsockname()[1]}\n{conf.read_text()}")
+        running.start()
+        found = probe(target(running, urls=(running.tls_url,), base="ou=people,dc=typo"))
+        referred.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            referred.accept()
+    assert (found.status, found.reason) == ("False", "ReferralReturned")
+    assert "spec.ldap.users.treeDN" in found.message
+
+
+@pytest.mark.e2e
+@pytest.mark.parametrize("password", ["Geheim²µ", "no\u00a0break", "key\U0001f511"])
+def test_passwords_are_sent_without_normalization(served: Directory, password: str) -> None:
+    user = f"uid=u2,ou=people,{CORP}"
+    served.set_password(user, password)
+    assert probe(target(served, user=user, password=SecretText(password))).status == "True"
+
+
+@pytest.mark.e2e
+@pytest.mark.parametrize("base", [f"ou=people, {CORP}", f"ou = people , {CORP}", f"2.5.4.11=people,{CORP}"])
+def test_the_server_decides_which_dns_are_valid(served: Directory, base: str) -> None:
+    assert "3 users" in probe(target(served, base=base, user=f"cn=svc, {CORP}")).message
+
+
+@pytest.mark.e2e
+@pytest.mark.parametrize("kind", ["users", "groups"])
+@pytest.mark.parametrize(("attribute", "listed"), [("displayName", False), ("surname", False), ("SN", True)])
+def test_only_entries_with_the_name_attribute_count(served: Directory, kind: str, attribute: str, listed: bool) -> None:
+    """Keystone ignores letter case, but does not know that `surname` is an alias of `sn`."""
+    tree = {"treeDN": f"ou=people,{CORP}", "objectClass": "inetOrgPerson"}
+    obj = changed("ldap.users", tree)
+    obj["spec"]["ldap"] |= {"url": served.url, kind: {**tree, "nameAttribute": attribute}}
+    ldap = KIND.parse(obj).spec.ldap
+    assert ldap is not None
+    found = probe(target_of(ldap, {}, BindCredentials(CORP_READER, CORP_PASSWORD), None))
+    assert found.reason == ("DirectoryAnswers" if listed else "NameAttributeMissing")
+    assert (f"3 {kind}" if listed else f"spec.ldap.{kind}.nameAttribute") in found.message
 
 
 def test_the_target_searches_as_keystone_does() -> None:

@@ -12,7 +12,7 @@ from moorage.core.outcome import Waiting
 from .render import Fault
 from .rule import POLL, Answer, Rule, first_answer
 from .seen import Seen, Unknown
-from .types import FEDERATION_OBJECTS_READY
+from .types import CHANGE_HELD_BACK, FEDERATION_OBJECTS_READY, FORCE_ROLLOUT
 
 
 def configuration_renders(seen: Seen) -> Answer:
@@ -54,6 +54,19 @@ def keystone_takes_it(seen: Seen) -> Answer:
     return Waiting("WaitingForProjection", f"{seen.file} is not mounted; {said}{_still_open(seen)}", after=POLL)
 
 
+def change_is_accepted(seen: Seen) -> Answer:
+    """An LDAP change waits for its probe, and is held back if it would break the mounted configuration."""
+    if seen.hold is None:
+        return None
+    if seen.hold.cause is None:
+        return Waiting("WaitingForProjection", "the change is being checked against the directory", after=POLL)
+    message = (
+        f"Keystone keeps the previous configuration because the new one does not work: {seen.hold.cause.message}."
+        f" Fix spec.ldap or its Secrets, or force this change with the annotation {FORCE_ROLLOUT}={seen.hold.revision}"
+    )
+    return Waiting(CHANGE_HELD_BACK, message, after=POLL)
+
+
 def configuration_is_mounted(seen: Seen) -> Answer:
     """The pod template mounts these very contents; an older version of them does not count."""
     if seen.mount.current:
@@ -92,8 +105,8 @@ def every_replica_runs_it(seen: Seen) -> Answer:
 
 
 CONFIG_RULES: Final[tuple[Rule, ...]] = (
-    configuration_renders, nobody_comes_first, sidecar_is_declared, keystone_takes_it, configuration_is_mounted,
-    domain_is_known_to_the_pods, every_replica_runs_it,
+    configuration_renders, nobody_comes_first, sidecar_is_declared, keystone_takes_it, change_is_accepted,
+    configuration_is_mounted, domain_is_known_to_the_pods, every_replica_runs_it,
 )  # fmt: skip
 
 

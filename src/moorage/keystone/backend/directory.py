@@ -1,8 +1,7 @@
-"""Asks a directory whether Keystone's declared settings would work there: address, TLS, bind, base DN, a few users.
+"""Probe an LDAP directory with Keystone's settings: address, TLS, bind, and a sample of users and groups.
 
-Enters: a target. Leaves: a Directory, which is informational: it never blocks and never counts for Ready (decisions,
-Keystone 20). It writes nothing, never prints a password, and runs off the event loop with bounded timeouts. Results are
-kept for a while, so a pass over an unchanged backend asks nothing.
+Probes are read-only, never follow referrals, and run off the event loop with bounded timeouts. Results are cached, and
+rejected binds are retried with a backoff to avoid locking the account.
 """
 
 from __future__ import annotations
@@ -14,28 +13,29 @@ import ssl
 import threading
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from ipaddress import ip_address
 from traceback import extract_tb
 from typing import Final, TypeAlias
 from urllib.parse import urlsplit
+from weakref import WeakValueDictionary
 
 import structlog
-from ldap3 import BASE, LEVEL, NONE, SIMPLE, SUBTREE, Connection, Server, Tls
-from ldap3.core.exceptions import LDAPException, LDAPNoSuchObjectResult
+from ldap3 import NONE, SIMPLE, Connection, Server, Tls
+from ldap3.core.exceptions import LDAPException, LDAPOperationResult
 
 from moorage.core.meta import Key
 from moorage.core.secret import SecretText
-from moorage.keystone.identity_errors import clean
 
 from .authorities import UnusableBundle
-from .directory_words import NO_LDAP, roots, sentence
+from .directory_search import DEFINITE_RESULTS, Tree, referral, search
+from .directory_words import NO_LDAP, is_certificate_error, roots, sentence
 from .ldap import BindCredentials
 from .ldap_options import TRUE_WORDS
 from .ldap_trust import is_proven
-from .seen import Directory
-from .types import Ldap
+from .seen import Directory, Impact
+from .types import Ldap, LdapGroups, LdapUsers
 
 CONNECT_TIMEOUT: Final = 3.0
 ANSWER_TIMEOUT: Final = 5
@@ -45,7 +45,11 @@ FRESH: Final = timedelta(seconds=100)
 FRESH_FAILURE: Final = timedelta(seconds=50)
 DOWN: Final = timedelta(seconds=5)
 """How long a refused connection answers for other backends of the same addresses: thousands of them do not knock one by one."""
-SAMPLE: Final = 10
+FRESH_MOUNTED: Final = timedelta(seconds=10)
+"""Short, so that a held password rolls out soon after the directory switches to it."""
+BIND_BACKOFF: Final = tuple(timedelta(minutes=minutes) for minutes in (5, 35, 60))
+"""Delays after rejected binds. The second outlasts a 30-minute lockout window, which then sees at most two failures."""
+PENDING: Final = Directory("Unknown", "ProbePending", "the directory has not answered yet")
 PROBE_AT: Final = "moorage.internal/probe-at"
 """Annotation by which a person asks for a fresh probe."""
 _CONCURRENT: Final = 4
@@ -74,14 +78,15 @@ class Target:
     authority: str = ""
     addresses: tuple[tuple[str, str], ...] = ()
     asked: str = ""
+    name_attribute: str = "sn"
+    groups: Tree | None = None
+    aliases: str = "default"
+    chase_referrals: bool = False
 
 
 def target_of(ldap: Ldap, extra: dict[str, str], credentials: BindCredentials, ca: bytes | None) -> Target:
     """The probe that belongs to a declaration, with the options that change how Keystone connects and searches."""
-    users = ldap.users
-    query = (
-        f"(&{users.filter or ''}(objectClass={users.object_class or 'inetOrgPerson'})({users.id_attribute or 'cn'}=*))"
-    )
+    users = _tree("users", ldap.users, "inetOrgPerson", "sn")
     return Target(
         urls=tuple(part.strip() for part in ldap.url.split(",")),
         start_tls=extra.get("use_tls", "").lower() in TRUE_WORDS,
@@ -89,11 +94,20 @@ def target_of(ldap: Ldap, extra: dict[str, str], credentials: BindCredentials, c
         ca=ca,
         user=credentials.username,
         password=SecretText(credentials.password),
-        base=users.tree_dn,
-        query=query,
+        base=users.base,
+        query=users.query,
         subtree=extra.get("query_scope") == "sub",
         authority=ldap.tls.ca_bundle_secret_ref.name if ldap.tls else "",
+        name_attribute=users.name_attribute,
+        groups=_tree("groups", ldap.groups, "groupOfNames", "ou") if ldap.groups else None,
+        aliases=extra.get("alias_dereferencing", "default"),
+        chase_referrals=extra.get("chase_referrals", "").lower() in TRUE_WORDS,
     )
+
+
+def _tree(kind: str, spec: LdapUsers | LdapGroups, default_class: str, default_name: str) -> Tree:
+    query = f"(&{spec.filter or ''}(objectClass={spec.object_class or default_class})({spec.id_attribute or 'cn'}=*))"
+    return Tree(kind, spec.tree_dn, query, spec.name_attribute or default_name)
 
 
 async def refused(target: Target) -> Directory | None:
@@ -123,10 +137,13 @@ async def refused(target: Target) -> Directory | None:
 def probe(target: Target) -> Directory:
     """Try each address until one answers; blocks for a few seconds at most for each."""
     found = Directory("Unknown", "ProbeNotPossible", "no address is declared")
+    impact = Impact.REJECTED
     for url in target.urls:
         found = _probe(target, url)
         if found.reason not in ("AddressUnreachable", "TLSFailed"):
-            break
+            return found
+        impact = min(impact, found.impact)  # Keystone may reach an address that the operator cannot
+        found = replace(found, impact=impact)
     return found
 
 
@@ -141,19 +158,31 @@ def _probe(target: Target, url: str) -> Directory:
                 stage = "TLSFailed"
                 connection.start_tls(read_server_info=False)
             stage = "BindFailed"
-            connection.bind(read_server_info=False)
+            if not connection.bind(read_server_info=False):
+                return _unfinished_bind(connection, target, url)
             stage = "SearchFailed"
-            return _search(connection, target)
-    except LDAPNoSuchObjectResult:
-        return Directory(
-            "False", "BaseDNNotFound", f"{_shown(url)}: base DN {target.base} does not exist, or may not be read"
-        )
+            return search(connection, target, _shown(url))
     except UnusableBundle as unusable:
-        return Directory("False", "TLSFailed", str(unusable))
+        return Directory("False", "TLSFailed", str(unusable), Impact.REJECTED)
     except (LDAPException, OSError, ValueError, *NO_LDAP) as error:
         parts = urlsplit(url)
         why = sentence(error, target, parts.hostname or "", secure=parts.scheme == "ldaps")
-        return Directory("False", stage, f"{_shown(url)}: {why}")
+        return Directory("False", stage, f"{_shown(url)}: {why}", _impact(error, target))
+
+
+def _unfinished_bind(connection: Connection, target: Target, url: str) -> Directory:
+    """Report the bind results for which ldap3 does not raise."""
+    if urls := connection.result["referrals"]:
+        found = referral(urls, target, "the username in the bind Secret")
+        return replace(found, message=f"{_shown(url)}: {found.message}")
+    return Directory("False", "BindFailed", f"{_shown(url)}: the bind returned {connection.result['description']}")
+
+
+def _impact(error: Exception, target: Target) -> Impact:
+    if isinstance(error, LDAPOperationResult):
+        return Impact.REJECTED if error.result in DEFINITE_RESULTS else Impact.NONE
+    # Without a declared CA, Keystone uses its image's trust store, which may differ from the operator's.
+    return Impact.REJECTED if target.ca is not None and is_certificate_error(error) else Impact.NONE
 
 
 def _trusted(target: Target, url: str) -> str | None:
@@ -199,7 +228,9 @@ def _connected(server: Server, target: Target) -> Iterator[Connection]:
     connection = Connection(
         server,
         target.user,
-        target.password.reveal(),
+        target.password.reveal().encode(),  # ldap3 normalizes text with SASLprep; Keystone sends plain UTF-8
+        auto_referrals=False,  # ldap3 would send the password to the referred host
+        check_names=False,  # ldap3 refuses DNs that servers accept, such as those with a space after a comma
         authentication=SIMPLE,
         receive_timeout=ANSWER_TIMEOUT,
         raise_exceptions=True,
@@ -216,70 +247,130 @@ def _connected(server: Server, target: Target) -> Iterator[Connection]:
             used.close()
 
 
-def _search(connection: Connection, target: Target) -> Directory:
-    connection.search(target.base, "(objectClass=*)", BASE, attributes=["1.1"])
-    connection.raise_exceptions = False
-    scope = SUBTREE if target.subtree else LEVEL
-    connection.search(target.base, target.query, scope, attributes=["1.1"], size_limit=SAMPLE)
-    code, name = connection.result["result"], connection.result["description"]
-    if code not in (0, 4):
-        return Directory("False", "SearchFailed", f"searching users below {target.base}: {clean(str(name))}")
-    count = sum(item.get("type") == "searchResEntry" for item in connection.response or ())
-    many = f"{SAMPLE} or more" if count >= SAMPLE else "no" if count == 0 else str(count)
-    users = "user" if count == 1 else "users"
-    return Directory("True", "DirectoryAnswers", f"bind works and {many} {users} stand below {target.base}")
+@dataclass
+class _Account:
+    """Shared by all backends with the same server and credentials, so a wrong password costs one bind in total."""
+
+    lock: asyncio.Lock = field(default_factory=asyncio.Lock)
+    rejection: Directory | None = None
 
 
 @dataclass
 class _Entry:
+    """Probe state of one backend. `rejection` outlives inconclusive results, so an outage does not release a hold."""
+
     target: Target
+    account: _Account
     result: Directory | None = None
     at: datetime | None = None
-    running: asyncio.Task[Directory] | None = None
+    running: asyncio.Task[None] | None = None
+    rejection: Directory | None = None
+    retried: bool = False
 
-    def is_fresh(self, now: datetime) -> bool:
+    def is_fresh(self, now: datetime, fresh: timedelta) -> bool:
         if self.result is None or self.at is None:
             return False
-        return now - self.at < (FRESH if self.result.status == "True" else FRESH_FAILURE)
+        if self.result.retry_at is not None:
+            return now < self.result.retry_at
+        return now - self.at < (fresh if self.result.status == "True" else FRESH_FAILURE)
+
+    def record(self, result: Directory, at: datetime) -> None:
+        self.result, self.at = result, at
+        if result.impact:
+            self.rejection = result
+        elif result.status == "True":
+            self.rejection = None
 
 
 class Probes:
-    """The last result for each backend, and the addresses that refused a moment ago; at most four probes run at once."""
+    """Cache of probe results per backend. At most four probes run at once."""
 
-    def __init__(self, work: Callable[[Target], Directory] = probe) -> None:
+    def __init__(self, work: Callable[[Target], Directory] = probe, fresh: timedelta = FRESH) -> None:
         self._work = work
+        self._fresh = fresh
         self._entries: dict[Key, _Entry] = {}
+        self._accounts: WeakValueDictionary[tuple[object, ...], _Account] = WeakValueDictionary()
         self._down: dict[_Addresses, tuple[Directory, datetime]] = {}
         self._gate = asyncio.Semaphore(_CONCURRENT)
 
     def forget(self, key: Key) -> None:
-        """The backend is gone."""
+        """Drop a backend's results."""
         self._entries.pop(key, None)
 
-    def begin(self, key: Key, target: Target, now: Callable[[], datetime]) -> None:
-        """Ask, unless the answer is fresh, known, or under way: `look` waits for it."""
+    def restore(self, key: Key, target: Target, rejection: Directory) -> None:
+        """Resume from a rejection recorded by an earlier process, unless this one has already probed the backend."""
+        if key not in self._entries:
+            entry = self._entry(key, target)
+            entry.rejection = rejection
+            if rejection.retry_at is not None and entry.account.rejection is None:
+                entry.account.rejection = rejection
+
+    def retry_once(self, key: Key) -> None:
+        """Skip the backoff, at most once per target."""
         entry = self._entries.get(key)
-        if entry is None or entry.target != target:
-            entry = self._entries[key] = _Entry(target)
-        if entry.running is not None or entry.is_fresh(now()):
+        if entry is not None and not entry.retried:
+            if entry.account.rejection == entry.result:
+                entry.account.rejection = None
+            entry.retried, entry.at = True, None
+
+    def begin(self, key: Key, target: Target, now: Callable[[], datetime]) -> None:
+        """Start a probe unless one is running or the result is fresh."""
+        entry = self._entry(key, target)
+        if entry.running is not None or entry.is_fresh(now(), self._fresh):
             return
         known = self._down.get(_addresses(target))
         if known is not None and not target.asked and now() - known[1] < DOWN:
-            entry.result, entry.at = known
+            entry.record(*known)
         else:
-            entry.running = asyncio.create_task(self._run(target, now))
+            entry.running = asyncio.create_task(self._refresh(entry, now))
 
     async def look(self, key: Key, target: Target, now: Callable[[], datetime]) -> Directory:
-        """The result for this target: a fresh one, one that comes within two seconds, or the last one there is."""
+        """Return the latest result, after waiting up to PATIENCE seconds for a running probe."""
+        return (await self.check(key, target, now))[0]
+
+    async def check(
+        self, key: Key, target: Target, now: Callable[[], datetime], on_late: Callable[[], None] | None = None
+    ) -> tuple[Directory, Directory | None]:
+        """Like `look`, but also return the last rejection. Calls `on_late` when a probe finishes after the wait."""
         self.begin(key, target, now)
         entry = self._entries[key]
-        if entry.running is not None:
-            done, _ = await asyncio.wait({entry.running}, timeout=PATIENCE)
-            if done:
-                entry.result, entry.at, entry.running = entry.running.result(), now(), None
-        return entry.result or Directory("Unknown", "ProbePending", "the directory has not answered yet")
+        if (running := entry.running) is not None:
+            done, _ = await asyncio.wait({running}, timeout=PATIENCE)
+            if not done and on_late is not None:
+                running.add_done_callback(lambda _: on_late())
+        return entry.result or PENDING, entry.rejection
 
-    async def _run(self, target: Target, now: Callable[[], datetime]) -> Directory:
+    def _entry(self, key: Key, target: Target) -> _Entry:
+        old = self._entries.get(key)
+        if old is not None and old.target == target:
+            return old
+        login = (target.urls, target.start_tls, target.user, target.password, target.asked)
+        entry = self._entries[key] = _Entry(target, self._accounts.setdefault(login, _Account()))
+        if old is not None and replace(old.target, asked=target.asked, addresses=target.addresses) == target:
+            entry.rejection = old.rejection
+        return entry
+
+    async def _refresh(self, entry: _Entry, now: Callable[[], datetime]) -> None:
+        try:
+            entry.record(await self._run(entry.target, entry.account, now), now())
+        finally:
+            entry.running = None
+
+    async def _run(self, target: Target, account: _Account, now: Callable[[], datetime]) -> Directory:
+        async with account.lock:
+            last = account.rejection
+            if last is not None and last.retry_at is not None and now() < last.retry_at:
+                return last
+            result = await self._connect(target, now)
+            if result.reason == "BindFailed" and result.impact:
+                failures = last.failed_binds if last else 0
+                delay = BIND_BACKOFF[min(failures, len(BIND_BACKOFF) - 1)]
+                result = account.rejection = replace(result, failed_binds=failures + 1, retry_at=now() + delay)
+            elif result.status == "True":
+                account.rejection = None
+            return result
+
+    async def _connect(self, target: Target, now: Callable[[], datetime]) -> Directory:
         async with self._gate:
             down = await refused(target)
             if down is None:

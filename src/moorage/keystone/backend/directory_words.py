@@ -12,8 +12,6 @@ from typing import TYPE_CHECKING, Final
 from ldap3.core.exceptions import (
     LDAPCertificateError,
     LDAPException,
-    LDAPInvalidDnError,
-    LDAPInvalidFilterError,
     LDAPOperationResult,
 )
 
@@ -78,13 +76,15 @@ def sentence(error: Exception, target: Target, host: str, *, secure: bool) -> st
     return clean(_words(error, target, host, secure=secure))
 
 
+def is_certificate_error(error: Exception) -> bool:
+    """Whether the server presented a certificate that failed verification."""
+    text = str(error)
+    return isinstance(error, LDAPCertificateError) or "doesn't match" in text or "certificate verify failed" in text
+
+
 def _words(error: Exception, target: Target, host: str, *, secure: bool) -> str:
     if isinstance(error, LDAPOperationResult):
         return _answered(error, target)
-    if isinstance(error, LDAPInvalidFilterError):
-        return f"the search for users is no LDAP filter, see spec.ldap.users.filter: {target.query}"
-    if isinstance(error, LDAPInvalidDnError):
-        return f"base DN {target.base} is no DN: {_foreign(error, target)}"
     text = getattr(error, "strerror", "") or str(error)
     if isinstance(error, LDAPCertificateError) or "doesn't match" in text or "mismatch" in text:
         return f"its certificate is made for other names than {host}: use a name that the certificate bears"

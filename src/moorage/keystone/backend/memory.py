@@ -13,7 +13,7 @@ from moorage.keystone.identity import Tokens
 from moorage.net.sessions import Sessions
 from moorage.runtime.world import World
 
-from .directory import Probes
+from .directory import FRESH_MOUNTED, Probes
 from .recent import Looks, Names
 
 
@@ -23,6 +23,7 @@ class Memory:
 
     tokens: Tokens
     probes: Probes = field(default_factory=Probes)
+    mounted_probes: Probes = field(default_factory=lambda: Probes(fresh=FRESH_MOUNTED))
     names: Names = field(default_factory=Names)
     looks: Looks = field(default_factory=Looks)
 

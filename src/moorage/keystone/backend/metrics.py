@@ -13,10 +13,17 @@ from moorage.runtime.series import Labels, Series
 
 if TYPE_CHECKING:
     from .materials import Document
+    from .seen import Directory
 
 _BACKEND: Final = ("backend", "namespace")
 READY: Final = Series(
     "gauge", "keystone_operator_identity_backend_ready", "1 while the backend is Ready, else 0.", _BACKEND
+)
+DIRECTORY_REACHABLE: Final = Series(
+    "gauge",
+    "keystone_operator_identity_backend_directory_reachable",
+    "1 if the last LDAP probe succeeded, 0 if it failed; absent without a result.",
+    _BACKEND,
 )
 METADATA_AGE: Final = Series(
     "gauge",
@@ -44,6 +51,14 @@ def ready(key: Key, is_ready: bool) -> None:
     READY.set(_labels(key), 1 if is_ready else 0)
 
 
+def directory(key: Key, result: Directory | None) -> None:
+    """Record the result of the LDAP probe."""
+    if result is None or result.status == "Unknown":
+        DIRECTORY_REACHABLE.drop(_labels(key))
+    else:
+        DIRECTORY_REACHABLE.set(_labels(key), 1 if result.status == "True" else 0)
+
+
 def document(key: Key, found: Document | None, now: datetime) -> None:
     """How old the metadata is; a declared one has no age."""
     if found is None or found.fetched is None:
@@ -67,7 +82,7 @@ def called(key: Key, method: str) -> None:
 
 def forget(key: Key) -> None:
     """The backend is gone; its numbers go with it."""
-    for series in (READY, METADATA_AGE, CERTIFICATE_EXPIRY, CALLS):
+    for series in (READY, DIRECTORY_REACHABLE, METADATA_AGE, CERTIFICATE_EXPIRY, CALLS):
         series.drop(_labels(key))
 
 

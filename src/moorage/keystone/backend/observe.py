@@ -11,7 +11,6 @@ from dataclasses import replace
 from datetime import datetime
 from functools import partial
 from typing import Final
-from urllib.parse import urlsplit
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
@@ -22,18 +21,16 @@ from moorage.keystone.identity import Identity, IdentityError, Login
 from moorage.keystone.service.types import KIND as KEYSTONE
 from moorage.runtime.world import World
 
-from . import documents, metrics
+from . import documents, metrics, rollout_gate
 from .aside import aside_of
-from .directory import PROBE_AT, Target, target_of
-from .ldap import credentials
-from .materials import Data, Fault, Materials
+from .materials import Data
 from .memory import memory_of
 from .observe_federation import look
 from .observe_materials import materials_of
 from .observe_mount import data_of, mount_of
 from .observe_rivals import heirs_of, rivals_of
 from .render import VARIANTS, project
-from .seen import Directory, KeystoneFacts, Lookup, Seen, Unknown, own_ids
+from .seen import KeystoneFacts, Lookup, Seen, Unknown, own_ids
 from .types import DOMAIN_READY, KIND, READY, KeystoneIdentityBackend
 
 USABLE: Final = ("KeystoneAPIReady", "BootstrapReady")
@@ -59,14 +56,14 @@ async def observe(world: World, key: Key) -> Seen | None:
         heirs=heirs_of(world, obj),
         leaving=_leaving(backend, world.now()),
     )
-    target = await _target(world, backend, materials)
-    probes = memory_of(world).probes
-    if isinstance(target, Target):
-        probes.begin(key, target, world.now)  # it goes on while Keystone is asked
-    seen = await _asked(world, seen)
     metrics.document(key, seen.aside.document, world.now())
-    directory = await probes.look(key, target, world.now) if isinstance(target, Target) else target
-    return seen.after(directory=directory)
+    candidate = rollout_gate.candidate_of(world, backend, materials)
+    if not isinstance(candidate, rollout_gate.Candidate):
+        return (await _asked(world, seen)).after(directory=candidate)
+    target = await rollout_gate.start(world, candidate)  # the probe runs while Keystone is queried
+    seen = await _asked(world, seen)
+    verdict = await rollout_gate.evaluate(world, candidate, target)
+    return seen.after(directory=verdict.directory, rejection=verdict.rejection, hold=verdict.hold)
 
 
 async def second_thoughts(world: World, seen: Seen) -> Seen | None:
@@ -91,6 +88,7 @@ def _leaving(backend: KeystoneIdentityBackend, now: datetime) -> float:
 def _forget(world: World, key: Key) -> None:
     memory = memory_of(world)
     memory.probes.forget(key)
+    memory.mounted_probes.forget(key)
     memory.looks.forget(key)
     documents.forget(world, key)
 
@@ -213,27 +211,3 @@ async def _domains(seen: Seen, identity: Identity) -> Lookup:
     if seen.terminating or (own is not None and own.name == seen.domain_name):
         return Lookup(own, own)
     return Lookup(own, await identity.domain_named(seen.domain_name))
-
-
-# --- the directory
-
-
-async def _target(world: World, backend: KeystoneIdentityBackend, materials: Materials) -> Target | Directory | None:
-    """Whom to ask, or what is known without asking; a terminating backend is not probed."""
-    ldap = backend.spec.ldap
-    if ldap is None or backend.metadata.deletion_timestamp:
-        return None
-    found = credentials(ldap, materials)
-    if isinstance(found, Fault):
-        return Directory("Unknown", "ProbeNotPossible", found.message)
-    ca = materials.secrets.get(ldap.tls.ca_bundle_secret_ref.name) if ldap.tls else None
-    target = target_of(ldap, backend.spec.extra_options or {}, found, (ca or {}).get("ca.crt"))
-    addresses, asked = await _addresses(world, target), (backend.metadata.annotations or {}).get(PROBE_AT, "")
-    return replace(target, addresses=addresses, asked=asked) if addresses or asked else target
-
-
-async def _addresses(world: World, target: Target) -> tuple[tuple[str, str], ...]:
-    """What Service names mean in one-machine mode."""
-    hosts = dict.fromkeys(urlsplit(url).hostname or "" for url in target.urls)
-    pairs = [(host, await world.http.address(host)) for host in hosts]
-    return tuple((host, address) for host, address in pairs if address)

@@ -28,6 +28,7 @@ from .render import Fault
 from .rule import Answer, Rule, first_answer
 from .seen import Seen
 from .types import (
+    CHANGE_HELD_BACK,
     CONFIG_PROJECTED,
     DIRECTORY_REACHABLE,
     DOMAIN_READY,
@@ -62,10 +63,10 @@ REASONS: Final = {
         "MappingsApplied", "NoMappingRules", "RoleOrProjectNotFound", "IdentityAPIError", "ApplyingMappings", "ForeignFederationObject",
         "DomainNotReady", "RefusedByKeystone",
     ),
-    CONFIG_PROJECTED: ("ConfigProjected", "WaitingForProjection", "WaitingForRollout"),
+    CONFIG_PROJECTED: ("ConfigProjected", "WaitingForProjection", "WaitingForRollout", CHANGE_HELD_BACK),
     DIRECTORY_REACHABLE: (
         "DirectoryAnswers", "AddressUnreachable", "TLSFailed", "BindFailed", "BaseDNNotFound", "SearchFailed",
-        "ProbePending", "ProbeNotPossible",
+        "ProbePending", "ProbeNotPossible", "ReferralReturned", "NameAttributeMissing",
     ),
     READY: ("AllReady", "NotAllReady", "DomainDisabled", "Deleting", "DomainDeleteFailed", "FederationTeardownFailed"),
 }  # fmt: skip
@@ -78,7 +79,7 @@ EVENTS: Final = (
     "MappingCreated", "MappingUpdated", "ProtocolCreated", "ProtocolUpdated", "FederationGroupCreated", "FederationGroupReleased",
     "RolesGranted", "RoleRevoked", "FederationObjectsDeleted", "FederationTeardownFailed", "NoMappingRules", "RoleOrProjectNotFound",
     "ForeignFederationObject", "RemoteIDTaken", "MappingCaution", "RefusedByKeystone", "TooManySteps", "IdentityBackendSkipped",
-    "MappingRetained", "DomainLeftDisabled",
+    "MappingRetained", "DomainLeftDisabled", "DirectoryProbeFailed", CHANGE_HELD_BACK,
 )  # fmt: skip
 """Every event reason, for the reference."""
 _TELLING: Final = frozenset(
@@ -103,8 +104,17 @@ def report(seen: Seen, outcome: Outcome) -> Report:
     federated = _federated(seen, domain)
     required = (domain, *federated, config)
     ready = _disabled(seen, domain) or conditions.aggregate(required, _causes_first(required))
+    if ready.is_true and seen.directory is not None and seen.directory.status == "False":
+        ready = replace(ready, message=f"configured, but the directory probe fails: {seen.directory.message}")
     found = (*required, ready, *_directory(seen))
-    return Report(found, {**_status(seen, domain), **_aside(seen), **_applied(seen)}, _events(seen, outcome, found))
+    status = {**_status(seen, domain), **_aside(seen), **_applied(seen), **_rejection(seen)}
+    return Report(found, status, _events(seen, outcome, found))
+
+
+def _rejection(seen: Seen) -> JsonObject:
+    if seen.rejection is not None:
+        return {"directoryRejection": seen.rejection.model_dump(by_alias=True, exclude_none=True)}
+    return {"directoryRejection": None} if seen.backend.status.directory_rejection else {}
 
 
 def _causes_first(found: Sequence[Condition]) -> Sequence[str]:
@@ -287,6 +297,9 @@ def _warnings(seen: Seen, outcome: Outcome, found: Sequence[Condition]) -> Itera
         yield found[0].reason, found[0].message
     if why := _skipped(seen):
         yield "IdentityBackendSkipped", why
+    if seen.directory is not None and seen.directory.status == "False":
+        yield "DirectoryProbeFailed", f"{seen.directory.reason}: {seen.directory.message}"
+    yield from ((item.reason, item.message) for item in found if item.reason == CHANGE_HELD_BACK)
     if seen.wanted_objects is None:
         return
     federated = (FEDERATION_OBJECTS_READY, MAPPINGS_READY)

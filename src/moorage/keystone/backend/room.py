@@ -118,6 +118,7 @@ def _reported(seen: Seen, outcome: Outcome) -> Report:
     said = report(seen, outcome)
     metrics.ready(seen.backend.key, any(item.type == READY and item.is_true for item in said.conditions))
     metrics.certificate(seen.backend.key, seen.aside.sp_ends)
+    metrics.directory(seen.backend.key, seen.directory)
     return said
 
 

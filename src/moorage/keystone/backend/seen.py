@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from datetime import datetime
+from enum import IntEnum
 from functools import cached_property
 from typing import TYPE_CHECKING, Final, Literal, TypeAlias
 
@@ -19,7 +21,7 @@ from moorage.runtime.room import Event
 from .materials import Document
 from .render import VARIANTS, Projection
 from .seen_federation import ObjectPlan, Objects
-from .types import DOMAIN_READY, FINALIZER, KeystoneIdentityBackend
+from .types import DOMAIN_READY, FINALIZER, DirectoryRejection, KeystoneIdentityBackend
 from .wanted import Wanted, wanted_of
 
 if TYPE_CHECKING:
@@ -92,13 +94,33 @@ class Rival:
     why: str
 
 
+class Impact(IntEnum):
+    """How much a probe proved to be broken. Inconclusive failures, such as a timeout, are NONE."""
+
+    NONE = 0
+    NO_GROUPS = 1
+    NO_USERS = 2
+    REJECTED = 3
+
+
 @dataclass(frozen=True, slots=True)
 class Directory:
-    """What the last probe of the directory found, as a condition says it. Status Unknown: no probe was possible yet."""
+    """A probe result. The status is Unknown if no probe was possible yet; `retry_at` is set after a rejected bind."""
 
     status: Literal["True", "False", "Unknown"]
     reason: str
     message: str
+    impact: Impact = Impact.NONE
+    failed_binds: int = 0
+    retry_at: datetime | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Hold:
+    """An LDAP change that must not replace the mounted configuration. `cause` is None until its probe finishes."""
+
+    revision: str
+    cause: Directory | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -187,6 +209,8 @@ class Seen(Snapshot):
     objects: Objects | None = None
     aside: Aside = Aside()
     directory: Directory | None = None
+    rejection: DirectoryRejection | None = None
+    hold: Hold | None = None
     rivals: tuple[Rival, ...] = ()
     heirs: tuple[str, ...] = ()
     leaving: float = 0.0

@@ -27,6 +27,9 @@ ADOPT: Final = "moorage.internal/adopt-federation-objects"
 ROLLOVER: Final = "moorage.internal/saml-sp-rollover"
 """Annotation of a SAML backend. `stage`: the next pair exists and its certificate stands in the SP metadata beside the present one.
 `switch`: the next pair takes the place of the present one. Absent: a staged pair is withdrawn."""
+FORCE_ROLLOUT: Final = "moorage.internal/force-rollout"
+"""Annotation of an LDAP backend. The revision of a held change rolls that change out; "true" rolls out every change."""
+CHANGE_HELD_BACK: Final = "ChangeHeldBack"
 STAGE: Final = "stage"
 SWITCH: Final = "switch"
 
@@ -265,6 +268,23 @@ class ServiceProviderStatus(Model):
     certificate_not_after: str = field(doc="When the certificate ends.", format="date-time")
 
 
+class DirectoryRejection(Model):
+    """A conclusive probe result against the declared LDAP settings."""
+
+    revision: str = field(doc="Identifies the versions of the spec and Secrets that were probed.")
+    reason: str = field(doc="Reason that the probe reported.")
+    message: str = field(doc="Message that the probe reported.")
+    impact: int = field(
+        doc="1: Keystone would find no groups. 2: it would find no users. 3: the connection, bind or user search fails.",
+        minimum=1,
+        maximum=3,
+        format="int32",
+    )
+    failed_binds: int | None = field(None, doc="Number of consecutive rejected binds.", format="int32")
+    retry_at: str | None = field(None, doc="Earliest time of the next bind attempt.", format="date-time")
+    probe_at: str | None = field(None, doc="Value of the moorage.internal/probe-at annotation at the last attempt.")
+
+
 class Status(Model):
     """What the controller observed; it is its only writer."""
 
@@ -281,6 +301,10 @@ class Status(Model):
         None,
         doc="How often the domain of an LDAP backend was made anew or got its name back; each time Keystone rolls once.",
         format="int64",
+    )
+    directory_rejection: DirectoryRejection | None = field(
+        None,
+        doc="Why the declared LDAP settings do not work. Preserves a hold and its backoff across operator restarts.",
     )
     saml_sp_metadata_secret_name: str | None = field(
         None, alias="samlSPMetadataSecretName", doc="Secret with the service provider's SAML metadata."

@@ -96,6 +96,8 @@ def identity_backends(seen: Seen) -> Answer:
     """
     found = seen.wanted
     stale = "".join(f"; {text}" for text in found.stale[:SHOWN])
+    if held := sorted(item.name for item in seen.inputs.backends if item.held is not None):
+        stale += f"; changes are held back for {_listed(tuple(held))}"
     if found.left:
         return Waiting("WaitingForBackends", waiting_for(seen) + stale)
     if why := _not_rolled_out(seen):

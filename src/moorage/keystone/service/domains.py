@@ -189,6 +189,8 @@ def _one(item: Attached, clashes: Mapping[str, str]) -> Mapping[str, bytes] | Le
         return Left(item.name, why, fault=True)
     if not item.domain_ready:
         return Left(item.name, f'domain "{item.domain}" is not ready')
+    if item.held is not None:
+        return item.held
     found = project(item.backend, item.materials)
     if isinstance(found, Fault):
         return Left(item.name, found.message, fault=not found.pending, reason=found.reason)

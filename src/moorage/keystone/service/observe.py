@@ -6,8 +6,9 @@ Source: spec/keystone.md 1.2, 4.6.
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
 
@@ -16,6 +17,7 @@ import aiohttp
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.keystone.addresses import SAML_SUFFIX
+from moorage.keystone.backend import rollout_gate
 from moorage.keystone.backend.federation import METADATA_SUFFIX, PAIR_SUFFIX
 from moorage.keystone.backend.ldap import conf_key
 from moorage.keystone.backend.observe_materials import materials_of
@@ -107,7 +109,8 @@ async def observe(memory: Memory, world: World, key: Key) -> Seen | None:
         return None
     keystone = KIND.parse(obj)
     memory.names[key] = keystone.metadata.uid
-    inputs, live = _inputs(world, keystone), _live(world, key)
+    inputs = await _with_holds(world, _inputs(world, keystone))
+    live = _live(world, key)
     seen = Seen(
         inputs=inputs,
         wanted=wanted(inputs),
@@ -143,6 +146,27 @@ def _inputs(world: World, keystone: Keystone) -> Inputs:
 def _attached(world: World, obj: JsonObject, files: Mapping[str, str]) -> Attached:
     backend = BACKEND.parse(obj)
     return Attached(backend, materials_of(world, backend), mounted=conf_key(backend.spec.domain.name) in files)
+
+
+async def _with_holds(world: World, inputs: Inputs) -> Inputs:
+    """Probe changed LDAP backends, and substitute the mounted configuration for each change that is held back."""
+    checks = []
+    for item in inputs.backends:
+        candidate = rollout_gate.candidate_of(world, item.backend, item.materials) if item.mounted else None
+        if isinstance(candidate, rollout_gate.Candidate) and candidate.replaces is not None:
+            checks.append(_with_hold(world, item, candidate))
+    checked = {item.name: item for item in await asyncio.gather(*checks)}
+    return replace(inputs, backends=tuple(checked.get(item.name, item) for item in inputs.backends))
+
+
+async def _with_hold(world: World, item: Attached, candidate: rollout_gate.Candidate) -> Attached:
+    verdict = await rollout_gate.evaluate(world, candidate, await rollout_gate.start(world, candidate))
+    kept = candidate.replaces
+    if verdict.hold is None or kept is None:
+        return item
+    # Egress ports and TLS trust are derived from the spec, and must match the files that stay mounted.
+    spec = item.backend.spec.model_copy(update={"ldap": kept.ldap, "extra_options": kept.extra})
+    return replace(item, backend=item.backend.model_copy(update={"spec": spec}), held=kept.files)
 
 
 def _secret(world: World, namespace: str, name: str | None) -> JsonObject | None:

@@ -72,6 +72,8 @@ class Attached:
     materials: Materials = field(default_factory=Materials, repr=False)
     mounted: bool = False
     """Whether the Deployment has a file for its domain; unlike `projected`, that holds through a roll."""
+    held: Mapping[str, bytes] | None = field(default=None, repr=False)
+    """The mounted files to keep while an LDAP change is held back. `backend.spec` then describes these files."""
 
     @property
     def name(self) -> str:

@@ -10,10 +10,11 @@ conditions:
 - type: Ready
   status: 'True'
   reason: AllReady
-  message: all conditions are True
+  message: 'configured, but the directory probe fails: ldap://x: invalidCredentials'
 - type: DirectoryReachable
   status: 'False'
   reason: BindFailed
   message: 'ldap://x: invalidCredentials'
 status: {}
-events: []
+events:
+- 'Warning DirectoryProbeFailed: BindFailed: ldap://x: invalidCredentials'

@@ -16,4 +16,5 @@ conditions:
   reason: AddressUnreachable
   message: no answer
 status: {}
-events: []
+events:
+- 'Warning DirectoryProbeFailed: AddressUnreachable: no answer'

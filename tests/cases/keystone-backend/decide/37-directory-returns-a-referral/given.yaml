@@ -1,0 +1,5 @@
+case: K20
+directory:
+  status: 'False'
+  reason: ReferralReturned
+  message: 'ldap://x: returned a referral to y'
