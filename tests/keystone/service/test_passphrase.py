@@ -1,13 +1,20 @@
 """A session passphrase that Apache would run as a command never reaches its configuration."""
 
+from pathlib import Path
+
 from moorage.keystone.service.render import ground
 
 from . import given
 
+CASES = Path(__file__).parents[2] / "cases" / "keystone-service" / "render"
+
 
 def test_a_passphrase_starting_with_exec_is_refused():
-    secret = {"name": "keystone-oidc-crypto-passphrase", "data": {"passphrase": "exec:/bin/echo hidden"}}
-    fault = ground(given.inputs({"keystone": {}, "secrets": [secret]})).passphrase
+    case = given.load(CASES / "oidc-attached" / "given.yaml")
+    case.setdefault("secrets", []).append(
+        {"name": "keystone-oidc-crypto-passphrase", "data": {"passphrase": "exec:/bin/echo hidden"}}
+    )
+    fault = ground(given.inputs(case)).passphrase
     assert fault.reason == "PassphraseUnavailable"
     assert "exec:" in fault.message
     assert "hidden" not in fault.message
