@@ -162,6 +162,28 @@ def test_only_entries_with_the_name_attribute_count(served: Directory, kind: str
     assert (f"3 {kind}" if listed else f"spec.ldap.{kind}.nameAttribute") in found.message
 
 
+@pytest.mark.e2e
+def test_an_enabled_attribute_that_the_defaults_invert_is_reported(tmp_path):
+    def probed(**extra):
+        obj = changed("ldap.users", {"treeDN": f"ou=people,{CORP}"})
+        obj["spec"]["ldap"] |= {"url": running.url, "groups": None}
+        return probe(target_of(KIND.parse(obj).spec.ldap, extra, BindCredentials(CORP_READER, CORP_PASSWORD), None))
+
+    with corp(tmp_path) as running:
+        assert probed().status == "True"
+        running.stop()
+        conf = tmp_path / "slapd.conf"
+        schema = "attributetype ( 1.3.6.1.4.1.32473.1 NAME 'enabled' SYNTAX 1.3.6.1.4.1.1466.115.121.1.7 )"
+        conf.write_text(f"{schema}\n{conf.read_text()}")
+        running.start()
+        with running.connection() as connection:
+            attributes = {"cn": "off", "sn": "off", "enabled": "FALSE"}
+            connection.add(f"cn=off,ou=people,{CORP}", ["inetOrgPerson", "extensibleObject"], attributes)
+        assert probed().reason == "EnabledFlagInverted"
+        assert "user_enabled_invert" in probed().message
+        assert probed(user_enabled_invert="false").status == "True"
+
+
 def test_the_target_searches_as_keystone_does() -> None:
     """Filter, object class and id attribute as Keystone joins them; options that change the connection count."""
     obj = changed("ldap.users", {"treeDN": "ou=p", "filter": "(a=b)", "objectClass": "person", "idAttribute": "uid"})

@@ -31,7 +31,7 @@ from moorage.core.secret import SecretText
 from .authorities import UnusableBundle
 from .directory_search import DEFINITE_RESULTS, Tree, referral, search
 from .directory_words import NO_LDAP, is_certificate_error, roots, sentence
-from .ldap import BindCredentials
+from .ldap import BindCredentials, uses_enabled_defaults
 from .ldap_options import TRUE_WORDS
 from .ldap_trust import is_proven
 from .seen import Directory, Impact
@@ -82,6 +82,7 @@ class Target:
     groups: Tree | None = None
     aliases: str = "default"
     chase_referrals: bool = False
+    inverts_enabled: bool = False
 
 
 def target_of(ldap: Ldap, extra: dict[str, str], credentials: BindCredentials, ca: bytes | None) -> Target:
@@ -102,6 +103,7 @@ def target_of(ldap: Ldap, extra: dict[str, str], credentials: BindCredentials, c
         groups=_tree("groups", ldap.groups, "groupOfNames", "ou") if ldap.groups else None,
         aliases=extra.get("alias_dereferencing", "default"),
         chase_referrals=extra.get("chase_referrals", "").lower() in TRUE_WORDS,
+        inverts_enabled=uses_enabled_defaults(extra) and "enabled" not in extra.get("user_attribute_ignore", ""),
     )
 
 

@@ -49,6 +49,24 @@ class Tree:
 def search(connection: Connection, target: Target, url: str) -> Directory:
     """Search on a bound connection. `url` is the address to show in failure messages."""
     connection.raise_exceptions = False
+    result = _sample(connection, target, url)
+    if result.status == "True" and target.inverts_enabled and _has_enabled_flags(connection, target):
+        message = (
+            "users have an `enabled` attribute and Keystone inverts it, so disabled users can log in and enabled ones"
+            ' cannot: in spec.extraOptions, set user_enabled_invert to "false" and user_enabled_default to "true"'
+        )
+        # The lowest impact that holds a change back: users without the attribute can still log in.
+        return Directory("False", "EnabledFlagInverted", f"{url}: {message}", Impact.NO_GROUPS)
+    return result
+
+
+def _has_enabled_flags(connection: Connection, target: Target) -> bool:
+    tree = Tree("users", target.base, target.query, "enabled")
+    flags = _names(connection, target, tree, f"(&{tree.query}(enabled=*))")
+    return isinstance(flags, list) and any(flags)
+
+
+def _sample(connection: Connection, target: Target, url: str) -> Directory:
     users = _count(connection, target, Tree("users", target.base, target.query, target.name_attribute))
     if isinstance(users, Directory):
         return replace(users, message=f"{url}: {users.message}")

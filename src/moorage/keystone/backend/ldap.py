@@ -94,6 +94,11 @@ def denial(name: str, *, read_only: bool) -> str | None:
     return None
 
 
+def uses_enabled_defaults(extra: Mapping[str, str]) -> bool:
+    """Whether the operator's defaults apply, which enable every user that has no `enabled` attribute."""
+    return not any(name.lower().startswith(ENABLED_PREFIX) for name in extra)
+
+
 def section(ldap: Ldap, extra: Mapping[str, str], credentials: BindCredentials, ca_file: str | None) -> dict[str, str]:
     """The `[ldap]` section; extraOptions come last and are the caller's to have checked."""
     values = {option.name: value for option in OPTIONS if (value := option.value(ldap)) is not None}
@@ -102,7 +107,7 @@ def section(ldap: Ldap, extra: Mapping[str, str], credentials: BindCredentials, 
         values["tls_cacertfile"] = f"{MOUNT}/{ca_file}"
     if ldap.read_only:
         values |= dict.fromkeys(WRITABLE, "false")
-    if not any(name.lower().startswith(ENABLED_PREFIX) for name in extra):
+    if uses_enabled_defaults(extra):
         values |= {"user_enabled_invert": "true", "user_enabled_default": "false"}
     public = {"tls_cacertdir": SYSTEM_AUTHORITIES} if trusts_the_system(ldap, extra) else {}
     return {**values, **extra, **public}

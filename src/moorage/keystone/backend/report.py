@@ -66,7 +66,7 @@ REASONS: Final = {
     CONFIG_PROJECTED: ("ConfigProjected", "WaitingForProjection", "WaitingForRollout", CHANGE_HELD_BACK),
     DIRECTORY_REACHABLE: (
         "DirectoryAnswers", "AddressUnreachable", "TLSFailed", "BindFailed", "BaseDNNotFound", "SearchFailed",
-        "ProbePending", "ProbeNotPossible", "ReferralReturned", "NameAttributeMissing",
+        "ProbePending", "ProbeNotPossible", "ReferralReturned", "NameAttributeMissing", "EnabledFlagInverted",
     ),
     READY: ("AllReady", "NotAllReady", "DomainDisabled", "Deleting", "DomainDeleteFailed", "FederationTeardownFailed"),
 }  # fmt: skip
