@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import json
 import os
 import shutil
 from collections.abc import Callable
@@ -34,6 +33,7 @@ from moorage.node.pods.folders import remove
 from moorage.node.pods.host import Host
 from moorage.node.pods.launch import install
 from moorage.node.pods.orphans import end_orphans
+from moorage.node.pods.state_files import read_state
 from moorage.node.pods.worker import Worker
 from moorage.runtime.tasks import first_of
 
@@ -202,9 +202,9 @@ class Node:
         return list(self._data.glob("node/pods/*"))
 
     def _forget_logs(self, folder: Path) -> None:
-        with contextlib.suppress(OSError, ValueError, KeyError):
-            facts = json.loads((folder / "pod.json").read_text())
-            if self.api.get(PODS, Key(facts["namespace"], facts["name"])) is None:
+        with contextlib.suppress(OSError, ValueError):
+            facts = read_state(folder / "pod.json")
+            if facts and self.api.get(PODS, Key(facts["namespace"], facts["name"])) is None:
                 logs = self._data / "logs"
                 remove(logs / facts["namespace"] / facts["name"], logs)
 

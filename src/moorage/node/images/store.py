@@ -16,6 +16,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 
 from moorage.core.errors import InputError, MoorageError
+from moorage.files import sync_directory, sync_filesystem
 from moorage.node.images.build import Build
 from moorage.node.images.recipe import Loaded, load
 from moorage.node.images.rootfs import RootFs, finished
@@ -182,7 +183,9 @@ class ImageStore:
             await Build(recipe, work, progress).run()
             (work / "sources.list").unlink(missing_ok=True)
             shutil.rmtree(place, ignore_errors=True)
+            await asyncio.to_thread(sync_filesystem, work)  # the rename marks the image as complete
             work.rename(place)
+            sync_directory(self.cache)
             progress(f"{recipe.reference}: ready")
 
 

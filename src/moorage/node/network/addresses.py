@@ -13,15 +13,19 @@ import socket
 import zlib
 from collections.abc import Iterable
 from dataclasses import dataclass, field
-from ipaddress import IPv4Address, IPv4Network
+from ipaddress import IPv4Address, IPv4Network, ip_address
 from pathlib import Path
 
-from moorage.core.errors import EnvironmentError_
+import structlog
+
+from moorage.core.errors import EnvironmentError_, StorageError
+from moorage.files import create_directory, write_if_changed
 
 PODS = IPv4Network("127.96.0.0/12")
 SERVICES = IPv4Network("127.112.0.0/12")
 _BLOCK_PREFIX = 20
 _GUARD_PORT = 9
+_log = structlog.get_logger("moorage.node")
 
 
 class AddressesExhausted(EnvironmentError_):
@@ -60,7 +64,7 @@ class Pool:
 
     def keep(self, uid: str, address: str) -> bool:
         """Takes over an address that `uid` has already; False when it lies outside, or is another's."""
-        inside = IPv4Address(address) in self.block and IPv4Address(address) != self.block[0]
+        inside = ip_address(address) in self.block and IPv4Address(address) != self.block[0]
         free = self._taken.get(uid, address) == address and address not in {
             value for key, value in self._taken.items() if key != uid
         }
@@ -87,13 +91,20 @@ def claim(network: IPv4Network, memory: Path, *, keep: bool = False) -> Pool:
 
     Raises:
         AddressesExhausted: every block, or the one to keep, is claimed by other processes.
+        StorageError: the record of the block to keep is damaged.
     """
     noted = _noted(network, memory)
+    if noted is None and memory.exists():
+        why = f"does not hold a /{_BLOCK_PREFIX} block of {network}"
+        if keep:
+            fix = "Restore it from a backup, or delete it to choose a block again; existing Services keep their ClusterIPs"
+            raise StorageError(str(memory), why, fix)
+        _log.warning("address record is damaged", file=str(memory), why=why, remedy="none needed: it is rewritten")
     for block in [noted] if keep and noted else _candidates(network, memory, noted):
         guard = _guard(str(block[0]))
         if guard is not None:
-            memory.parent.mkdir(parents=True, exist_ok=True)
-            memory.write_text(f"{block}\n")
+            create_directory(memory.parent)
+            write_if_changed(memory, f"{block}\n".encode(), 0o644)
             return Pool(block, guard)
     what = f"block {noted}" if keep and noted else f"every block of {network}"
     raise AddressesExhausted(what, "claimed by another node on this machine", "Stop that one first")
@@ -104,7 +115,7 @@ def _noted(network: IPv4Network, memory: Path) -> IPv4Network | None:
         noted = IPv4Network(memory.read_text().strip())
     except (OSError, ValueError):
         return None
-    return noted if noted.subnet_of(network) else None
+    return noted if noted.subnet_of(network) and noted.num_addresses > 2 else None
 
 
 def _candidates(network: IPv4Network, memory: Path, noted: IPv4Network | None) -> Iterable[IPv4Network]:

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from moorage.core.meta import JsonObject, Key
+from moorage.files import write_if_changed
 
 DOMAIN = "cluster.local"
 _HEAD = (
@@ -53,13 +54,5 @@ def _with_bare_name(line: str, namespace: str) -> str:
 
 def write_hosts(folder: Path, text: str) -> bool:
     """Replaces the hosts file by a rename, so a reader sees the old or the new one; says whether it changed."""
-    place = folder / "hosts"
-    try:
-        if place.read_text() == text:
-            return False
-    except FileNotFoundError:
-        folder.mkdir(parents=True, exist_ok=True)
-    draft = folder / ".hosts.new"
-    draft.write_text(text)
-    draft.rename(place)
-    return True
+    folder.mkdir(parents=True, exist_ok=True)
+    return write_if_changed(folder / "hosts", text.encode(), 0o644)

@@ -17,11 +17,15 @@ import signal
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
 
 from moorage.node.pods import shim
+from moorage.node.pods.state_files import read_state, report_damage
 
 _KILLED_SUPERVISOR = 137
+_GRACE = 10.0
+"""Seconds between SIGTERM and SIGKILL when the pod's own grace period is not known."""
+_SETUP_TIMEOUT = 30.0
+"""Seconds that a live supervisor gets to write `state.json` before the file counts as lost."""
 SETUP_LOOK = 0.005
 """Seconds between two looks at a sandbox that is being set up; that takes some tens of milliseconds."""
 
@@ -66,6 +70,25 @@ class Run:
         if self.running is not None and self.exit is None:
             send(self.running.pid, self.running.ticks, number)
 
+    async def stop(self, *, as_failed: bool = False) -> None:
+        """Stop the container with SIGTERM, then SIGKILL.
+
+        Args:
+            as_failed: discard the exit code, so that an interrupted Job that exits with 0 does not count as complete.
+        """
+        if self.ended.is_set():
+            return
+        self.signal(signal.SIGTERM)
+        try:
+            async with asyncio.timeout(_GRACE):
+                await self.ended.wait()
+        except TimeoutError:
+            self.signal(signal.SIGKILL)
+            await self.ended.wait()
+        if as_failed:
+            (self.folder / "exit.json").unlink(missing_ok=True)
+            self.exit = _lost(self.running)
+
     def follow(self, shim_pid: int) -> None:
         """Watches the supervisor; `ended` is set when it is gone and `exit` is known."""
         try:
@@ -91,18 +114,45 @@ class Run:
 
 
 async def adopt(folder: Path) -> Run:
-    """Takes over the run in `folder`: still running, or ended meanwhile (then `exit` is set)."""
-    while lives(folder) and read_running(folder) is None:  # noqa: ASYNC110 - not our child, nobody tells
-        await asyncio.sleep(SETUP_LOOK)
-    spec = json.loads((folder / "spec.json").read_text())
-    identity, running = (int(spec["identity"][0]), int(spec["identity"][1])), read_running(folder)
-    run = Run(folder, _environment(running), identity, spec["workingDirectory"], running=running)
-    if lives(folder) and run.running is not None and alive(run.running.shim, run.running.shim_ticks):
-        run.follow(run.running.shim)
+    """Take over the run in `folder`. A run with damaged records is stopped; `exit` is set if it no longer runs."""
+    for name in ("spec.json", "state.json", "exit.json"):
+        report_damage(folder / name)
+    running = await _await_start(folder)
+    spec = read_state(folder / "spec.json")
+    identity, directory = (spec["identity"], spec["workingDirectory"]) if spec else ((0, 0), "/")
+    run = Run(folder, _environment(running), (identity[0], identity[1]), directory, running=running)
+    if lives(folder) and running is not None and alive(running.shim, running.shim_ticks):
+        run.follow(running.shim)
+        if spec is None:  # probes and hooks cannot run without the container's identity
+            await run.stop(as_failed=True)
         return run
-    run.exit = read_exit(folder) or _lost(run.running)
+    run.exit = read_exit(folder) or _lost(running)
     run.ended.set()
     return run
+
+
+async def _await_start(folder: Path) -> Running | None:
+    """Wait for a starting supervisor to write `state.json`. If that record is lost, kill the run."""
+    loop = asyncio.get_running_loop()
+    deadline = loop.time() + _SETUP_TIMEOUT
+    while lives(folder):
+        written = (folder / "state.json").exists()
+        if running := read_running(folder):
+            return running
+        if written or loop.time() >= deadline:
+            _kill_supervisor(folder)
+        await asyncio.sleep(SETUP_LOOK)
+    return read_running(folder)
+
+
+def _kill_supervisor(folder: Path) -> None:
+    """Find a run's supervisor by the lock that it holds and kill it, which also kills the container."""
+    for pid in map(int, filter(str.isdecimal, os.listdir("/proc"))):
+        with contextlib.suppress(OSError, IndexError):  # the process exited, or belongs to another user
+            ticks = shim.start_ticks(pid)
+            is_supervisor = b"/shim.py\0" in Path(f"/proc/{pid}/cmdline").read_bytes()
+            if is_supervisor and (folder / "lock").samefile(f"/proc/{pid}/fd/{shim.LOCK_FD}"):
+                send(pid, ticks, signal.SIGKILL)
 
 
 def _environment(running: Running | None) -> Mapping[str, str]:
@@ -154,7 +204,7 @@ def send(pid: int, ticks: int, number: int) -> None:
 
 def read_running(folder: Path) -> Running | None:
     """The facts of a start, or None when there was none."""
-    facts = _read(folder / "state.json")
+    facts = read_state(folder / "state.json")
     if facts is None:
         return None
     return Running(facts["shim"], facts["shimTicks"], facts["pid"], facts["ticks"], facts["startedAt"])
@@ -162,19 +212,11 @@ def read_running(folder: Path) -> Running | None:
 
 def read_exit(folder: Path) -> Exit | None:
     """The facts of an end, or None when it did not end or nobody saw it."""
-    facts = _read(folder / "exit.json")
+    facts = read_state(folder / "exit.json")
     if facts is None:
         return None
     start_error = facts.get("startError", "")
     return Exit(facts["exitCode"], facts["startedAt"], facts["finishedAt"], start_error, facts["oom"])
-
-
-def _read(path: Path) -> dict[str, Any] | None:
-    try:
-        found: dict[str, Any] = json.loads(path.read_text())
-    except (FileNotFoundError, json.JSONDecodeError):
-        return None
-    return found
 
 
 def _lost(running: Running | None) -> Exit:

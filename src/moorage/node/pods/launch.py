@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 from moorage.core.errors import EnvironmentError_
+from moorage.files import create_directory, write_if_changed
 from moorage.node.pods import shim
 from moorage.node.pods.container import SETUP_LOOK, Run, read_running
 from moorage.node.pods.source import Source
@@ -60,11 +61,9 @@ def install(folder: Path) -> Path:
     Raises:
         OSError: the disk refused.
     """
-    folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+    create_directory(folder, 0o700)
     for name in _SOURCES:
-        draft = folder / f".{name}.new"
-        draft.write_bytes(Path(shim.__file__).with_name(name).read_bytes())
-        draft.rename(folder / name)
+        write_if_changed(folder / name, Path(shim.__file__).with_name(name).read_bytes(), 0o644)
     return folder / _SOURCES[0]
 
 
@@ -94,7 +93,7 @@ def _bubblewrap() -> str:
 
 def _write_facts(folder: Path, what: Start, working_directory: str) -> dict[str, Any]:
     """Writes down what a later node must know of the run; nothing of it is secret."""
-    folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+    create_directory(folder, 0o700)
     facts = {
         "identity": list(what.identity),
         "workingDirectory": working_directory,

@@ -6,16 +6,17 @@ It must not start anything.
 
 from __future__ import annotations
 
-import json
 import shutil
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
 
 from moorage.core.meta import JsonObject
+from moorage.files import create_directory
 from moorage.node.options import NodeOptions
-from moorage.node.pods.container import Exit, Run, adopt, read_exit, read_running
+from moorage.node.pods.container import Exit, Run, adopt, lives, read_exit, read_running
 from moorage.node.pods.probes import Prober
+from moorage.node.pods.state_files import read_state
 from moorage.node.pods.status import CREATING, Seen
 
 _MESSAGE_LIMIT = 4096
@@ -49,7 +50,7 @@ class Record:
         record.attempt = attempts[-1]
         if len(attempts) > 1:
             record.last = _terminated(folder / str(attempts[-2]), container)
-        if _has_spec(record.run_folder):
+        if _has_spec(record.run_folder) or lives(record.run_folder):
             record.run = await adopt(record.run_folder)
         else:
             record.attempt -= 1  # the node died before anything was started
@@ -86,7 +87,7 @@ class Record:
         old = self.attempt - _KEPT_RUNS
         if old >= 0:
             shutil.rmtree(self.folder / str(old), ignore_errors=True)
-        self.folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+        create_directory(self.folder, 0o700)
         return self.run_folder
 
     def note_exit(self, now: float, options: NodeOptions) -> None:
@@ -196,9 +197,12 @@ def _last_line(path: Path) -> str:
 
 
 def _log_end(folder: Path) -> str:
+    spec = read_state(folder / "spec.json")
+    if spec is None:
+        return ""
     try:
-        path = Path(json.loads((folder / "spec.json").read_text())["log"]["path"])
+        path = Path(spec["log"]["path"])
         lines = path.read_bytes()[-2048:].decode(errors="replace").splitlines()[-80:]
-    except (OSError, ValueError, KeyError):
+    except (OSError, ValueError):
         return ""
     return "\n".join(line.split(" ", 3)[3] for line in lines if line.count(" ") >= 3)

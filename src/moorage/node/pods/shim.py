@@ -42,11 +42,18 @@ def start_ticks(pid: int) -> int:
 
 
 def write_json(folder: str, name: str, value: Any) -> None:
-    """Writes a file whole or not at all; a crash of the machine may lose it, a crash of a process not."""
+    """Write a record atomically and durably, like `moorage.files`, which a standalone supervisor cannot import."""
     draft = os.path.join(folder, f".{name}.new")
     with open(os.open(draft, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o600), "w") as out:
         json.dump(value, out)
+        out.flush()
+        os.fsync(out.fileno())
     os.rename(draft, os.path.join(folder, name))
+    directory = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        os.fsync(directory)
+    finally:
+        os.close(directory)
 
 
 class Log:

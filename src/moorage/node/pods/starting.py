@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from moorage.core.errors import InputError
+from moorage.files import sync_directory
 from moorage.node.images.rootfs import RootFs
 from moorage.node.images.store import Pending
 from moorage.node.pods import launch, status
@@ -61,6 +62,7 @@ async def start_container(worker: Worker, record: Record) -> None:
 
 def _what(worker: Worker, record: Record, rootfs: RootFs, run: Path) -> launch.Start:
     run.mkdir(parents=True, mode=0o700)
+    sync_directory(run.parent)
     setting = Setting(worker.host.facts(worker.pod, worker.pod_ip), worker.places, worker.folder / "etc", worker.user)
     log = worker.host.log(worker.pod, record.name, record.attempt)
     limits = (record.container.get("resources") or {}).get("limits") or {}

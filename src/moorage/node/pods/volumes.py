@@ -18,6 +18,7 @@ from pathlib import Path
 from moorage.core.digest import content_hash
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, is_terminating
+from moorage.files import create_directory, write_if_changed
 from moorage.node.pods.environment import Facts, Missing
 from moorage.node.pods.folders import give
 from moorage.node.pods.payload import PROJECTIONS, Content, Payload, payload
@@ -82,7 +83,9 @@ class Shelf:
     def _one(self, volume: JsonObject, facts: Facts) -> Place:
         place = self.folder / volume["name"]
         if any(source in volume for source in PROJECTIONS):
-            write(place, payload(volume, facts), self.owner)
+            files = payload(volume, facts)
+            if not write(place, files, self.owner):
+                _repair(place, files, self.owner)
             return Place(place, read_only=True)
         if "hostPath" in volume:
             return _host_path(volume["hostPath"], self.forbidden)
@@ -121,7 +124,7 @@ def claim_folder(claims: Path, claim: JsonObject) -> Path:
 
 def _folder(place: Path, owner: int | None) -> None:
     if not place.is_dir():
-        place.mkdir(parents=True)
+        create_directory(place)
         place.chmod(0o777)
     give(place, owner)
 
@@ -172,6 +175,22 @@ def write(place: Path, files: Payload, owner: int | None = None) -> bool:
     if old:
         shutil.rmtree(place / old, ignore_errors=True)
     return True
+
+
+def _repair(place: Path, files: Payload, owner: int | None) -> None:
+    """Restore a projection left by an earlier node. A power cut can empty its files; a copy can lose their owner."""
+    current = place / os.readlink(place / _DATA)
+    _close(place, owner)
+    for name, item in files.items():
+        for parent in reversed(Path(name).parents):
+            (current / parent).mkdir(exist_ok=True)
+            _close(current / parent, owner)
+        path = current / name
+        write_if_changed(path, item.data, item.mode, owner=owner)
+        if owner is not None:
+            os.chown(path, owner, owner)
+        path.chmod(item.mode)
+    _link(place, {name.partition("/")[0] for name in files})
 
 
 def _close(folder: Path, owner: int | None) -> None:

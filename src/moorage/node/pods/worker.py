@@ -7,16 +7,15 @@ changed. It must not choose which pods exist. One worker per pod; level, not edg
 from __future__ import annotations
 
 import asyncio
-import json
 import shutil
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Any
 
 import structlog
 
 from moorage.core.errors import InputError, MoorageError
 from moorage.core.meta import JsonObject, is_terminating
+from moorage.files import create_directory, write_if_changed
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import PODS
 from moorage.node import times
@@ -28,12 +27,13 @@ from moorage.node.pods.ending import Deadline, end_container, end_pod
 from moorage.node.pods.environment import Missing
 from moorage.node.pods.folders import remove
 from moorage.node.pods.host import Host
-from moorage.node.pods.orphans import end_orphans
+from moorage.node.pods.orphans import end_orphans, live_runs
 from moorage.node.pods.plan import hostname
 from moorage.node.pods.probes import Events, Prober
 from moorage.node.pods.record import Record
 from moorage.node.pods.shim import write_json
 from moorage.node.pods.starting import start_container
+from moorage.node.pods.state_files import read_state, report_damage
 from moorage.node.pods.users import user_of
 from moorage.node.pods.volumes import Place, Shelf
 from moorage.runtime.room import Event
@@ -135,18 +135,24 @@ class Worker:
 
     async def recover(self) -> None:
         """What an earlier node left of this pod: its address, its running containers."""
-        self.folder.mkdir(parents=True, exist_ok=True, mode=0o700)
+        create_directory(self.folder, 0o700)
         self.folder.chmod(0o700)
         noted = self.folder / "pod.json"
-        known: dict[str, Any] = json.loads(noted.read_text()) if noted.exists() else {}
-        address = known.get("ip", "")
+        known = read_state(noted) or {}
+        address = known.get("ip") or (self.pod.get("status") or {}).get("podIP", "")
         if (self.pod.get("status") or {}).get("phase") not in ("Succeeded", "Failed"):
             kept = bool(address) and self.host.addresses.keep(self.uid, address)
             self.pod_ip = address if kept else self.host.addresses.take(self.uid)
         if self.pod_ip:
             wanted = user_of(self.pod, self.pod_ip, self.host.data)
-            self.user = known.get("user") or wanted if wanted is not None else None
+            # A moved data directory has other users. A stopped pod follows, or it would lose its claims to new pods.
+            running_as = known.get("user") if live_runs(self.folder) else None
+            self.user = running_as or wanted if wanted is not None else None
             self.shelf = replace(self.shelf, owner=self.user)
+        if report_damage(noted):
+            self.warn("DamagedRecord", f"{noted} is empty or damaged; restarting the pod's containers")
+        if not known:
+            await end_orphans(self.folder, as_failed=True)
         meta = self.pod["metadata"]
         named = {"namespace": meta["namespace"], "name": meta["name"], "uid": self.uid}
         facts = {**named, "ip": self.pod_ip, "user": self.user}
@@ -182,7 +188,7 @@ class Worker:
         etc = self.folder / "etc"
         name = hostname(self.pod)
         write_hosts(etc, hosts_text(self.pod, self.pod_ip, name, self.host.service_lines()))
-        (etc / "hostname").write_text(f"{name}\n")
+        write_if_changed(etc / "hostname", f"{name}\n".encode(), 0o644)
         for path, mode in ((etc, 0o755), (etc / "hosts", 0o644), (etc / "hostname", 0o644)):
             path.chmod(mode)
 
