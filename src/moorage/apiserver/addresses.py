@@ -72,7 +72,7 @@ class Addresses:
             wanted = self._free(taken)
         elif wanted != "None" and (not _is_address(wanted) or self._moves(key, wanted)):
             return []  # for validation to refuse
-        elif wanted != "None" and (why := self._refused(wanted, taken)):
+        elif wanted != "None" and not self._holds(key, wanted) and (why := self._refused(wanted, taken)):
             return [
                 invalid_value(
                     "spec.clusterIPs", spec.get("clusterIPs") or [wanted], f"failed to allocate IP {wanted}: {why}"
@@ -82,6 +82,10 @@ class Addresses:
         spec.setdefault("ipFamilies", [f"IPv{self._network.version}"])
         spec.setdefault("ipFamilyPolicy", "SingleStack")
         return []
+
+    def _holds(self, key: str, address: str) -> bool:
+        """Whether the Service has this address already; it keeps it even if the range has changed since."""
+        return key in self._by_key and address in self._by_key[key][0]
 
     def _moves(self, key: str, wanted: str) -> bool:
         """Whether a Service that has an address wants another."""

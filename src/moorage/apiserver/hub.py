@@ -123,13 +123,13 @@ class Hub:
         self._given = 0
         self._pending: dict[tuple[str, str], list[asyncio.Future[Entry | None]]] = {}
 
-    def open(self) -> None:
-        """Load the current objects.
+    def open(self, *, must_exist: bool = False) -> None:
+        """Load the current objects. With `must_exist`, a missing or empty store is an error.
 
         Raises:
             StorageError: the store cannot be opened.
         """
-        newest, rows = self.store.open()
+        newest, rows = self.store.open(must_exist=must_exist)
         self.revision = self._given = max(newest, 1)
         for storage, key, rev, value in rows:
             self.collections[storage].entries[key] = Entry(key, rev, value)

@@ -46,6 +46,12 @@ class Namespaces:
             if home is not None and (b'"deletionTimestamp"' in home.raw or name in ("default", _CA)):
                 self._queue.put_nowait(namespace)
 
+    def publish_ca(self, ca: str) -> None:
+        """Update `kube-root-ca.crt` in every namespace."""
+        self._ca = ca
+        for name in self._api.hub.collections["namespaces"].order:
+            self._queue.put_nowait(name)
+
     async def bootstrap(self) -> None:
         """Create the namespaces that always exist; furnish all."""
         namespaces = self._api.hub.collections["namespaces"]

@@ -34,15 +34,19 @@ from moorage.apiserver.registry import Registry
 from moorage.apiserver.reserve import Reserve
 from moorage.apiserver.reviews import Reviews
 from moorage.apiserver.store import WriteRefused
-from moorage.apiserver.tls import ensure_pki, signing_key, write_private
+from moorage.apiserver.tls import Pki, ensure_pki, signing_key
 from moorage.apiserver.tokens import Tokens
 from moorage.apiserver.ttl import Expiry
 from moorage.apiserver.webhook import Caller
 from moorage.core.meta import JsonObject
+from moorage.files import create_directory, write_atomic
 
 Handler = Callable[[JsonObject], Awaitable[JsonObject]]
 _LEAST_REVISIONS = 10_000
 _SWEEP = 5.0
+_RENEWAL_INTERVAL = 60.0
+_SIGNS_OF_USE = ("pki/sa.key", "node/pods", "store.reserve")
+"""Paths in the data directory that are created only after the store has been initialized."""
 _SCARCE = 1024 * 1024
 """Bytes below which a disk counts as full: programs that need a page more fail by then."""
 log = structlog.get_logger(__name__)
@@ -73,6 +77,8 @@ class Server:
         self._history, self._in_process, self._cidr = history, dict(in_process or {}), service_cidr
         self._tasks: list[asyncio.Task[None]] = []
         self._ready = "starting"
+        self._names = (host, "127.0.0.1", "localhost", "kubernetes.default.svc", "kubernetes")
+        self._kubeconfigs: dict[Path, Pki] = {}
 
     async def start(self) -> None:
         """Open the store and serve.
@@ -81,15 +87,18 @@ class Server:
             StorageError: the data folder cannot be used.
         """
         _own(self._dir)
-        self._pki = ensure_pki(
-            self._dir / "pki", (self._host, "127.0.0.1", "localhost", "kubernetes.default.svc", "kubernetes")
-        )
         self._reserve = Reserve(self._dir / "store.reserve")
         self.hub = Hub(self._dir / "store.db")
-        self.hub.open()
-        self.app = self._assemble()
-        self._listener = Listener(self.app, self._pki.server_context())
-        self._port = await self._listener.open(self._host, self._port)
+        self.hub.open(must_exist=any((self._dir / name).exists() for name in _SIGNS_OF_USE))
+        try:
+            self.pki = ensure_pki(self._dir / "pki", self._names, _now())
+            self._tls = self.pki.server_context()
+            self.app = self._assemble()
+            self._listener = Listener(self.app, self._tls)
+            self._port = await self._listener.open(self._host, self._port)
+        except BaseException:
+            self.hub.close()
+            raise
         await self._namespaces.bootstrap()
         await self._access.bootstrap(self.api)
         workers = (
@@ -102,12 +111,13 @@ class Server:
         for worker in workers:
             self._begin(worker.run())
         self._begin(self._sweep())
+        self._begin(self._renew_forever())
         self._ready = ""
 
     def _assemble(self) -> App:
         """All parts, wired; nothing runs yet."""
         registry = Registry()
-        tokens = Tokens(signing_key(self._dir / "pki"), self.hub, lambda: datetime.now(UTC))
+        tokens = Tokens(signing_key(self._dir / "pki"), self.hub, _now)
         self._access = Access(self.hub)
         self.api = Api(
             self.hub,
@@ -120,7 +130,7 @@ class Server:
             self._access.check_escalation,
         )
         self._definitions = Definitions(self.api)
-        self._namespaces = Namespaces(self.api, self._pki.authority.certificate)
+        self._namespaces = Namespaces(self.api, self.pki.authority.certificate)
         self._collector = Collector(self.api)
         self._definitions.load()
         self._collector.load()
@@ -154,9 +164,10 @@ class Server:
         return f"https://{host}:{self._port}"
 
     def kubeconfig(self, path: Path) -> None:
-        """Write the administrator's kubeconfig, readable by its owner only."""
-        cluster = {"server": self.url, "certificate-authority-data": self._data("ca.crt")}
-        user = {"client-certificate-data": self._data("admin.crt"), "client-key-data": self._data("admin.key")}
+        """Write the administrator's kubeconfig, readable by its owner only. It is rewritten after each renewal."""
+        admin = self.pki.admin
+        cluster = {"server": self.url, "certificate-authority-data": _base64(self.pki.authority.certificate)}
+        user = {"client-certificate-data": _base64(admin.certificate), "client-key-data": _base64(admin.key.reveal())}
         config = {
             "apiVersion": "v1",
             "kind": "Config",
@@ -165,10 +176,29 @@ class Server:
             "contexts": [{"name": "moorage", "context": {"cluster": "moorage", "user": "moorage-admin"}}],
             "current-context": "moorage",
         }
-        write_private(path, json.dumps(config, indent=1).encode())
+        write_atomic(path, json.dumps(config, indent=1).encode())
+        self._kubeconfigs[path] = self.pki
 
-    def _data(self, name: str) -> str:
-        return base64.b64encode(self._pki.path(name).read_bytes()).decode()
+    async def _renew_forever(self) -> None:
+        while True:
+            await asyncio.sleep(_RENEWAL_INTERVAL)
+            try:
+                self._renew_certificates()
+            except OSError as error:
+                fix = "Free space or permit writing; renewal is retried every minute"
+                log.warning("certificate_renewal_failed", why=str(error), fix=fix)
+
+    def _renew_certificates(self) -> None:
+        """Renew the certificates that are due, without interrupting open connections."""
+        pki = ensure_pki(self.pki.folder, self._names, _now(), self.pki.authority)
+        if pki != self.pki:
+            pki.load_into(self._tls)
+            self.pki = pki
+            self._namespaces.publish_ca(pki.authority.certificate)
+            log.info("certificates_renewed", folder=str(pki.folder))
+        for path, written in self._kubeconfigs.items():
+            if written != pki and path.exists():
+                self.kubeconfig(path)
 
     async def _sweep(self) -> None:
         """Compact the log now and then."""
@@ -206,11 +236,17 @@ class Server:
             await self.hub.store.compact(target)
 
 
+def _now() -> datetime:
+    return datetime.now(UTC)
+
+
+def _base64(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
+
+
 def _own(folder: Path) -> None:
     """Make the data folder, or take one that exists, for its owner alone; so is the store, also one of an earlier day."""
-    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    create_directory(folder, 0o700)
     folder.chmod(0o700)
-    store = folder / "store.db"
-    os.close(os.open(store, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600))
     for path in folder.glob("store.db*"):
         path.chmod(0o600)

@@ -16,7 +16,7 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Sequence
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain
@@ -24,6 +24,10 @@ from pathlib import Path
 
 from moorage.core.errors import StorageError
 
+FORMAT = 1
+"""The store format, kept in SQLite's `user_version`. A store without one is format 1."""
+_HEADER_SIZE = 100
+_RESTORE = "Restore the data directory from a backup, or move the whole directory aside to start with no objects"
 _BATCH = 1024
 _SLOW = 0.003
 """Seconds of a commit from which it is worth gathering more for it. On a quicker disk the next requests are better worked on meanwhile."""
@@ -43,6 +47,7 @@ CREATE TABLE IF NOT EXISTS current (storage TEXT NOT NULL, key TEXT NOT NULL, re
 CREATE TABLE IF NOT EXISTS meta (name TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;
 """
 _FULL = {sqlite3.SQLITE_FULL}
+_DAMAGED = {sqlite3.SQLITE_CORRUPT, sqlite3.SQLITE_NOTADB, sqlite3.SQLITE_ERROR}
 _PAGES = ("page_count", "freelist_count", "page_size")
 _WORTH_SHRINKING = 64 * 1024 * 1024
 
@@ -105,27 +110,37 @@ class Store:
         self.commits = 0
         self.full = False
 
-    def open(self) -> tuple[int, list[tuple[str, str, int, bytes]]]:
+    def open(self, *, must_exist: bool = False) -> tuple[int, list[tuple[str, str, int, bytes]]]:
         """Open the file and start the writer.
+
+        Args:
+            must_exist: the data directory has been used, so a missing or empty store means that data was lost.
 
         Returns:
             The newest revision and the current rows (storage, key, revision, value).
 
         Raises:
-            StorageError: another process holds the store, or the file cannot be opened.
+            StorageError: another process holds the store, or it is lost, damaged or of a newer format.
         """
         self._take_lock()
-        try:
-            connection = self._connect()
-            connection.executescript(_SCHEMA)
-            self._reader = self._connect()
-            rows = connection.execute(
-                "SELECT c.storage, c.key, c.rev, l.value FROM current c JOIN log l ON l.rev = c.rev"
-            ).fetchall()
-            newest = connection.execute("SELECT COALESCE(MAX(rev), 0) FROM log").fetchone()[0]
-            found = connection.execute("SELECT value FROM meta WHERE name = 'compacted'").fetchone()
-        except sqlite3.Error as error:
-            raise StorageError(str(self._path), f"the store cannot be opened: {error}") from error
+        with ExitStack() as on_failure:
+            on_failure.callback(self.close)
+            self._prepare_file(must_exist=must_exist)
+            try:
+                connection = self._connect()
+                on_failure.callback(connection.close)
+                self._prepare_schema(connection, must_exist=must_exist)
+                self._reader = self._connect()
+                rows = connection.execute(
+                    "SELECT c.storage, c.key, c.rev, l.value FROM current c JOIN log l ON l.rev = c.rev"
+                ).fetchall()
+                newest = connection.execute("SELECT COALESCE(MAX(rev), 0) FROM log").fetchone()[0]
+                found = connection.execute("SELECT value FROM meta WHERE name = 'compacted'").fetchone()
+            except sqlite3.Error as error:
+                damaged = getattr(error, "sqlite_errorcode", 0) & 0xFF in _DAMAGED
+                fix = _RESTORE if damaged else "Check that the disk is writable and has free space"
+                raise StorageError(str(self._path), f"the store cannot be opened: {error}", fix) from error
+            on_failure.pop_all()
         self.compacted = found[0] if found else 0
         self._thread = threading.Thread(
             target=self._write_forever, args=(connection, asyncio.get_running_loop()), name="store-writer", daemon=True
@@ -133,21 +148,49 @@ class Store:
         self._thread.start()
         return max(newest, self.compacted), rows
 
+    def _prepare_file(self, *, must_exist: bool) -> None:
+        # This must precede connecting: SQLite takes an empty file for a new database and deletes its write-ahead log.
+        if _size(self._path) < _HEADER_SIZE and (must_exist or _size(Path(f"{self._path}-wal"))):
+            state = "empty or truncated" if self._path.exists() else "missing"
+            raise StorageError(str(self._path), f"is {state}, but this data directory has been used", _RESTORE)
+        if not self._path.exists():
+            self._path.touch(mode=0o600)
+
+    def _prepare_schema(self, connection: sqlite3.Connection, *, must_exist: bool) -> None:
+        version = connection.execute("PRAGMA user_version").fetchone()[0]
+        if version > FORMAT:
+            raise StorageError(
+                str(self._path),
+                f"has format {version}, but this version of Moorage supports formats up to {FORMAT}",
+                "Upgrade Moorage, or restore a backup taken with this version",
+            )
+        tables = {name for (name,) in connection.execute("SELECT name FROM sqlite_master")}
+        if must_exist and not {"log", "current", "meta"} <= tables:
+            raise StorageError(str(self._path), "lacks its tables, but this data directory has been used", _RESTORE)
+        connection.execute("PRAGMA journal_mode=WAL")
+        connection.executescript(_SCHEMA)
+        if not version:
+            with suppress(sqlite3.OperationalError):  # on a full disk it stays unversioned, which means the same
+                connection.execute("PRAGMA user_version=1")
+
     def _take_lock(self) -> None:
         self._lock = os.open(self._path.with_suffix(".lock"), os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
         try:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except OSError as error:
-            os.close(self._lock)
+            self.close()
             raise StorageError(
                 str(self._path), "another process holds this store", "Stop it, or choose another data folder"
             ) from error
 
     def _connect(self) -> sqlite3.Connection:
         connection = sqlite3.connect(self._path, isolation_level=None, check_same_thread=False, timeout=10)
-        connection.execute("PRAGMA journal_mode=WAL")
-        connection.execute("PRAGMA synchronous=FULL")
-        connection.execute("PRAGMA cache_size=-4096")
+        try:
+            connection.execute("PRAGMA synchronous=FULL")
+            connection.execute("PRAGMA cache_size=-4096")
+        except sqlite3.Error:
+            connection.close()
+            raise
         return connection
 
     def append(self, record: Record) -> None:
@@ -321,6 +364,10 @@ class Store:
         if self._lock >= 0:
             os.close(self._lock)
             self._lock = -1
+
+
+def _size(path: Path) -> int:
+    return path.stat().st_size if path.exists() else 0
 
 
 def _settle(done: asyncio.Future[None], error: WriteRefused | None) -> None:

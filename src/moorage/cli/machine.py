@@ -1,6 +1,6 @@
 """One-machine mode, wired: the API server, all controllers, and the node, started in order and stopped in order.
 
-Enters: options. Leaves: when it was told to stop. The controllers and the node get the same kubeconfig that a person gets.
+Enters: options. Leaves: when it was told to stop. The controllers and the node use the administrator's certificate.
 """
 
 from __future__ import annotations
@@ -20,13 +20,14 @@ import click
 
 from moorage import keystone
 from moorage.apiserver import Server
+from moorage.cli.local_connection import local_connection
 from moorage.cli.systems import ADMISSIONS, KINDS, ROOMS
 from moorage.core.addresses import Network
 from moorage.core.errors import EnvironmentError_, InputError, StorageError
 from moorage.core.meta import JsonObject
+from moorage.files import create_directory
 from moorage.kube import resources
 from moorage.kube.client import Client
-from moorage.kube.config import load_kubeconfig
 from moorage.node.images.recipe import load
 from moorage.node.images.store import Recipe
 from moorage.node.network.addresses import SERVICES, claim
@@ -75,7 +76,7 @@ def run_machine(options: UpOptions) -> None:
 def _only_one(data: Path) -> Iterator[None]:
     """Hold the data folder by a lock that the kernel drops with the process."""
     try:
-        data.mkdir(mode=0o700, parents=True, exist_ok=True)
+        create_directory(data, 0o700)
         data.chmod(0o700)  # a folder that was there before may be open to others; it holds every Secret
         handle = os.open(data / "lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     except OSError as error:
@@ -98,7 +99,8 @@ async def _run(options: UpOptions) -> None:
     for name in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(name, stop.set)
     kubeconfig = options.data / "kubeconfig"
-    async with _server(options, kubeconfig) as handlers, Client(load_kubeconfig(str(kubeconfig))) as client:
+    handlers = _Handlers()
+    async with _server(options, kubeconfig, handlers) as server, Client(local_connection(server)) as client:
         await install(client)
         wanted = Options(local=True, metrics_bind=options.metrics_bind, admissions=ADMISSIONS, allowed=options.allowed)
         operator = Operator(ROOMS, client, wanted)
@@ -128,8 +130,7 @@ class _Handler:
 
 
 @contextlib.asynccontextmanager
-async def _server(options: UpOptions, kubeconfig: Path) -> AsyncIterator[_Handlers]:
-    handlers = _Handlers()
+async def _server(options: UpOptions, kubeconfig: Path, handlers: _Handlers) -> AsyncIterator[Server]:
     paths = [path for admission in ADMISSIONS for path in (admission.mutate_path, admission.validate_path)]
     addresses = claim(SERVICES, options.data / "node" / "services", keep=True)
     server = Server(
@@ -139,17 +140,16 @@ async def _server(options: UpOptions, kubeconfig: Path) -> AsyncIterator[_Handle
         in_process={path: handlers.of(path) for path in paths},
         service_cidr=str(addresses.block),
     )
-    try:
-        await server.start()
-    except OSError as error:
-        addresses.close()
-        raise _not_started(error, options) from error
-    try:
-        server.kubeconfig(kubeconfig)
-        yield handlers
-    finally:
-        await server.stop()
-        addresses.close()
+    with contextlib.closing(addresses):
+        try:
+            await server.start()
+        except OSError as error:
+            raise _not_started(error, options) from error
+        try:
+            server.kubeconfig(kubeconfig)
+            yield server
+        finally:
+            await server.stop()
 
 
 def further_images(given: Sequence[str]) -> tuple[Recipe, ...]:
@@ -177,7 +177,11 @@ def _not_started(error: OSError, options: UpOptions) -> EnvironmentError_:
         return EnvironmentError_(f"port {options.port}", "is taken by another process", "Choose another with --port")
     if error.errno in (errno.ENOSPC, errno.EROFS, errno.EACCES, errno.EPERM):
         why = f"the disk refuses: {error.strerror}"
-        return StorageError(str(options.data), why, "Free space or permit writing, or name another folder with --data")
+        return StorageError(
+            str(error.filename or options.data), why, "Free space or permit writing, or name another folder with --data"
+        )
+    if error.filename:
+        return StorageError(str(error.filename), f"cannot be used: {error.strerror}", "Restore it from a backup")
     return EnvironmentError_("the API server", f"did not start: {error.strerror or error}")
 
 

@@ -38,8 +38,23 @@ class Pair:
 
 def make_authority(name: str, now: datetime, life: timedelta = AUTHORITY_LIFE) -> Pair:
     """A new self-signed authority."""
-    key = ec.generate_private_key(ec.SECP256R1())
-    subject = subject_of(name)
+    return _self_signed(subject_of(name), ec.generate_private_key(ec.SECP256R1()), now, life)
+
+
+def renew_authority(authority: Pair, now: datetime) -> Pair:
+    """Extend a CA. Its key and subject are kept, so the old and new certificates verify the same leaves."""
+    return _self_signed(authority.parsed.subject, parse_key(authority.key), now, AUTHORITY_LIFE)
+
+
+def parse_key(pem: SecretText) -> ec.EllipticCurvePrivateKey:
+    """Parse an unencrypted private key; raise ValueError unless it is an elliptic curve key."""
+    key = serialization.load_pem_private_key(pem.reveal().encode(), None)
+    if not isinstance(key, ec.EllipticCurvePrivateKey):
+        raise ValueError("the key is not an elliptic curve key")
+    return key
+
+
+def _self_signed(subject: x509.Name, key: ec.EllipticCurvePrivateKey, now: datetime, life: timedelta) -> Pair:
     builder = (
         _builder(subject, subject, key.public_key(), now, life)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
@@ -60,9 +75,7 @@ def identify(authority: Pair, subject: x509.Name, now: datetime, life: timedelta
 
 def _issue(authority: Pair, subject: x509.Name, names: Sequence[str], now: datetime, life: timedelta) -> Pair:
     issuer = authority.parsed
-    signer = serialization.load_pem_private_key(authority.key.reveal().encode(), None)
-    if not isinstance(signer, ec.EllipticCurvePrivateKey):
-        raise ValueError("the authority's key is not an elliptic curve key")
+    signer = parse_key(authority.key)
     life = min(life, issuer.not_valid_after_utc - now)
     key = ec.generate_private_key(ec.SECP256R1())
     purpose: ObjectIdentifier = ExtendedKeyUsageOID.SERVER_AUTH if names else ExtendedKeyUsageOID.CLIENT_AUTH
