@@ -1,0 +1,82 @@
+"""`moorage up` on a data directory written by an earlier release. `tools/data_fixture.py` records the archive."""
+
+from __future__ import annotations
+
+import json
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+import aiohttp
+import pytest
+from tests.node.conftest import eventually
+from tests.real.process import Command
+
+from moorage.apiserver import Server
+from moorage.core.meta import JsonObject, key_of
+from moorage.keystone.service.types import KIND
+from moorage.kube.client import Client
+from moorage.kube.config import load_kubeconfig
+from moorage.kube.resources import CONFIG_MAPS, PVCS, SECRETS, SERVICES
+
+
+@pytest.fixture
+def data(tmp_path: Path) -> Path:
+    archive = Path(__file__).with_name("data-b078949.tar.xz")
+    subprocess.run(["tar", "-xpmf", archive, "--no-same-owner", "-C", tmp_path], check=True)
+    return tmp_path / "data"
+
+
+@pytest.fixture
+def expected(data: Path) -> JsonObject:
+    return dict(json.loads(data.with_name("expected.json").read_text()))
+
+
+async def test_objects_and_keys_are_intact(data: Path, expected: JsonObject) -> None:
+    keys = {name: (data / "pki" / name).read_bytes() for name in ("ca.key", "sa.key")}
+    server = Server(data)
+    await server.start()
+    try:
+        server.kubeconfig(data / "kubeconfig")
+        async with Client(load_kubeconfig(data / "kubeconfig")) as client:
+            for resource in (KIND.resource, SECRETS, CONFIG_MAPS, SERVICES, PVCS):
+                assert expected["objects"][resource.kind]
+                for before in expected["objects"][resource.kind]:
+                    after = await client.get(resource, key_of(before))
+                    assert after["metadata"]["uid"] == before["metadata"]["uid"]
+                    if key_of(before).name != "kube-root-ca.crt":  # renewed, depending on the date
+                        assert (after.get("spec"), after.get("data")) == (before.get("spec"), before.get("data"))
+    finally:
+        await server.stop()
+    assert {name: (data / "pki" / name).read_bytes() for name in keys} == keys
+
+
+@pytest.fixture
+def _up(data: Path) -> Iterator[None]:
+    argv = [sys.executable, "-m", "moorage.cli", "up", "--data", str(data)]
+    process = Command("up", argv, data.parent, stop_signal=signal.SIGINT).start()
+    process.stop_limit = 90.0
+    try:
+        process.wait_until(lambda: "kubeconfig: " in process.log.read_text(), limit=60)
+        yield
+    finally:
+        assert process.stop() == 0
+
+
+@pytest.mark.e2e
+@pytest.mark.usefixtures("_up")
+async def test_keystone_serves_its_old_database(expected: JsonObject) -> None:
+    async def project_found() -> bool:
+        try:
+            async with aiohttp.ClientSession(expected["url"], raise_for_status=True) as http:
+                async with http.post("/v3/auth/tokens", json=expected["login"]) as response:
+                    headers = {"X-Auth-Token": response.headers["X-Subject-Token"]}
+                async with http.get(f"/v3/projects/{expected['project']}", headers=headers) as response:
+                    assert (await response.json())["project"]["name"] == "survivor"
+        except aiohttp.ClientConnectionError:  # Keystone is still starting
+            return False
+        return True
+
+    await eventually(project_found)
