@@ -9,6 +9,8 @@ from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeVar
 
+from pydantic_core import ValidationError
+
 from moorage.core.conditions import Condition
 from moorage.core.meta import JsonObject, Key, ResourceType, controller_of
 from moorage.core.outcome import Outcome
@@ -95,6 +97,19 @@ def declared_change(old: JsonObject | None, new: JsonObject | None) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
+class _SkipUnparseable:
+    """Leave unparseable objects out of an index. Their own controller reports them."""
+
+    values: Callable[[JsonObject], Iterable[str]]
+
+    def __call__(self, obj: JsonObject) -> Iterable[str]:
+        try:
+            return tuple(self.values(obj))
+        except ValidationError:
+            return ()
+
+
+@dataclass(frozen=True, slots=True)
 class Index:
     """A shared index: `values` of an object of `resource` under which `cache.list(index=name)` finds it.
 
@@ -105,6 +120,9 @@ class Index:
     name: str
     values: Callable[[JsonObject], Iterable[str]]
     declared: bool = False
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "values", _SkipUnparseable(self.values))
 
 
 @dataclass(frozen=True, slots=True)
@@ -166,6 +184,7 @@ class Room(Generic[Seen, Plan]):
         watches: besides the room's own kind.
         indices: that the room's watches and observe use.
         rounds: plans of one pass at most.
+        safeguard: runs instead of a reconcile when the stored object cannot be parsed, to protect its data.
     """
 
     name: str
@@ -178,3 +197,4 @@ class Room(Generic[Seen, Plan]):
     watches: tuple[Watch, ...] = ()
     indices: tuple[Index, ...] = ()
     rounds: int = 40
+    safeguard: Callable[[World, JsonObject], Awaitable[None]] | None = None

@@ -13,24 +13,29 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, cast
 
+from pydantic_core import ValidationError
+
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
-from moorage.kube.errors import Conflict, Invalid, NotFound
+from moorage.kube.errors import ApiError, Conflict, Invalid, NotFound
 
 from .diff import merge_patch, pruned, without_nulls
+from .parsing import describe
 from .room import Event, Released, Report, Room, Seen, Watch
 
 if TYPE_CHECKING:
     from .world import World
 
-__all__ = ["OUTDATED", "Event", "Released", "Report", "Room", "Walk", "Watch"]
+__all__ = ["OUTDATED", "UNPARSEABLE", "Event", "Released", "Report", "Room", "Walk", "Watch"]
 
 Tell = Callable[[Ref, Event], None]
 """Takes an event; never blocks, never raises."""
 
 OUTDATED: Final = "CRDOutdated"
 """Reason of the event that the walk itself tells, of any kind."""
+UNPARSEABLE: Final = "InvalidStoredObject"
+"""Condition and event reason for a stored object that does not fit the schema of its kind."""
 
 
 @dataclass
@@ -54,16 +59,50 @@ class Walk:
             MoorageError: a wire broke. Anything else is a bug.
         """
         obj = self.world.cache.get(self.room.kind.resource, key)
-        if obj is not None:
-            obj = await self._with_finalizer(obj)
         if obj is None:
             return await self._gone(key)
         try:
-            return await self._pass(key, obj)
+            held = await self._with_finalizer(obj)
+        except ApiError:
+            # Admission may refuse every write to an unparseable object except a status update.
+            if await self._report_unparseable(obj) is None:
+                raise
+            return Failed(UNPARSEABLE, "the API server refused to add the finalizer")
+        if held is None:
+            return await self._gone(key)
+        try:
+            return await self._pass(key, held)
+        except ValidationError as error:
+            return await self._report_unparseable(held) or self._blocked_by_another(held, error)
         except NotFound:
             if await self.world.refresh(self.room.kind.resource, key) is None:
                 return await self._gone(key)
             raise
+
+    async def _report_unparseable(self, obj: JsonObject) -> Outcome | None:
+        """Set Ready to False if the object cannot be parsed. The finalizer stays: its deletion policy is unknown."""
+        try:
+            self.room.kind.parse(obj)
+        except ValidationError as error:
+            paused = "Deletion" if is_terminating(obj) and self.room.finalizer else "Reconciliation"
+            message = (
+                f"{describe(error)}. {paused} is paused until you correct these fields;"
+                f" see `moorage explain {self.room.kind.kind}`"
+            )
+        else:
+            return None
+        if self.room.safeguard is not None:
+            await self.room.safeguard(self.world, obj)
+        stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
+        others = [item for item in stored if item.type != "Ready"]
+        patch, _ = await self._write_status(obj, Report((*others, conditions.false("Ready", UNPARSEABLE, message))))
+        self._announce(obj, (Event("Warning", UNPARSEABLE, message),), changed=bool(patch))
+        return Stalled(UNPARSEABLE, message)
+
+    def _blocked_by_another(self, obj: JsonObject, error: ValidationError) -> Outcome:
+        message = f"a related resource cannot be parsed ({describe(error)}); correct the one that reports {UNPARSEABLE}"
+        self._announce(obj, (Event("Warning", UNPARSEABLE, message),), changed=True)
+        return Failed(UNPARSEABLE, message)
 
     async def _gone(self, key: Key) -> Outcome:
         """Nothing is left to do. The room is asked for a snapshot all the same: it finds none, and drops what it remembers of the object."""
