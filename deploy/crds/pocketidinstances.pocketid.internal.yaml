@@ -753,6 +753,51 @@ spec:
                         type: string
                         description: Name of a group.
                         maxLength: 256
+                  attributeMapping:
+                    type: object
+                    description: The name that pocket-id-operator uses for attributes. It takes priority where both set a
+                      value.
+                    properties:
+                      userUniqueIdentifier:
+                        type: string
+                        description: Identifies a user.
+                        maxLength: 256
+                      userUsername:
+                        type: string
+                        description: Login name.
+                        maxLength: 256
+                      userEmail:
+                        type: string
+                        description: Mail address.
+                        maxLength: 256
+                      userFirstName:
+                        type: string
+                        description: First name.
+                        maxLength: 256
+                      userLastName:
+                        type: string
+                        description: Last name.
+                        maxLength: 256
+                      userDisplayName:
+                        type: string
+                        description: Name that people see.
+                        maxLength: 256
+                      userProfilePicture:
+                        type: string
+                        description: Picture.
+                        maxLength: 256
+                      groupMember:
+                        type: string
+                        description: Members of a group.
+                        maxLength: 256
+                      groupUniqueIdentifier:
+                        type: string
+                        description: Identifies a group.
+                        maxLength: 256
+                      groupName:
+                        type: string
+                        description: Name of a group.
+                        maxLength: 256
                 required:
                 - url
                 - bindDN
@@ -810,6 +855,11 @@ spec:
                     type: boolean
                     description: Whether nothing moves.
                     default: false
+                  sessionDuration:
+                    type: integer
+                    format: int64
+                    description: Session length in minutes. userManagement.sessionDuration takes priority.
+                    minimum: 1
                   configDisabled:
                     type: boolean
                     description: Whether settings come from here only, and the page for them is closed.
@@ -844,6 +894,17 @@ spec:
                     description: Minutes that a session lasts.
                     minimum: 1
                     maximum: 43200
+                  signupDefaultCustomClaims:
+                    type: string
+                    description: Claims given to new users, as a JSON array of objects with key and value.
+                    maxLength: 65536
+                  signupDefaultUserGroupIds:
+                    type: array
+                    items:
+                      type: string
+                    description: IDs of the groups that new users join.
+                    maxItems: 256
+                    x-kubernetes-list-type: atomic
               webauthn:
                 type: object
                 additionalProperties:
@@ -1019,6 +1080,13 @@ spec:
               encryptionKeySecretName:
                 type: string
                 description: Secret with the key that the data of a deployed server is encrypted with.
+              inheritedSettings:
+                type: array
+                items:
+                  type: string
+                description: 'Behavior kept from pocket-id-operator. AdminPage: settings come from the admin page until the
+                  spec declares any. LDAPSoftDelete: users who leave the directory are disabled, unless spec.env sets LDAP_SOFT_DELETE_USERS.'
+                x-kubernetes-list-type: atomic
               routeName:
                 type: string
                 description: The HTTPRoute of a deployed server.

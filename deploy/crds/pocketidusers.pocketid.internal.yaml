@@ -313,7 +313,7 @@ spec:
                     secretRef:
                       type: object
                       description: 'Secret and key that hold the token; default: `<name of the resource>-<name of the key>-key`,
-                        key `token`.'
+                        key `token`. If a Secret of your own already holds a token there, it is left alone and no key is created.'
                       properties:
                         name:
                           type: string

@@ -12,11 +12,14 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any, Final, TypeAlias
 
+from pydantic_core import ValidationError
+
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.core.unseen import has_controls, has_unseen
 from moorage.pocketid.references import REPLACING, Claim
 from moorage.pocketid.selection import same_instance, selector_faults
-from moorage.schema.fielderror import FieldError, duplicate, invalid
+from moorage.runtime.parsing import field_problems
+from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid
 from moorage.schema.kind import Kind, R
 from moorage.schema.review import Admission, Review, Verdict, verdict
 from moorage.schema.structural import check
@@ -61,7 +64,10 @@ def judge(kind: Kind[R], checks: Sequence[Check[R]], review: Review) -> Verdict:
     declared = check(kind.structural, review.object, review.old)
     if declared.errors:
         return declared
-    parsed = kind.parse(review.object)
+    try:
+        parsed = kind.parse(review.object)
+    except ValidationError as error:  # ratcheting lets an unchanged, invalid stored value through the schema check
+        return verdict(forbidden(path, rule) for path, rule in field_problems(error))
     found = [item for rule in checks for item in rule(parsed, review)]
     told = verdict(
         (item for item in found if isinstance(item, FieldError)), (item for item in found if isinstance(item, str))

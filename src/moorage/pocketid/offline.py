@@ -21,7 +21,7 @@ from moorage.core.secret import SecretText
 from .instance import render
 from .instance.decide_deployed import BESIDE, SERVER
 from .instance.observe_deployed import brought
-from .instance.plan import Ensure, HoldKey, MakeApiKey, MakeEncryptionKey, Plan, Remove, Step
+from .instance.plan import Ensure, HoldKey, MakeApiKey, MakeEncryptionKey, Plan, Remove, RetainClaim, Step
 from .instance.seen import Deployed, Seen
 from .instance.types import KEY_HASH, KIND, SETTINGS_HASH, PocketIDInstance
 from .reach import data_text
@@ -93,7 +93,7 @@ def _done(instance: PocketIDInstance, here: Deployed, plan: Plan, made: list[Jso
             return _held(here, "EncryptionKey", render.encryption_key(instance, key or SecretText(PLACEHOLDER)))
         case MakeApiKey():
             return _held(here, "APIKey", render.api_key(instance, SecretText(PLACEHOLDER)))
-        case Remove() | HoldKey():
+        case Remove() | HoldKey() | RetainClaim():
             raise AssertionError("nothing lives here that could be removed or held")
 
 

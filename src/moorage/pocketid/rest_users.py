@@ -65,6 +65,17 @@ class Users(Caller):
         """
         return user_of(await self.ask(Call("update_user", "PUT", _user(id), body=write)))
 
+    async def verifies_all_emails(self) -> bool:
+        """Whether the server is configured to treat every email address as verified."""
+        call = Call("get_application_configuration", "GET", "/api/application-configuration/all")
+        settings = await self.ask(call)
+        if not isinstance(settings, list):
+            raise Nonsense(call.request, "the response is not a list of settings")
+        return any(
+            isinstance(item, dict) and item.get("key") == "emailsVerified" and item.get("value") == "true"
+            for item in settings
+        )
+
     async def delete_user(self, id: str) -> None:
         """Delete it with its keys.
 

@@ -99,7 +99,7 @@ async def test_the_instance_can_trust_a_namespace_with_clients_that_exist(apart:
     here = apart
     there(here, "payroll", isGroupRestricted=True)
     await trusts(here, TENANT.namespace)
-    found = await asks(here, **spec)
+    found = await asks(here, allowedUserGroups=[], **spec)
     assert said(found) == "True/Reconciled"
     assert found["status"]["clientID"] == "payroll"
     assert await authenticates(here)
@@ -290,7 +290,7 @@ async def test_an_id_that_was_seen_through_a_tenants_own_instance_of_the_same_ad
     assert said(await looked(here)) == "False/NotPermitted"
     assert client.settings["isGroupRestricted"] is True
     assert here.writes() == []
-    await here.make(clientID="payroll", instanceSelector={"matchLabels": {"team": "a"}})
+    await here.make(clientID="payroll", allowedUserGroups=[], instanceSelector={"matchLabels": {"team": "a"}})
     await here.settle()
     assert (await here.ready())[0] == "True/Reconciled"
     await here.proven()
@@ -305,7 +305,9 @@ async def test_a_client_that_a_tenants_instance_for_the_same_server_found_is_not
     await here.client.patch(INSTANCE.resource, INSTANCE_KEY, {"metadata": {"labels": {"team": "a"}}})
     client = there(here, "payroll", isGroupRestricted=True)
     await server(here, TENANT.namespace, here.url, here.fake, team="own")
-    found = await asks(here, clientID="payroll", instanceSelector={"matchLabels": {"team": "own"}})
+    found = await asks(
+        here, clientID="payroll", allowedUserGroups=[], instanceSelector={"matchLabels": {"team": "own"}}
+    )
     assert found["status"]["clientID"] == "payroll"
     client.settings["isGroupRestricted"] = True
     here.fake.journal.clear()

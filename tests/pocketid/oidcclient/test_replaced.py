@@ -74,7 +74,7 @@ async def test_a_tenant_does_not_have_what_was_made_in_its_place(
 async def test_where_the_instance_trusts_the_namespace_it_is_adopted_and_told(
     admitting: Scene, spec: JsonObject
 ) -> None:
-    await made(admitting, KEY, **spec)
+    await made(admitting, KEY, allowedUserGroups=[], **spec)
     replaced(admitting, THEIRS)
     await admitting.settle()
     assert (await admitting.ready())[0] == "True/Reconciled"

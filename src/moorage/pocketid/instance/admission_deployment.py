@@ -9,6 +9,8 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
+from pydantic_core import ValidationError
+
 from moorage.core import names
 from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
@@ -17,11 +19,11 @@ from moorage.pocketid.judgement import Finding, twice
 from moorage.schema.fielderror import FieldError, forbidden, invalid, not_supported, required
 from moorage.schema.review import Review
 
-from . import merging
+from . import ldap, merging
 from .children import selector
 from .environment import OURS
-from .pods import CONTAINER
-from .types import PocketIDInstance, Spec
+from .pods import CONTAINER, desired_env
+from .types import SETTINGS_BLOCKS, PocketIDInstance, Spec
 from .types_deployment import Persistence
 
 _MODES: Final = ("ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod")
@@ -39,6 +41,7 @@ def children(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
     yield from _volume(spec.volume)
     yield from _templates(instance)
     yield from _unheard(spec)
+    yield from (ldap.ADVICE[name] for name in ldap.missing_identifiers(desired_env(instance)))
     yield from _changed(spec, review)
 
 
@@ -145,8 +148,7 @@ def _chosen(template: JsonObject | None, *path: str) -> Iterator[tuple[str, Any]
 def _unheard(spec: Spec) -> Iterator[Finding]:
     """Settings that the server does not listen to."""
     if spec.ui is not None and not spec.ui.config_disabled:
-        blocks = ("smtp", "email_notifications", "ldap", "user_management", "webauthn", "cimd_url_allowlist")
-        for name in blocks:
+        for name in SETTINGS_BLOCKS:
             if getattr(spec, name) is not None:
                 yield f"spec.{Spec.model_fields[name].alias}: the server reads it only while ui.configDisabled is true"
     if spec.route is not None and spec.route.enabled and not spec.route.parent_refs:
@@ -157,7 +159,10 @@ def _changed(spec: Spec, review: Review) -> Iterator[Finding]:
     """What of our own volume cannot be changed once it is there, and a key that the data is not encrypted with."""
     if review.old is None:
         return
-    before = Spec.model_validate(review.old["spec"])
+    try:
+        before = Spec.model_validate(review.old["spec"])
+    except ValidationError:
+        return  # this update repairs an unparseable stored object
     yield from _volume_changed(spec.volume, before.volume)
     if _differs(spec, before):
         yield (

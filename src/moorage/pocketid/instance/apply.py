@@ -18,10 +18,10 @@ from moorage.kube.resources import SECRETS
 from moorage.runtime.room import Event
 from moorage.runtime.world import ForeignObject, World
 
-from . import render
+from . import claims, render
 from .children import is_kept_by
 from .observe_deployed import HTTP_ROUTES, KINDS
-from .plan import Ensure, HoldKey, MakeApiKey, MakeEncryptionKey, Plan, Remove, Step
+from .plan import Ensure, HoldKey, MakeApiKey, MakeEncryptionKey, Plan, Remove, RetainClaim, Step
 from .seen import Deployed, Refusal, Seen
 from .types import KEY_FINALIZER
 
@@ -51,6 +51,8 @@ async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
         return await _hold(world, seen, plan)
     here = seen.deployed
     assert here is not None
+    if isinstance(plan, RetainClaim):
+        return replace(seen, deployed=await _retained(world, here, plan.claim))
     step = _step(plan)
     try:
         return replace(seen, deployed=await _performed(world, seen, here, plan))
@@ -66,6 +68,12 @@ async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
             return replace(seen, deployed=replace(here, namespace_ends=True))
         refusal = Refusal(step, "WriteRefused", error.message)
     return replace(seen, deployed=replace(here, refusal=refusal))
+
+
+async def _retained(world: World, here: Deployed, claim: JsonObject) -> Deployed:
+    kind = "PersistentVolumeClaim"
+    live = {**here.live, (kind, key_of(claim).name): {**await claims.retain(world, claim), "kind": kind}}
+    return replace(here, live=live, controlled_claims=tuple(item for item in here.controlled_claims if item != claim))
 
 
 async def _hold(world: World, seen: Seen, plan: HoldKey) -> Seen:

@@ -16,6 +16,7 @@ from .decide_deletion import DELETION, key_is_held, next_look, spare_keys_are_le
 from .decide_deployed import BESIDE, SERVER
 from .plan import Plan
 from .seen import Seen, Trouble, Unknown
+from .takeover import claims_are_retained
 from .types import KEY_TOKEN
 
 REFUSED_POLL: Final = 60.0
@@ -31,9 +32,11 @@ def decide(seen: Seen) -> Plan | Outcome | Released:
 
 def _answers(seen: Seen) -> Iterator[Answer]:
     """A deployed server runs before it is asked, and is asked before anything is put in front of it."""
+    here = seen.deployed
+    if here is not None:
+        yield claims_are_retained(seen, here)
     if seen.instance.metadata.deletion_timestamp:
         yield from (rule(seen) for rule in DELETION)
-    here = seen.deployed
     if here is not None:
         yield from (rule(seen, here) for rule in SERVER)
     yield from (rule(seen) for rule in RULES)

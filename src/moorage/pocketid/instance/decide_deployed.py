@@ -23,6 +23,7 @@ from .environment import CERTIFICATE, PRIVATE_KEY, Reference, beside, references
 from .merging import TemplateFault
 from .plan import Ensure, MakeApiKey, MakeEncryptionKey, Plan, Remove, Step
 from .seen import Deployed, Seen
+from .takeover import data_stays_mounted, inherited_settings_are_recorded, is_takeover, ldap_entries_survive
 from .types import DOWNGRADE, KEY_SUFFIX, KEY_TOKEN
 
 LEAST: Final = 16
@@ -56,11 +57,12 @@ def encryption_key_is_held(seen: Seen, here: Deployed) -> Answer:
         return _first_key(seen, here)
     if fault := _not_ours(seen, live):
         return fault
-    if len(held := text_of(live, KEY_TOKEN)) < LEAST:
+    if len(text_of(live, KEY_TOKEN)) < LEAST:
         return Stalled(
             "EncryptionKeyInvalid",
             f'Secret "{name}", key "{KEY_TOKEN}": the encryption key must have at least {LEAST} characters; restore the Secret from a backup',
         )
+    held = data_text(live, KEY_TOKEN, whole=True)
     return _once(here, "EncryptionKey", lambda: render.encryption_key(seen.instance, SecretText(held)))
 
 
@@ -79,6 +81,11 @@ def _first_key(seen: Seen, here: Deployed) -> Answer:
             "EncryptionKeyInvalid",
             f"spec.encryptionKey: the key must have at least {LEAST} characters; give a longer one",
         )
+    source = seen.instance.spec.encryption_key.value_from if seen.instance.spec.encryption_key else None
+    if source is not None and is_takeover(seen, here):
+        # The existing pod read the Secret directly, so a trailing newline is part of the key that encrypted the data.
+        ref = source.secret_key_ref
+        declared = SecretText(data_text(here.sources[ref.name], ref.key, whole=True))
     return MakeEncryptionKey(declared)
 
 
@@ -281,7 +288,7 @@ def encryption_key_is_the_declared_one(seen: Seen, here: Deployed) -> Answer:
     """Another key in the declaration changes nothing: the server could not read its data with it. A person must settle it."""
     name = name_of(seen.instance, ENCRYPTION_KEY)
     held, declared = text_of(here.child("Secret", name), KEY_TOKEN), declared_key(seen, here)
-    if not isinstance(declared, SecretText) or declared == SecretText(held):
+    if not isinstance(declared, SecretText) or SecretText(declared.reveal().rstrip("\r\n")) == SecretText(held):
         return None
     said = (
         f'spec.encryptionKey is not the key that the data is encrypted with, which Secret "{name}" holds; the server runs on with that one: set the'
@@ -328,7 +335,8 @@ def _foreign(kind: str, live: JsonObject) -> Outcome:
 
 
 SERVER: Final[tuple[Rule, ...]] = (
-    nothing_new_is_made, nothing_was_refused, encryption_key_is_held, api_key_is_held, secrets_are_there, settings_are_kept,
+    nothing_new_is_made, nothing_was_refused, inherited_settings_are_recorded, data_stays_mounted, ldap_entries_survive,
+    encryption_key_is_held, api_key_is_held, secrets_are_there, settings_are_kept,
     volume_is_there, service_is_there, image_fits, workload_is_there, workload_runs, server_was_asked,
 )  # fmt: skip
 BESIDE: Final[tuple[Rule, ...]] = (route_is_there, encryption_key_is_the_declared_one)

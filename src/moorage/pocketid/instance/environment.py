@@ -112,8 +112,8 @@ def _places(spec: Spec) -> Iterator[Variable]:
         if spec.geoip is None or spec.geoip.db_path is None:
             yield Variable("GEOLITE_DB_PATH", "spec.persistence.path", f"{path}/GeoLite2-City.mmdb")
     if spec.tls is not None:
-        yield Variable("TLS_CERT", "spec.tls", f"{TLS_FOLDER}/{CERTIFICATE}")
-        yield Variable("TLS_KEY", "spec.tls", f"{TLS_FOLDER}/{PRIVATE_KEY}")
+        yield Variable("TLS_CERT_FILE", "spec.tls", f"{TLS_FOLDER}/{CERTIFICATE}")
+        yield Variable("TLS_KEY_FILE", "spec.tls", f"{TLS_FOLDER}/{PRIVATE_KEY}")
 
 
 def references(spec: Spec) -> list[Reference]:
@@ -169,7 +169,15 @@ def env(instance: PocketIDInstance, secret: Collection[str]) -> list[JsonObject]
             found.append({"name": item.name, "value": literal(item.value)})
         elif item.name in secret:
             found.append(_of_secret(item.name, name_of(instance, SETTINGS), item.name))
-    return list({item["name"]: item for item in (*found, *(spec.env or ()))}.values())
+    return list({item["name"]: item for item in (*found, *_inherited(instance), *(spec.env or ()))}.values())
+
+
+def _inherited(instance: PocketIDInstance) -> Iterator[JsonObject]:
+    inherited = instance.status.inherited_settings or ()
+    if "AdminPage" in inherited and not instance.spec.declares_settings:
+        yield {"name": "UI_CONFIG_DISABLED", "value": "false"}
+    if "LDAPSoftDelete" in inherited:
+        yield {"name": "LDAP_SOFT_DELETE_USERS", "value": "true"}
 
 
 def _of_secret(name: str, secret: str, key: str) -> JsonObject:

@@ -20,6 +20,7 @@ from moorage.runtime.troubles import SERVING, troubles
 from moorage.runtime.world import World
 
 from .children import DATA, ENCRYPTION_KEY, SETTINGS, name_of, selector
+from .claims import controlled_claims
 from .environment import beside, references
 from .render import route_name
 from .seen import Deployed
@@ -46,7 +47,10 @@ async def children(world: World, instance: PocketIDInstance) -> Deployed:
     workload = live.get((instance.spec.deployment_type, instance.metadata.name))
     struggles = workload is not None and not rolled_out(workload)
     image = instance.spec.image or settings().image
-    return Deployed(image, live, sources, await _trouble(world, instance) if struggles else "")
+    claims = controlled_claims(world, namespace, instance.metadata.uid)
+    return Deployed(
+        image, live, sources, await _trouble(world, instance) if struggles else "", controlled_claims=claims
+    )
 
 
 def _names(instance: PocketIDInstance) -> Iterator[tuple[ResourceType, str]]:

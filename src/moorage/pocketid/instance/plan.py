@@ -65,4 +65,11 @@ class HoldKey:
     held: bool
 
 
-Plan: TypeAlias = MakeEncryptionKey | MakeApiKey | Ensure | Remove | HoldKey
+@dataclass(frozen=True, slots=True)
+class RetainClaim:
+    """Remove the instance's controller reference from a volume claim."""
+
+    claim: JsonObject = field(repr=False)
+
+
+Plan: TypeAlias = MakeEncryptionKey | MakeApiKey | Ensure | Remove | HoldKey | RetainClaim

@@ -85,6 +85,32 @@ def template(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject:
     return {**made, "metadata": {**meta, "labels": chosen, "annotations": noted}}
 
 
+def server_container(pod_template: JsonObject) -> JsonObject:
+    """Find the Pocket-ID container in a pod template, falling back to the first one."""
+    containers: list[JsonObject] = (pod_template.get("spec") or {}).get("containers") or [{}]
+    return next((item for item in containers if item.get("name") == CONTAINER), containers[0])
+
+
+def server_env(pod_template: JsonObject) -> dict[str, str]:
+    """Return the server's environment variables, with a placeholder for each referenced value."""
+    return {
+        item["name"]: "<reference>" if item.get("valueFrom") else item.get("value", "")
+        for item in server_container(pod_template).get("env") or ()
+    }
+
+
+def desired_env(instance: PocketIDInstance) -> dict[str, str]:
+    """Return the non-secret variables that the server would get, or nothing if they cannot be determined."""
+    if not all(isinstance(item.get("name"), str) for item in instance.spec.env or ()):
+        return {}
+    base = {"spec": {"containers": [{"name": CONTAINER, "env": env(instance, ())}]}}
+    try:
+        merged = merging.merged(base, instance.spec.pod_template, merging.POD_TEMPLATE)
+        return {} if server_container(merged).get("envFrom") else server_env(merged)
+    except (merging.TemplateFault, AttributeError, KeyError, TypeError):  # podTemplate has no schema
+        return {}
+
+
 def _hashes(keys: Keys) -> dict[str, str]:
     api = keys.api.reveal()
     found = {KEY_HASH: concealed_digest(api, keys.encryption.reveal().encode())}

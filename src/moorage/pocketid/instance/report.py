@@ -18,6 +18,7 @@ from moorage.runtime.room import Event, Report
 from .children import ENCRYPTION_KEY, name_of
 from .decide_deletion import BLOCKED
 from .seen import Deployed, Seen, Unknown
+from .takeover import inherited_settings
 from .types import KEY_SUFFIX
 
 REASONS: Final = {
@@ -25,6 +26,7 @@ REASONS: Final = {
         "Ready", "Progressing", "Unreachable", "APIClientError", "NotAdministrator", "UnsupportedVersion", "SecretNotFound", "EncryptionKeyInvalid",
         "EncryptionKeyLost", "EncryptionKeyChanged", "VolumeClaimNotFound", "VolumeFixed", "ImageNotSet", "DowngradeRefused",
         "TemplateInvalid", "ForeignObject", "WriteRefused", "DeploymentUnavailable", "RouteUnavailable", "DeletionBlocked", "Deleting",
+        "TakeoverBlocked", "LDAPIdentifierMissing",
     )
 }  # fmt: skip
 """Every reason by condition type, for the reference."""
@@ -79,6 +81,8 @@ def _leaving(seen: Seen, outcome: Waiting, status: JsonObject) -> Report:
 def _deployed(seen: Seen, here: Deployed, outcome: Outcome, status: JsonObject) -> Report:
     """A deployed server. What of it is there stands in the status even while it does not run."""
     status |= _children(seen, here)
+    if inherited := inherited_settings(seen, here):
+        status["inheritedSettings"] = list(inherited)
     if isinstance(outcome, Done) and (seen.instance.metadata.deletion_timestamp or here.namespace_ends):
         said = f"what was deployed is deleted{_left(seen)}"
         return Report((conditions.false(READY, "Deleting", said),), status)

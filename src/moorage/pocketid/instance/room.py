@@ -18,6 +18,7 @@ from moorage.pocketid.reach import key_source
 from moorage.runtime.room import Index, Report, Room, Watch, by_index, owned
 
 from .apply import apply
+from .claims import retain_all
 from .decide import decide
 from .observe import observe
 from .observe_bound import BY_INSTANCE, HELD_KEYS, OBJECTS, has_left, held_in, instance_of, waits_for_the_last
@@ -67,6 +68,7 @@ ROOM: Final[Room[Seen, Plan]] = Room(
     decide=decide,
     apply=apply,
     report=_reported,
+    safeguard=retain_all,
     watches=(
         Watch(SECRETS, by_index(KIND.resource, BY_SECRET, _own_name)),
         Watch(PVCS, by_index(KIND.resource, BY_CLAIM, _own_name)),

@@ -67,6 +67,7 @@ class Deployed:
         refusal: a write of this pass that was refused; the pass ends.
         namespace_ends: the namespace is being deleted, nothing new may be made.
         notes: what this pass did and a person should read.
+        controlled_claims: volume claims that garbage collection would delete with the instance.
     """
 
     image: str
@@ -77,6 +78,7 @@ class Deployed:
     refusal: Refusal | None = None
     namespace_ends: bool = False
     notes: tuple[Event, ...] = ()
+    controlled_claims: tuple[JsonObject, ...] = field(default=(), repr=False)
 
     def child(self, kind: str, name: str) -> JsonObject | None:
         """The live object of that kind and name, or None."""

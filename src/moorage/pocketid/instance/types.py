@@ -39,6 +39,8 @@ DOWNGRADE: Final = f"{GROUP}/allow-downgrade"
 KEY_SUFFIX: Final = "-static-api-key"
 KEY_TOKEN: Final = "token"  # noqa: S105 - name of a data key
 PORT: Final = 1411
+SETTINGS_BLOCKS: Final = ("smtp", "email_notifications", "ldap", "user_management", "webauthn", "cimd_url_allowlist")
+"""Spec fields that the server reads only while its admin page settings are disabled."""
 _URL: Final = r"^https?://"
 
 
@@ -185,6 +187,11 @@ class Spec(Model):
     )
 
     @property
+    def declares_settings(self) -> bool:
+        """Whether the spec has settings that would otherwise come from the server's admin page."""
+        return any(getattr(self, name) is not None for name in ("ui", *SETTINGS_BLOCKS))
+
+    @property
     def volume(self) -> deployed.Persistence:
         """The volume that is wanted, the defaults when the block is absent."""
         return self.persistence or deployed.Persistence()
@@ -202,6 +209,12 @@ class Status(Model):
     )
     encryption_key_secret_name: str | None = field(
         None, doc="Secret with the key that the data of a deployed server is encrypted with."
+    )
+    inherited_settings: tuple[str, ...] | None = field(
+        None,
+        doc="Behavior kept from pocket-id-operator. AdminPage: settings come from the admin page until the spec declares"
+        " any. LDAPSoftDelete: users who leave the directory are disabled, unless spec.env sets LDAP_SOFT_DELETE_USERS.",
+        list_type="atomic",
     )
     route_name: str | None = field(None, doc="The HTTPRoute of a deployed server.")
     last_rotated_client_secret: str | None = field(

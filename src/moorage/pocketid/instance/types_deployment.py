@@ -215,6 +215,9 @@ class Ldap(Model):
         True, doc="Whether users that left the directory are disabled rather than deleted."
     )
     attributes: LdapAttributes | None = field(None, doc="Attributes of the directory.")
+    attribute_mapping: LdapAttributes | None = field(
+        None, doc="The name that pocket-id-operator uses for attributes. It takes priority where both set a value."
+    )
 
 
 class Logging(Model):
@@ -246,6 +249,9 @@ class Ui(Model):
         None, doc="Where users land after a login.", max_length=2048
     )
     disable_animations: Annotated[bool, Env("DISABLE_ANIMATIONS")] = field(False, doc="Whether nothing moves.")
+    session_duration: Annotated[int | None, Env("SESSION_DURATION")] = field(
+        None, doc="Session length in minutes. userManagement.sessionDuration takes priority.", minimum=1, format="int64"
+    )
     config_disabled: Annotated[bool, Env("UI_CONFIG_DISABLED")] = field(
         True, doc="Whether settings come from here only, and the page for them is closed."
     )
@@ -268,6 +274,12 @@ class UserManagement(Model):
     )
     session_duration: Annotated[int | None, Env("SESSION_DURATION")] = field(
         None, doc="Minutes that a session lasts.", minimum=1, maximum=43200, format="int64"
+    )
+    signup_default_custom_claims: Annotated[str | None, Env("SIGNUP_DEFAULT_CUSTOM_CLAIMS")] = field(
+        None, doc="Claims given to new users, as a JSON array of objects with key and value.", max_length=65536
+    )
+    signup_default_user_group_ids: Annotated[tuple[str, ...] | None, Env("SIGNUP_DEFAULT_USER_GROUP_IDS")] = field(
+        None, doc="IDs of the groups that new users join.", max_items=256, list_type="atomic"
     )
 
 

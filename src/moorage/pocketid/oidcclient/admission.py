@@ -16,7 +16,7 @@ from moorage.core.meta import JsonObject, is_terminating
 from moorage.pocketid.judgement import Check, Finding, admission, asked_by, limit, lines, one_line, selector, twice
 from moorage.pocketid.oidcclient.addresses import addresses
 from moorage.pocketid.oidcclient.sizes import excess
-from moorage.pocketid.oidcclient.types import KIND, REFRESH, REGENERATE, SECRET_SUFFIX, PocketIDOIDCClient
+from moorage.pocketid.oidcclient.types import ALLOW_WEAKER, KIND, REFRESH, REGENERATE, SECRET_SUFFIX, PocketIDOIDCClient
 from moorage.pocketid.oidcclient.types_secret import SecretKeys
 from moorage.pocketid.references import MANAGED_BY, OPERATOR
 from moorage.pocketid.selection import same_instance
@@ -200,7 +200,7 @@ CHECKS: Final[tuple[Check[PocketIDOIDCClient], ...]] = (
     secret,
     rotation,
     identities,
-    asked_by(REGENERATE, REFRESH),
+    asked_by(REGENERATE, REFRESH, ALLOW_WEAKER),
     selector,
     siblings,
 )

@@ -10,6 +10,7 @@ from typing import Final
 
 from moorage.core.outcome import Failed, Stalled, Waiting
 
+from .adoption import weakened_settings
 from .lookups import Absent, Ambiguous, Found
 from .moves import stop_of
 from .plans import CreateClient, HoldForGroups, LeaveInstance, Look, LookThere, Part, RefreshMetadata, RemoveAnnotation
@@ -19,7 +20,7 @@ from .secret_snapshot import Mode, mode_of
 from .seen import Seen
 from .seen_parts import Fault
 from .sizes import excess
-from .types import GROUP_FINALIZER, REFRESH
+from .types import ALLOW_WEAKER, GROUP_FINALIZER, REFRESH
 from .wanted import create_body, is_newborn
 
 
@@ -91,6 +92,18 @@ def it_may_be_had(seen: Seen) -> Answer:
     return Stalled("NotPermitted", why) if why else None
 
 
+def adoption_weakens_nothing(seen: Seen) -> Answer:
+    """Leave an existing client untouched until the spec covers its security settings."""
+    settings = weakened_settings(seen)
+    if not settings:
+        return None
+    message = (
+        f"adoption would weaken the existing client. To keep its settings, declare {'; '.join(settings)}."
+        f' To accept the weaker settings, set annotation {ALLOW_WEAKER}: "true"'
+    )
+    return Waiting("AdoptionBlocked", message, after=seen.settings.resync)
+
+
 def name_is_unambiguous(seen: Seen) -> Answer:
     """Adoption by name takes one client or none (B74)."""
     if not isinstance(seen.look, Ambiguous):
@@ -152,7 +165,8 @@ def metadata_is_refreshed(seen: Seen) -> Answer:
 
 CLIENT_RULES: Final[tuple[Rule, ...]] = (
     instance_is_selected, nobody_else_claims_it, instance_is_ready, api_client_is_there, its_id_is_no_way_up, its_lists_are_bounded, groups_hold_it,
-    worked(Part.IDENTITY), look_worked, it_may_be_had, name_is_unambiguous, the_way_is_written_down, client_exists, its_id_is_written_down,
+    worked(Part.IDENTITY), look_worked, it_may_be_had, name_is_unambiguous, adoption_weakens_nothing,
+    the_way_is_written_down, client_exists, its_id_is_written_down,
 )  # fmt: skip
 
 

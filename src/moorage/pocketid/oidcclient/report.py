@@ -18,6 +18,7 @@ from moorage.pocketid.rest_types import CIMD, Client
 from moorage.runtime.room import Event, Report
 from moorage.schema.model import Model
 
+from .adoption import weakened_settings
 from .decide import first_fault
 from .decide_deletion import BLOCKED, orphaned
 from .decide_logos import resolved
@@ -40,7 +41,7 @@ REASONS: Final = {
         "Reconciled", "DeletionBlocked", "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError", "Conflict",
         "NotPermitted", "Creating", "Opening", "MetadataRefreshError", "GetError", "UserGroupNotFound", "AwaitingFirstAuthorization", "PublicKeyError", "UnsupportedVersion",
         "ReconcileError", "SCIMReconcileError", "APIAccessReconcileError", "ClientSecretSyncError", "SecretReconcileError", "ForeignSecret",
-        "TooManySteps", "Deleting",
+        "TooManySteps", "Deleting", "AdoptionBlocked",
     )
 }  # fmt: skip
 """Every reason by condition type, for the reference."""
@@ -50,7 +51,7 @@ EVENTS: Final = (
     "GroupsUpdated", "SecretCreated", "SecretRotated", "SecretPushed", "SecretRetired", "SecretDeleted", "RotationDeferred", "RequestIgnored",
     "MetadataRefreshed", "LogoRefused", "LogoDeleted", "ScimProviderCreated", "ScimProviderUpdated", "ScimProviderDeleted", "AccessGranted",
     "AccessRevoked", "Conflict", "NotPermitted", *(reason for reason in REASONS[READY] if reason.endswith("Error")), "UserGroupNotFound", "UnsupportedVersion",
-    "ForeignSecret", "InstanceNotReady", "APIClientNotReady", "TooManySteps",
+    "ForeignSecret", "InstanceNotReady", "APIClientNotReady", "TooManySteps", "AdoptionBlocked",
 )  # fmt: skip
 """Every event reason, for the reference."""
 
@@ -91,7 +92,7 @@ def _events(seen: Seen, ready: Condition) -> tuple[Event, ...]:
     if found is not None and seen.another and not seen.is_doubted:
         told = f"client {found.id} was deleted in Pocket-ID, and somebody made another one under its id"
         events.append(Event("Warning", "ClientLost", told))
-    if found is not None and adopts(seen):
+    if found is not None and adopts(seen) and not weakened_settings(seen):
         events.append(Event("Normal", "ClientAdopted", f"adopted client {found.name!r} (id {found.id})"))
     if seen.rival and not seen.held_back:
         message = f"PocketIDOIDCClient {seen.rival} claims the same client and is held back"
@@ -147,6 +148,9 @@ def _status(seen: Seen, *, lasting: bool) -> JsonObject:
     doubts = _doubts(seen) if lasting else {}
     if seen.held_back:
         return doubts
+    if weakened_settings(seen) and not overreach(seen):
+        # Recording the client would complete the adoption, and deleting the resource would then delete the client.
+        return dict.fromkeys(_OF_ANOTHER) if seen.another and not seen.moved else doubts
     if seen.left_behind:
         return {**_marked(seen), **_pending(seen), **doubts, "moving": _moving(seen, unproven=lasting)}
     if overreach(seen):

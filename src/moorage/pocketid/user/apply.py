@@ -60,7 +60,11 @@ async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
             return await created(world, NOUN, seen, partial(_create, seen, client, plan))
         case Update(id, members):
             assert seen.found is not None
-            made = await client.update_user(id, seen.found.body(seen.managed))
+            body = seen.found.body(seen.managed)
+            if "email" in members and body["email"].lower() != (seen.found.email or "").lower():
+                # The server trusts the flag that an administrator sends, even when the address changes.
+                body["emailVerified"] = await client.verifies_all_emails()
+            made = await client.update_user(id, body)
             return updated(NOUN, seen, users, made, f"set {', '.join(members)} of user {made.username!r}")
         case SetClaims(id, claims):
             answered = await client.update_user_custom_claims(id, claims)
@@ -173,6 +177,7 @@ async def _write_keys(world: World, seen: Seen, plan: WriteKeys) -> Seen:
         if live_secret is not None:
             await world.delete(SECRETS, live_secret)
         shelves = {**seen.shelves, plan.secret: Shelf(plan.secret)}
+    seen = replace(seen, key_ids=seen.key_ids | {item.id for item in shelf.held})
     kept = {item.name for item in shelf.held}
     return replace(seen, shelves=shelves, made={name: key for name, key in seen.made.items() if name not in kept})
 

@@ -33,6 +33,7 @@ from moorage.pocketid.sibling_deletion import (
 from moorage.runtime.room import Event, Released
 
 from .decide_keys import (
+    inherited_keys_are_recorded,
     keys_are_made,
     keys_go,
     keys_of_a_lost_user_go,
@@ -157,7 +158,8 @@ def directory_agrees(seen: Seen) -> Answer:
 RULES: Final[tuple[Rule, ...]] = (
     instance_is_selected, instance_is_ready, server_can_be_asked, values_are_there, look_worked, nobody_else_has_it, it_is_a_person,
     keys_of_an_administrator_go, powers_are_given, secrets_are_ours, bound_first("userID", "oneTimeLoginExpiresAt"), keys_of_a_lost_user_go, link_is_announced, user_exists,
-    it_is_taken, made_keys_are_kept, stray_keys_go, settings_are_current, claims_are_exact, link_is_made, data_is_written, secrets_are_tidy, keys_are_made,
+    it_is_taken, inherited_keys_are_recorded,
+    made_keys_are_kept, stray_keys_go, settings_are_current, claims_are_exact, link_is_made, data_is_written, secrets_are_tidy, keys_are_made,
     directory_agrees,
 )  # fmt: skip
 

@@ -26,7 +26,11 @@ def keys_of_an_administrator_go(seen: Seen) -> Answer:
     user = seen.had
     if user is None or not user.is_admin or not overreach(seen):
         return None
-    emptying = [WriteKeys(name, ()) for name, shelf in sorted(seen.shelves.items()) if shelf.user == user.id]
+    emptying = [
+        WriteKeys(name, ())
+        for name, shelf in sorted(seen.shelves.items())
+        if shelf.user == user.id and not shelf.inherited
+    ]
     return next(iter([*_revoking(seen, seen.live_keys), *emptying]), None)
 
 
@@ -44,6 +48,12 @@ def made_keys_are_kept(seen: Seen) -> Answer:
         if key.name in seen.made:
             return WriteKeys(place(seen.resource, key)[0], (key.name, seen.made[key.name].key.id))
     return None
+
+
+def inherited_keys_are_recorded(seen: Seen) -> Answer:
+    """Record inherited keys on their Secret. From then on they are renewed and revoked like any other."""
+    names = (name for name, shelf in sorted(seen.shelves.items()) if shelf.inherited)
+    return next((WriteKeys(name, ("inherited",)) for name in names), None)
 
 
 def stray_keys_go(seen: Seen) -> Answer:

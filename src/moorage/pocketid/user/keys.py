@@ -9,11 +9,11 @@ from __future__ import annotations
 import base64
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from moorage.core.meta import JsonObject, owner_reference, ref_of
+from moorage.core.meta import JsonObject, controlled_by, owner_reference, ref_of
 from moorage.pocketid.references import GROUP, MANAGED_BY, OPERATOR
 
 from .types import ApiKey, PocketIDUser
@@ -31,6 +31,7 @@ class Held:
 
     Args:
         entry: where its token stands in the data.
+        ends, made: RFC 3339 times; "" if an inherited key does not have one.
         declared_end: what the resource said of its end when it was made; "" for nothing.
         former: ids of keys that it replaced and that are still at the server.
     """
@@ -46,7 +47,10 @@ class Held:
 
 @dataclass(frozen=True, slots=True)
 class Shelf:
-    """One Secret with keys; `data` is base64 as on the wire. `foreign`: somebody else's, or nobody's."""
+    """One Secret with keys; `data` is base64 as on the wire. `foreign`: somebody else's, or nobody's.
+
+    `inherited`: pocket-id-operator wrote the Secret, and its keys are not recorded in the annotation yet.
+    """
 
     secret: str
     user: str = ""
@@ -54,6 +58,7 @@ class Shelf:
     data: Mapping[str, str] = field(default_factory=dict, repr=False)
     exists: bool = False
     foreign: bool = False
+    inherited: bool = False
 
     def get(self, name: str) -> Held | None:
         """The key of that name whose token is there."""
@@ -79,6 +84,38 @@ def shelf_of(secret: JsonObject, *, foreign: bool) -> Shelf:
     return Shelf(name, user, held, data, exists=True)
 
 
+def with_inherited_keys(user: PocketIDUser, shelf: Shelf) -> Shelf:
+    """Recognize the keys that pocket-id-operator created, which only the status records."""
+    if shelf.held or not user.status.user_id:
+        return shelf
+    managed = user.status.managed_api_key_ids or ()
+    recorded = {item.name: item for item in user.status.api_keys or () if item.id not in managed}
+    held = []
+    for key in user.spec.api_keys or ():
+        (name, entry), known = place(user, key), recorded.get(key.name)
+        if name == shelf.secret and shelf.data.get(entry) and known is not None and known.id:
+            ends, made = _timestamp(known.expires_at), _timestamp(known.created_at)
+            held.append(Held(key.name, known.id, entry, ends, made, key.expires_at or ""))
+    return replace(shelf, user=user.status.user_id, held=tuple(held), inherited=True) if held else shelf
+
+
+def _timestamp(text: str | None) -> str:
+    try:
+        parsed = datetime.fromisoformat(text or "")
+    except ValueError:
+        return ""
+    return parsed.isoformat() if parsed.tzinfo else ""
+
+
+def supplies_tokens(user: PocketIDUser, secret: JsonObject) -> bool:
+    """Whether a Secret that the operator did not write already holds every token that `secretRef` expects in it."""
+    meta, data = secret["metadata"], secret.get("data") or {}
+    if controlled_by(secret, user.metadata.uid) or RECORD in (meta.get("annotations") or {}):
+        return False
+    keys = (key for key in user.spec.api_keys or () if place(user, key)[0] == meta["name"])
+    return all(key.secret_ref is not None and data.get(key.secret_ref.key) for key in keys)
+
+
 def _read(text: str) -> tuple[str, tuple[Held, ...]]:
     try:
         record = json.loads(text)
@@ -92,7 +129,7 @@ def is_due(key: ApiKey, held: Held | None, now: datetime) -> bool:
     """Whether a key is to be made: there is none, its end was declared anew, or it ends soon without a declared end."""
     if held is None or held.declared_end != (key.expires_at or ""):
         return True
-    return key.expires_at is None and datetime.fromisoformat(held.ends) - AHEAD <= now
+    return key.expires_at is None and bool(held.ends) and datetime.fromisoformat(held.ends) - AHEAD <= now
 
 
 def end_of(key: ApiKey, now: datetime) -> datetime:
@@ -107,8 +144,10 @@ def described(key: ApiKey, mark: str) -> str:
 
 def ids_of(user: PocketIDUser, shelves: Iterable[Shelf]) -> frozenset[str]:
     """Keys that were made for a resource, as its status and its Secrets tell: either may be lost."""
-    shelved = (id for shelf in shelves for held in shelf.held for id in (held.id, *held.former))
-    shown = (key.id for key in user.status.api_keys or () if key.id)
+    shelved = (id for shelf in shelves if not shelf.inherited for held in shelf.held for id in (held.id, *held.former))
+    # A declared key that appears only in status.apiKeys came from another operator and may be in use.
+    declared = {key.name for key in user.spec.api_keys or ()}
+    shown = (key.id for key in user.status.api_keys or () if key.id and key.name not in declared)
     return frozenset((*shelved, *shown, *(user.status.managed_api_key_ids or ())))
 
 

@@ -33,7 +33,7 @@ from moorage.runtime.room import Released
 from moorage.runtime.world import World
 
 from .decide import decide
-from .keys import RECORD, Shelf, ids_of, place, shelf_of
+from .keys import RECORD, Shelf, ids_of, place, shelf_of, supplies_tokens, with_inherited_keys
 from .powers import is_made_here, overreach
 from .seen import Seen, Values
 from .types import DATA_SUFFIX, KIND, PocketIDUser, Value
@@ -134,17 +134,31 @@ def _with_secrets(world: World, seen: Seen) -> Seen:
     seen = replace(seen, values=values) if isinstance(values, Values) else replace(seen, fault=values)
     data = world.cache.get(SECRETS, Key(user.key.namespace, f"{user.metadata.name}{DATA_SUFFIX}"))
     shelves = {item["metadata"]["name"]: shelf_of(item, foreign=False) for item in _held(world, user)}
+    supplied = set()
     for key in user.spec.api_keys or ():
         name = place(user, key)[0]
         if name not in shelves:
             live = world.cache.get(SECRETS, Key(user.key.namespace, name))
-            shelves[name] = (
-                Shelf(name) if live is None else shelf_of(live, foreign=not controlled_by(live, user.metadata.uid))
-            )
+            if live is None:
+                shelves[name] = Shelf(name)
+            elif supplies_tokens(user, live):
+                shelves[name] = Shelf(name)  # empty, so that no rule writes or deletes the Secret
+                supplied.add(name)
+            else:
+                shelves[name] = with_inherited_keys(
+                    user, shelf_of(live, foreign=not controlled_by(live, user.metadata.uid))
+                )
     foreign = [name for name, shelf in sorted(shelves.items()) if shelf.foreign]
     if data is not None and not controlled_by(data, user.metadata.uid):
         foreign.append(data["metadata"]["name"])
-    return replace(seen, data=data, shelves=shelves, foreign=tuple(foreign), key_ids=ids_of(user, shelves.values()))
+    return replace(
+        seen,
+        data=data,
+        shelves=shelves,
+        foreign=tuple(foreign),
+        supplied=frozenset(supplied),
+        key_ids=ids_of(user, shelves.values()),
+    )
 
 
 def _held(world: World, user: PocketIDUser) -> list[JsonObject]:

@@ -66,12 +66,14 @@ def _key_status(seen: Seen) -> dict[str, Any]:
 
 
 def _keys(seen: Seen) -> list[dict[str, Any]]:
-    found = []
+    found: list[dict[str, Any]] = []
     for key in seen.resource.spec.api_keys or ():
         secret, entry = place(seen.resource, key)
         held = seen.shelves[secret].get(key.name)
-        if held is not None:
+        if secret in seen.supplied:
+            found.append({"name": key.name, "secretName": secret, "secretKey": entry})
+        elif held is not None:
             times = {"createdAt": held.made, "expiresAt": held.ends}
-            shown = {name: moment(datetime.fromisoformat(text)) for name, text in times.items()}
+            shown = {name: moment(datetime.fromisoformat(text)) for name, text in times.items() if text}
             found.append({"name": key.name, "id": held.id, **shown, "secretName": secret, "secretKey": entry})
     return found

@@ -129,6 +129,7 @@ class Seen(Sibling[PocketIDUser, User]):
         values: what is declared of the person; None: `fault` says which Secret is missing.
         data: the Secret with what the user is; `foreign` names Secrets that are to be written and belong to others.
         shelves: Secrets with keys, declared and held, by name.
+        supplied: names of Secrets in which the user provides existing tokens.
         link: a login code that was made in this pass.
         made: keys that were made in this pass, by name; `dropped`: ids that were deleted.
         key_ids: of all keys that are known to be of our making.
@@ -146,6 +147,7 @@ class Seen(Sibling[PocketIDUser, User]):
     dropped: frozenset[str] = frozenset()
     key_ids: frozenset[str] = frozenset()
     sought: str | None = None
+    supplied: frozenset[str] = frozenset()
 
     @property
     def retains(self) -> bool:
@@ -167,7 +169,8 @@ class Seen(Sibling[PocketIDUser, User]):
     def due_keys(self) -> list[ApiKey]:
         """Declared keys that are to be made; a disabled user cannot have any made."""
         declared = () if self.resource.spec.disabled else self.resource.spec.api_keys or ()
-        return [key for key in declared if is_due(key, self.held(key), self.now)]
+        managed = (key for key in declared if place(self.resource, key)[0] not in self.supplied)
+        return [key for key in managed if is_due(key, self.held(key), self.now)]
 
     @property
     def key_trouble(self) -> Trouble | None:

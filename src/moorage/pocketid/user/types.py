@@ -62,7 +62,8 @@ class ApiKey(Model):
     expires_at: str | None = field(None, doc="When the key ends.", format="date-time")
     secret_ref: SecretKey | None = field(
         None,
-        doc="Secret and key that hold the token; default: `<name of the resource>-<name of the key>-key`, key `token`.",
+        doc="Secret and key that hold the token; default: `<name of the resource>-<name of the key>-key`, key `token`."
+        " If a Secret of your own already holds a token there, it is left alone and no key is created.",
     )
 
 

@@ -155,6 +155,8 @@ spec:
     disableAnimations: true
     configDisabled: true
   userManagement:
+    signupDefaultCustomClaims: '[]'
+    signupDefaultUserGroupIds: [staff]
     emailsVerified: true
     requireUserEmail: false
     allowOwnAccountEdit: false

@@ -332,6 +332,10 @@ spec:
           value: withToken
         - name: SESSION_DURATION
           value: '30'
+        - name: SIGNUP_DEFAULT_CUSTOM_CLAIMS
+          value: '[]'
+        - name: SIGNUP_DEFAULT_USER_GROUP_IDS
+          value: '["staff"]'
         - name: MAXMIND_LICENSE_KEY
           valueFrom:
             secretKeyRef:
@@ -371,9 +375,9 @@ spec:
           value: 'false'
         - name: UPLOAD_PATH
           value: /data/uploads
-        - name: TLS_CERT
+        - name: TLS_CERT_FILE
           value: /etc/pocket-id/tls/tls.crt
-        - name: TLS_KEY
+        - name: TLS_KEY_FILE
           value: /etc/pocket-id/tls/tls.key
         - name: ALLOW_INSECURE_CALLBACK_URLS
           value: 'false'

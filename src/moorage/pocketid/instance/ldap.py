@@ -1,0 +1,27 @@
+"""Detect LDAP settings that make Pocket-ID remove its users and groups.
+
+The server has no default for the unique identifier attributes. Without one, the sync skips every entry and then
+treats everything it imported earlier as removed from the directory.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Final
+
+USER_ID: Final = "LDAP_ATTRIBUTE_USER_UNIQUE_IDENTIFIER"
+GROUP_ID: Final = "LDAP_ATTRIBUTE_GROUP_UNIQUE_IDENTIFIER"
+ADVICE: Final = {
+    variable: (
+        f"spec.ldap.attributes.{noun}UniqueIdentifier: without it, the LDAP sync imports no {noun}s and {effect} those"
+        " it imported earlier; set it to the attribute used so far, such as entryUUID or objectGUID"
+    )
+    for variable, noun, effect in ((USER_ID, "user", "disables or deletes"), (GROUP_ID, "group", "deletes"))
+}
+
+
+def missing_identifiers(env: Mapping[str, str]) -> list[str]:
+    """Return the identifier variables that a server with this environment needs and lacks."""
+    if env.get("LDAP_ENABLED") != "true" or env.get("UI_CONFIG_DISABLED") != "true":
+        return []
+    return [name for name in ADVICE if not env.get(name)]
