@@ -340,7 +340,7 @@ async def main() -> None:
         async with machine(folder / "data") as kubeconfig, Client(load_kubeconfig(str(kubeconfig))) as client:
             await story(client, directory)
             if keep:
-                say("left up; try in another terminal, and press Ctrl-C here to end it:")
+                say("still running; Ctrl-C stops the demo and deletes its data. Try in another terminal:")
                 for line in (
                     "get keystones,keystoneidentitybackends",
                     "get pods,deploy,svc",
