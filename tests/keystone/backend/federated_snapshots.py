@@ -17,8 +17,8 @@ from moorage.keystone.backend.seen import Aside, domain_id_of
 from moorage.keystone.backend.seen_federation import CreateMapping, ObjectPlan, Objects, OpenProvider
 from moorage.keystone.backend.types import KIND
 from moorage.keystone.backend.wanted import Share, marker, wanted_of
-from moorage.keystone.identity_access import Grant, Scope
-from moorage.keystone.identity_federation import IdentityProvider, Protocol
+from moorage.openstack.identity.access import Grant, Scope
+from moorage.openstack.identity.federation import IdentityProvider, Protocol
 
 from .scene import oidc
 

@@ -20,7 +20,7 @@ from moorage.keystone.backend.seen import (
     UpdateDomain,
 )
 from moorage.keystone.backend.types import FINALIZER, KIND
-from moorage.keystone.identity import Domain
+from moorage.openstack.identity.client import Domain
 from moorage.runtime.room import Event, Released
 
 from . import federated_snapshots

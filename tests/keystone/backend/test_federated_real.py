@@ -14,10 +14,10 @@ from tests.real.keystone import PASSWORD, keystone
 from moorage.core.outcome import Done
 from moorage.core.secret import SecretText
 from moorage.keystone.backend import ROOM
-from moorage.keystone.identity import Identity, Login, Tokens
-from moorage.keystone.identity_access import Grant, Scope
-from moorage.keystone.identity_federation import Protocol
 from moorage.net.calls import Calls
+from moorage.openstack.identity.access import Grant, Scope
+from moorage.openstack.identity.client import Identity, Login, Tokens
+from moorage.openstack.identity.federation import Protocol
 
 from .scene import BACKENDS, ISSUER, KEY, Scene, conditions, scene
 from .waiting import fresh, settle

@@ -16,7 +16,7 @@ import pytest
 
 from moorage.keystone.backend import metadata_oidc, metadata_saml
 from moorage.keystone.backend.materials import Document
-from moorage.keystone.identity_errors import SENTENCE_LIMIT
+from moorage.openstack.identity.errors import SENTENCE_LIMIT
 from moorage.runtime.room import Event
 
 from .descriptors import ENTITY, ISSUER, descriptor, discovered, key_descriptor, provider, sign_on

@@ -10,8 +10,8 @@ from tests.keystone.stub_keystone import StubKeystone
 from tests.real.keystone import PASSWORD, Keystone, keystone
 
 from moorage.core.secret import SecretText
-from moorage.keystone.identity import Identity, Login, Tokens
 from moorage.net.calls import Calls
+from moorage.openstack.identity.client import Identity, Login, Tokens
 
 
 @pytest.fixture(scope="module")

@@ -7,10 +7,10 @@ from typing import Any
 
 import pytest
 
-from moorage.keystone.identity import Identity
-from moorage.keystone.identity_access import Grant, Scope
-from moorage.keystone.identity_errors import Conflict, NotFound, Refused
-from moorage.keystone.identity_federation import REMOTE_ID_LIMIT, IdentityProvider, Protocol
+from moorage.openstack.identity.access import Grant, Scope
+from moorage.openstack.identity.client import Identity
+from moorage.openstack.identity.errors import Conflict, NotFound, Refused
+from moorage.openstack.identity.federation import REMOTE_ID_LIMIT, IdentityProvider, Protocol
 
 pytestmark = pytest.mark.xdist_group("keystone")
 RULES: list[dict[str, Any]] = [

@@ -11,8 +11,9 @@ from tests.keystone.stub_keystone import ADMIN_PROJECT, StubKeystone
 
 from moorage.core.secret import SecretText
 from moorage.keystone.addresses import internal_endpoint
-from moorage.keystone.identity import Identity, Login, Tokens
-from moorage.keystone.identity_errors import (
+from moorage.net.calls import Calls
+from moorage.openstack.identity.client import Identity, Login, Tokens
+from moorage.openstack.identity.errors import (
     Conflict,
     Forbidden,
     IdentityError,
@@ -24,7 +25,6 @@ from moorage.keystone.identity_errors import (
     Unreachable,
     clean,
 )
-from moorage.net.calls import Calls
 
 ID = "6b1f0f5c3f0a4a559d0e2f9c1f6f7a11"
 

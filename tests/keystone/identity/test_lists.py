@@ -9,9 +9,9 @@ import pytest
 from tests.real.keystone import PASSWORD, keystone
 
 from moorage.core.secret import SecretText
-from moorage.keystone.identity import Identity, Login, Tokens
-from moorage.keystone.identity_errors import IncompleteList
 from moorage.net.calls import Calls
+from moorage.openstack.identity.client import Identity, Login, Tokens
+from moorage.openstack.identity.errors import IncompleteList
 
 pytestmark = pytest.mark.e2e
 

@@ -16,9 +16,9 @@ from moorage.core.secret import SecretText
 from moorage.keystone.backend import KIND
 from moorage.keystone.backend.materials import Materials
 from moorage.keystone.backend.render import Projected, project
-from moorage.keystone.identity import Identity, Login, Tokens
-from moorage.keystone.identity_errors import Conflict, Forbidden, NotFound, Refused, Unauthorized
 from moorage.net.calls import Call, Calls, Server
+from moorage.openstack.identity.client import Identity, Login, Tokens
+from moorage.openstack.identity.errors import Conflict, Forbidden, NotFound, Refused, Unauthorized
 
 pytestmark = pytest.mark.xdist_group("keystone")
 

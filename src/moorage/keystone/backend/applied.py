@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, TypeAlias
 
-from moorage.keystone.identity_access import Grant, Scope
+from moorage.openstack.identity.access import Grant, Scope
 
 from .types import Applied, AppliedGrant, AppliedGroup, AppliedProvider
 from .wanted import Share, Wanted, applied_of, recorded_group

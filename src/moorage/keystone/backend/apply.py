@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from moorage.keystone.identity import Conflict, Domain, Identity, IdentityError, NotFound
+from moorage.openstack.identity.client import Conflict, Domain, Identity, IdentityError, NotFound
 from moorage.runtime.room import Event
 from moorage.runtime.world import World
 

@@ -10,9 +10,9 @@ import asyncio
 from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, TypeVar
 
-from moorage.keystone.identity import Conflict, Identity, IdentityError, NotFound
-from moorage.keystone.identity_errors import Refused
-from moorage.keystone.identity_federation import REMOTE_ID_LIMIT, IdentityProvider
+from moorage.openstack.identity.client import Conflict, Identity, IdentityError, NotFound
+from moorage.openstack.identity.errors import Refused
+from moorage.openstack.identity.federation import REMOTE_ID_LIMIT, IdentityProvider
 from moorage.runtime.room import Event
 
 from .observe_federation import holder

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from moorage.core.outcome import Waiting
-from moorage.keystone.identity_federation import IdentityProvider, Protocol
+from moorage.openstack.identity.federation import IdentityProvider, Protocol
 
 from .applied import covers
 from .decide_config import is_projected

@@ -9,7 +9,7 @@ from ldap3 import DEREF_ALWAYS, DEREF_BASE, DEREF_NEVER, DEREF_SEARCH, LEVEL, SU
 from ldap3.core import results
 from ldap3.core.exceptions import LDAPInvalidFilterError
 
-from moorage.keystone.identity_errors import clean
+from moorage.openstack.identity.errors import clean
 
 from .seen import Directory, Impact
 

@@ -15,7 +15,7 @@ from ldap3.core.exceptions import (
     LDAPOperationResult,
 )
 
-from moorage.keystone.identity_errors import clean
+from moorage.openstack.identity.errors import clean
 
 from .authorities import UnusableBundle, blocks, certificates
 

@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from typing import Final
 from weakref import WeakKeyDictionary
 
-from moorage.keystone.identity import Tokens
 from moorage.net.sessions import Sessions
+from moorage.openstack.identity.client import Tokens
 from moorage.runtime.world import World
 
 from .directory import FRESH_MOUNTED, Probes

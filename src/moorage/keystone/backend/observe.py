@@ -17,8 +17,8 @@ from moorage.core.conditions import Condition
 from moorage.core.meta import JsonObject, Key, is_terminating
 from moorage.core.secret import SecretText
 from moorage.keystone.addresses import internal_endpoint
-from moorage.keystone.identity import Identity, IdentityError, Login
 from moorage.keystone.service.types import KIND as KEYSTONE
+from moorage.openstack.identity.client import Identity, IdentityError, Login
 from moorage.runtime.world import World
 
 from . import documents, metrics, rollout_gate

@@ -13,9 +13,9 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.identity import Identity, IdentityError
-from moorage.keystone.identity_access import Grant
-from moorage.keystone.identity_federation import IdentityProvider, Protocol
+from moorage.openstack.identity.access import Grant
+from moorage.openstack.identity.client import Identity, IdentityError
+from moorage.openstack.identity.federation import IdentityProvider, Protocol
 
 from .owned import foreign_users, owned_providers
 from .recent import CROWD, Names, Questions, fewest

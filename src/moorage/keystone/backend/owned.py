@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
-from moorage.keystone.identity_federation import IdentityProvider, Protocol
+from moorage.openstack.identity.federation import IdentityProvider, Protocol
 
 from .seen import Seen
 from .seen_federation import Objects

@@ -12,14 +12,14 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from moorage.core.meta import Key
-from moorage.keystone.identity_access import Grant, Scope
+from moorage.openstack.identity.access import Grant, Scope
 
 from .seen import Lookup, Seen
 from .seen_federation import Objects
 from .wanted import Project, Share, Wanted
 
 if TYPE_CHECKING:
-    from moorage.keystone.identity import Identity
+    from moorage.openstack.identity.client import Identity
 
 LOOK: Final = timedelta(seconds=20)
 """How long a look at a healthy backend stands in for another one."""

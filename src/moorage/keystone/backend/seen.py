@@ -25,7 +25,7 @@ from .types import DOMAIN_READY, FINALIZER, DirectoryRejection, KeystoneIdentity
 from .wanted import Wanted, wanted_of
 
 if TYPE_CHECKING:
-    from moorage.keystone.identity import Domain, Identity
+    from moorage.openstack.identity.client import Domain, Identity
 
 DEFAULT_DOMAIN_ID: Final = "default"
 

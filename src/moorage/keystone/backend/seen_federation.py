@@ -15,8 +15,8 @@ from moorage.core.meta import JsonObject
 from .wanted import Share
 
 if TYPE_CHECKING:
-    from moorage.keystone.identity_access import Grant
-    from moorage.keystone.identity_federation import IdentityProvider, Protocol
+    from moorage.openstack.identity.access import Grant
+    from moorage.openstack.identity.federation import IdentityProvider, Protocol
 
 
 @dataclass(frozen=True)

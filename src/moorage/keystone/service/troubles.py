@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.identity_errors import clean
+from moorage.openstack.identity.errors import clean
 from moorage.runtime import troubles as said
 
 API: Final = said.SERVING

@@ -1,6 +1,6 @@
 """Federation objects of the Identity API: identity providers, mappings, protocols.
 
-Enters: a Caller, ids and values. Leaves: frozen values, or a typed error of `identity_errors`. It decides nothing: order and ownership
+Enters: a Caller, ids and values. Leaves: frozen values, or a typed error of `errors`. It decides nothing: order and ownership
 are the rooms' matter. Deletions of what is gone raise NotFound. Source: Keystone API reference v3, OS-FEDERATION; spec/keystone.md 4.2.
 """
 
@@ -12,8 +12,8 @@ from typing import Any, Final
 
 from moorage.core.meta import JsonObject
 
-from .identity_errors import NotFound
-from .identity_requests import Caller, member, quoted
+from .errors import NotFound
+from .requests import Caller, member, quoted
 
 _PROVIDERS: Final = "/OS-FEDERATION/identity_providers"
 _MAPPINGS: Final = "/OS-FEDERATION/mappings"

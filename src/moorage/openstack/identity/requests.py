@@ -1,12 +1,13 @@
 """Requests to Keystone's Identity API v3: as an administrator, over HTTP, one question at a time.
 
-Enters: calls (net.calls, whose fence refuses writes once leadership is lost), a login, the tokens kept so far. Leaves: decoded JSON, or a typed error of `identity_errors`. It follows no redirect,
+Enters: calls (net.calls, whose fence refuses writes once leadership is lost), a login, the tokens kept so far. Leaves: decoded JSON, or a typed error of `errors`. It follows no redirect,
 sends the token to the login's own address only, and never puts a secret into a message. It knows no object of Keystone.
 Source: spec/keystone.md 4.2; Keystone API reference v3.
 """
 
 from __future__ import annotations
 
+import ssl
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
@@ -20,8 +21,8 @@ from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.net.calls import Call, Calls
 
-from .identity_errors import IncompleteList, Nonsense, Unauthorized, Unreachable, clean, error_of
-from .identity_tokens import Login, Token, Tokens
+from .errors import IncompleteList, Nonsense, Unauthorized, Unreachable, clean, error_of
+from .tokens import Login, Token, Tokens
 
 TIMEOUT: Final = 20.0
 """Seconds that one request may take."""
@@ -54,7 +55,9 @@ class Caller:
         login: Login,
         tokens: Tokens,
         counted: Callable[[str], None] = lambda _method: None,
+        tls: ssl.SSLContext | None = None,
     ) -> None:
+        self._tls = tls
         self._http, self._login, self._tokens, self._counted = http, login, tokens, counted
         self.calls: Counter[str] = Counter()
         """Requests sent by method, logins under `login`."""
@@ -95,23 +98,29 @@ class Caller:
         )
 
     async def call(
-        self, method: str, path: str, *, params: list[tuple[str, str]] | None = None, body: JsonObject | None = None
+        self,
+        method: str,
+        path: str,
+        *,
+        params: list[tuple[str, str]] | None = None,
+        body: JsonObject | None = None,
+        subject: str = "",
     ) -> JsonObject:
-        """One request with a token; a refused token is replaced once.
+        """One request with a token; a refused token is replaced once. `subject` is a token to validate.
 
         Raises:
             IdentityError: it was refused, or there was no answer of the Identity API.
         """
         token = await self._token()
-        answer = await self._send(method, path, token=token, params=params, body=body)
+        answer = await self._send(method, path, token=token, params=params, body=body, subject=subject)
         if answer.status == 401 or _is_groundless(token, path, answer):
             self._tokens.drop(self._login, token)
             token = await self._token()
-            answer = await self._send(method, path, token=token, params=params, body=body)
+            answer = await self._send(method, path, token=token, params=params, body=body, subject=subject)
         if _is_groundless(token, path, answer):
             raise Unauthorized(f"{method} {path}", "Keystone does not find the administrator or project admin", 404)
         if answer.status >= 400:
-            raise error_of(f"{method} {path}", answer.status, answer.body, self._secrets(token))
+            raise error_of(f"{method} {path}", answer.status, answer.body, (*self._secrets(token), subject))
         if answer.status >= 300:
             raise Nonsense(f"{method} {path}", f"Keystone answered with a redirect ({answer.status})", answer.status)
         if answer.status == 204:
@@ -128,14 +137,18 @@ class Caller:
         token: Token | None = None,
         params: list[tuple[str, str]] | None = None,
         body: JsonObject | None = None,
+        subject: str = "",
     ) -> _Answer:
         kind = method if token else "login"
         self.calls[kind] += 1
         self._counted(kind)
         target = f"{path}?{urlencode(params)}" if params else path
-        headers = (("X-Auth-Token", token.text.reveal()),) if token else ()
+        headers = [("X-Auth-Token", token.text.reveal())] if token else []
+        if subject:
+            # Without the second header, Keystone reports a token with access rules as unknown.
+            headers += [("X-Subject-Token", subject), ("OpenStack-Identity-Access-Rules", "1")]
         call = Call(method, target, headers, None if body is None else wire.dumps(body), asking=token is None)
-        server = self._http.server(self._login.url)
+        server = self._http.server(self._login.url, self._tls)
         try:
             answer = await server.ask(call, TIMEOUT)
         except ValueError as error:
@@ -150,6 +163,10 @@ class Caller:
         return _Answer(answer.status, answer.headers, _decoded(answer.body))
 
     # --- login
+
+    async def own_token(self) -> SecretText:
+        """Return this client's token, logging in if necessary."""
+        return (await self._token()).text
 
     async def _token(self) -> Token:
         return await self._tokens.get(self._login, self._log_in)
@@ -167,14 +184,12 @@ class Caller:
         return Token(SecretText(text), _expiry(request, answer.body), _grounds(answer.body["token"]))
 
     def _credentials(self) -> JsonObject:
-        default: JsonObject = {"name": "Default"}
-        user = {"name": self._login.user, "domain": default, "password": self._login.password.reveal()}
-        return {
-            "auth": {
-                "identity": {"methods": ["password"], "password": {"user": user}},
-                "scope": {"project": {"name": "admin", "domain": default}},
-            }
-        }
+        login = self._login
+        user = {"name": login.user, "domain": {"name": login.user_domain}, "password": login.password.reveal()}
+        scope: JsonObject = {"system": {"all": True}}
+        if login.project is not None:
+            scope = {"project": {"name": login.project, "domain": {"name": login.project_domain}}}
+        return {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}, "scope": scope}}
 
     def _secrets(self, token: Token | None) -> tuple[str, ...]:
         return (self._login.password.reveal(), token.text.reveal() if token else "")

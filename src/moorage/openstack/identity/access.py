@@ -1,6 +1,6 @@
 """Access by group in the Identity API: groups, roles, projects, and the assignments between them.
 
-Enters: a Caller, ids and names. Leaves: frozen values, or a typed error of `identity_errors`. Assignments are listed, never asked for
+Enters: a Caller, ids and names. Leaves: frozen values, or a typed error of `errors`. Assignments are listed, never asked for
 one by one. It decides nothing. Source: Keystone API reference v3; spec/keystone.md 4.2.
 """
 
@@ -12,8 +12,8 @@ from typing import Literal
 
 from moorage.core.meta import JsonObject
 
-from .identity_errors import IncompleteList
-from .identity_requests import Caller, member, quoted
+from .errors import IncompleteList
+from .requests import Caller, member, quoted
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,7 +14,7 @@ from typing import Final
 
 from moorage.core.secret import SecretText
 
-from .identity_errors import Unauthorized
+from .errors import Unauthorized
 
 MARGIN: Final = timedelta(seconds=60)
 """A token this close to its end is not used any more."""
@@ -33,6 +33,10 @@ class Login:
     user: str
     password: SecretText
     since: str = ""
+    user_domain: str = "Default"
+    project: str | None = "admin"
+    """None requests system scope."""
+    project_domain: str = "Default"
 
 
 @dataclass(frozen=True, slots=True)

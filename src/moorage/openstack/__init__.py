@@ -1,0 +1,1 @@
+"""Code shared by the systems that manage or call OpenStack services."""

@@ -1,0 +1,1 @@
+"""Asynchronous client for the Keystone Identity API v3. Start with `client.Identity`."""
