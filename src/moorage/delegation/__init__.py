@@ -1,0 +1,1 @@
+"""Service delegation: SPIFFE-bound grants and on-behalf-of tokens beside an unmodified Keystone."""

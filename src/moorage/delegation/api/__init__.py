@@ -1,0 +1,1 @@
+"""HTTP handlers. They parse requests and format responses; decisions are made elsewhere."""

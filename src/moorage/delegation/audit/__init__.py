@@ -1,0 +1,1 @@
+"""The signed CADF audit log."""

@@ -1,0 +1,1 @@
+"""The registry of services that may receive delegated authority."""

@@ -1,0 +1,336 @@
+"""The service's INI configuration. Attribute docstrings are the source of the option reference."""
+
+from __future__ import annotations
+
+import configparser
+from pathlib import Path
+from typing import Annotated, Final, Literal, NamedTuple, Self
+from urllib.parse import urlsplit
+
+from pydantic import (
+    AfterValidator,
+    BaseModel,
+    BeforeValidator,
+    ConfigDict,
+    Field,
+    IPvAnyNetwork,
+    ValidationError,
+    ValidationInfo,
+    model_validator,
+)
+
+from moorage.core.errors import InputError
+from moorage.core.secret import SecretText
+
+from .errors import describe
+from .spiffe.ids import TRUST_DOMAIN, parse_pattern
+
+MAX_TOKEN_LIFETIME: Final = 3600
+MAX_CLOCK_SKEW: Final = 60
+
+
+class Address(NamedTuple):
+    host: str
+    port: int
+
+
+def _address(value: object) -> object:
+    if not isinstance(value, str):
+        return value
+    host, _, port = value.rpartition(":")
+    if not host or not port.isdecimal() or not 0 < int(port) < 65536:
+        raise ValueError("must be HOST:PORT, such as 127.0.0.1:8443")
+    return Address(host.strip("[]"), int(port))
+
+
+def _url(value: str) -> str:
+    parts = urlsplit(value)
+    if "@" in value or parts.query or parts.fragment or not all("!" <= char <= "~" for char in value):
+        raise ValueError("must not contain credentials, a query, a fragment or spaces")
+    if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0:
+        raise ValueError("must be an http:// or https:// URL")
+    return value.rstrip("/")
+
+
+def _resolve(path: Path, info: ValidationInfo) -> Path:
+    return Path(info.context or ".") / path
+
+
+def _existing(path: Path) -> Path:
+    if not path.is_file():
+        raise ValueError(f"{path} is not a file")
+    return path
+
+
+def _split(value: object) -> object:
+    return value.replace(",", " ").split() if isinstance(value, str) else value
+
+
+Url = Annotated[str, AfterValidator(_url)]
+ListenAddress = Annotated[Address, BeforeValidator(_address)]
+LocalPath = Annotated[Path, AfterValidator(_resolve), Field(validate_default=True)]
+File = Annotated[Path, AfterValidator(_resolve), AfterValidator(_existing)]
+Rate = Annotated[int, Field(ge=1, le=100_000)]
+Pattern = Annotated[str, AfterValidator(lambda text: str(parse_pattern(text)))]
+_COMMA_SEPARATED: Final = BeforeValidator(_split)
+
+
+class Section(BaseModel):
+    model_config = ConfigDict(extra="forbid", frozen=True, use_attribute_docstrings=True, hide_input_in_errors=True)
+
+
+class CertificateOptions(Section):
+    cert_file: File | None = None
+    """Certificate chain to present, in PEM."""
+    key_file: File | None = None
+    """Private key for `cert_file`."""
+
+    @model_validator(mode="after")
+    def _check_pair(self) -> Self:
+        if (self.cert_file is None) != (self.key_file is None):
+            raise ValueError("set both cert_file and key_file, or neither")
+        return self
+
+
+class OAuth2Options(Section):
+    public_endpoint: Url
+    """URL of the public listener. Token issuers start with it, so changing it invalidates issued tokens."""
+    internal_endpoint: Url
+    """URL of the mutual TLS listener."""
+    token_endpoint_audiences: Annotated[tuple[Url, ...], _COMMA_SEPARATED] = ()
+    """Base URLs accepted in a JWT-SVID's audience. Empty means the two endpoints above."""
+    signing_algorithm: Literal["ES256"] = "ES256"
+    """Algorithm of access tokens."""
+    signing_key_rotation_days: Annotated[int, Field(ge=1)] = 90
+    """Age at which a domain's signing key is rotated."""
+    token_rate_limit_burst_size: Rate = 10
+    """Token requests allowed at once for an unregistered SVID or a human grantee."""
+    token_rate_limit_replenish_per_minute: Rate = 60
+    """Sustained rate for the same callers."""
+
+
+class DelegationOptions(Section):
+    service_token_lifetime: Annotated[int, Field(ge=1, le=MAX_TOKEN_LIFETIME)] = 900
+    """Lifetime of access tokens in seconds. Offline validators accept a revoked token for this long."""
+    max_operation_lifetime_limit: Annotated[int, Field(ge=1)] = 86400
+    """Upper bound of a client's `max_operation_lifetime`, in seconds."""
+    max_grants_per_project: Annotated[int, Field(ge=1)] = 10_000
+    """Stored grants per project, including disabled ones."""
+    max_user_grants_per_grantor: Annotated[int, Field(ge=1)] = 50
+    """Enabled grants that one user may give to other users."""
+    allow_foreign_domain_target: bool = True
+    """Allow delegation on a project outside the user's own domain."""
+    disable_on_grantor_disable: Literal["mark", "check_only"] = "mark"
+    """`mark` disables a suspended user's grants permanently; `check_only` refuses them during the suspension."""
+    app_cred_grantors: bool = True
+    """Allow unrestricted application credentials to create grants."""
+    cascade_app_cred: bool = False
+    """Disable a grant once the application credential that created it is deleted. Costs one more Keystone read."""
+    human_grantees: bool = False
+    """Allow grants to other users."""
+    cross_domain_human_grantees: bool = False
+    """Allow grants to users of other domains."""
+    ec2_credentials: bool = False
+    """Allow services to create EC2 credentials under a grant."""
+    audit_directory: LocalPath = Path("audit")
+    """Directory of this node's audit log."""
+    audit_mode: Literal["durable", "best_effort"] = "durable"
+    """`best_effort` issues tokens without waiting for the audit log. Changes always wait for it."""
+    purge_disabled_after_days: Annotated[int, Field(ge=1, le=36500)] = 30
+    """Time after which a disabled grant is deleted."""
+    resolver_spiffe_ids: Annotated[tuple[Pattern, ...], _COMMA_SEPARATED] = ()
+    """SPIFFE IDs or patterns that may read any grant by ID."""
+
+
+class SpiffeOptions(Section):
+    trust_domain: Annotated[str, Field(pattern=f"^{TRUST_DOMAIN.pattern}$")]
+    """The only trust domain whose SVIDs are accepted."""
+    bundle_file: File | None = None
+    """Trust bundle in SPIFFE format, or PEM for X.509-SVIDs only. Reloaded when it changes."""
+    bundle_endpoint: Url | None = None
+    """HTTPS URL of a SPIFFE bundle endpoint."""
+    bundle_profile: Literal["https_web", "https_spiffe"] = "https_web"
+    """How the bundle endpoint is authenticated."""
+    bundle_endpoint_ca_file: File | None = None
+    """CA certificates for `https_web`, or the initial trust bundle for `https_spiffe`."""
+    bundle_endpoint_spiffe_id: Pattern | None = None
+    """SPIFFE ID of the bundle endpoint, for `https_spiffe`."""
+    workload_api_socket: str | None = None
+    """Workload API address, such as `unix:///run/spire/agent.sock`."""
+    bundle_max_stale: Annotated[int, Field(ge=1)] = 3600
+    """Seconds for which the last good bundle is used while its source fails."""
+    assertion_max_lifetime: Annotated[int, Field(ge=1, le=300)] = 300
+    """Longest accepted lifetime of a JWT-SVID, in seconds."""
+    clock_skew: Annotated[int, Field(ge=0, le=MAX_CLOCK_SKEW)] = 60
+    """Tolerated clock difference, in seconds."""
+    assertion_jti: Literal["required", "hash_fallback"] = "required"
+    """`hash_fallback` accepts a JWT-SVID without `jti` once, identified by its content."""
+    assertion_single_audience: bool = False
+    """Refuse JWT-SVIDs that have more than one audience."""
+
+    @model_validator(mode="after")
+    def _check_source(self) -> Self:
+        if sum(map(bool, (self.bundle_file, self.bundle_endpoint, self.workload_api_socket))) != 1:
+            raise ValueError("set exactly one of bundle_file, bundle_endpoint and workload_api_socket")
+        if self.bundle_endpoint and not self.bundle_endpoint.startswith("https://"):
+            raise ValueError("bundle_endpoint must start with https://")
+        pinned = self.bundle_endpoint_ca_file and self.bundle_endpoint_spiffe_id
+        if self.bundle_profile == "https_spiffe" and not pinned:
+            raise ValueError("https_spiffe needs bundle_endpoint_ca_file and bundle_endpoint_spiffe_id")
+        return self
+
+
+class PublicInterface(CertificateOptions):
+    tcp_address: ListenAddress = Address("127.0.0.1", 8443)
+    """Listener for users. Without `cert_file` it serves plain HTTP and belongs behind a TLS proxy."""
+
+
+class InternalInterface(CertificateOptions):
+    tcp_address: ListenAddress = Address("127.0.0.1", 8444)
+    """Mutual TLS listener for services. Without `cert_file` it presents its own SVID from the Workload API."""
+
+
+class MetricsInterface(Section):
+    tcp_address: ListenAddress | None = None
+    """Listener for `/metrics`, `/healthz` and `/readyz`."""
+
+
+class KeystoneOptions(Section):
+    auth_url: Annotated[Url, AfterValidator(lambda url: f"{url.removesuffix('/v3')}/v3")]
+    """URL of Keystone."""
+    username: str
+    """Name of the service account."""
+    password_file: File
+    """File that contains its password."""
+    user_domain_name: str = "Default"
+    """Domain of the service account."""
+    project_name: str | None = None
+    """Project to scope to. Without one, the account uses system scope."""
+    project_domain_name: str = "Default"
+    """Domain of that project."""
+    ca_file: File | None = None
+    """CA certificates for Keystone, instead of the system's."""
+    timeout: Annotated[float, Field(gt=0, le=60)] = 5
+    """Seconds allowed per request."""
+
+
+class StorageOptions(CertificateOptions):
+    backend: Literal["sqlite", "etcd"] = "sqlite"
+    """SQLite serves one node; etcd serves several."""
+    master_key_file: File
+    """32 random bytes in base64, the same on every node. Encrypts stored keys and signs the audit log."""
+    path: LocalPath = Path("delegation.db")
+    """The SQLite database."""
+    endpoints: Annotated[tuple[Url, ...], _COMMA_SEPARATED] = ()
+    """Client URLs of the etcd members."""
+    prefix: str = "/moorage/delegation/"
+    """Prefix of all etcd keys."""
+    ca_file: File | None = None
+    """CA certificates for etcd."""
+    timeout: Annotated[float, Field(gt=0, le=60)] = 3
+    """Seconds allowed per etcd request."""
+
+    @model_validator(mode="after")
+    def _check_endpoints(self) -> Self:
+        if (self.backend == "etcd") != bool(self.endpoints):
+            raise ValueError("set both backend = etcd and endpoints, or neither")
+        return self
+
+
+class PolicyOptions(Section):
+    file: File | None = None
+    """oslo.policy overrides, read at start-up."""
+    opa_url: Url | None = None
+    """URL of an Open Policy Agent that decides instead of oslo.policy."""
+
+    @model_validator(mode="after")
+    def _check_engine(self) -> Self:
+        if self.file and self.opa_url:
+            raise ValueError("set either file or opa_url")
+        return self
+
+
+class NotificationOptions(Section):
+    transport_url_file: File | None = None
+    """File that contains the URL of Keystone's RabbitMQ. Without it, grants are checked only when they are used."""
+    ca_file: File | None = None
+    """CA certificates for RabbitMQ. Setting it turns TLS on."""
+    exchange: str = "keystone"
+    """Keystone's `control_exchange`."""
+    topic: str = "notifications"
+    """Keystone's notification topic."""
+    queue: str = "moorage-delegation"
+    """Queue shared by the nodes of this service."""
+
+
+class IpRateLimitOptions(Section):
+    enabled: bool = False
+    """Limit requests to the public listener per client address."""
+    burst_size: Rate = 100
+    """Requests allowed at once."""
+    replenish_rate_per_second: Rate = 10
+    """Sustained rate."""
+    trusted_proxies: Annotated[tuple[IPvAnyNetwork, ...], _COMMA_SEPARATED] = ()
+    """Networks whose `X-Forwarded-For` header is believed."""
+
+
+class Config(Section):
+    oauth2: OAuth2Options
+    keystone: KeystoneOptions
+    spiffe: SpiffeOptions
+    storage: StorageOptions
+    delegation: DelegationOptions
+    interface_public: PublicInterface
+    interface_internal: InternalInterface
+    interface_metrics: MetricsInterface
+    policy: PolicyOptions
+    notifications: NotificationOptions
+    rate_limit_global_ip: IpRateLimitOptions
+
+    @model_validator(mode="after")
+    def _check_server_certificate(self) -> Self:
+        if not (self.interface_internal.cert_file or self.spiffe.workload_api_socket):
+            raise ValueError("interface_internal.cert_file: required unless spiffe.workload_api_socket is set")
+        return self
+
+    def issuer(self, domain_id: str) -> str:
+        return f"{self.oauth2.public_endpoint}/v4/oauth2/{domain_id}"
+
+    def token_urls(self, domain_id: str) -> list[str]:
+        """The audiences that a JWT-SVID may name at a domain's token endpoint."""
+        bases = self.oauth2.token_endpoint_audiences or (self.oauth2.public_endpoint, self.oauth2.internal_endpoint)
+        return [f"{base}/v4/oauth2/{domain_id}/token" for base in bases]
+
+
+def load_config(path: Path) -> Config:
+    """Read a configuration file. Paths in it are relative to the file, and an empty value means unset."""
+    parser = configparser.ConfigParser(interpolation=None, default_section="", inline_comment_prefixes=("#", ";"))
+    try:
+        parser.read_string(path.read_text(encoding="utf-8-sig"))
+    except OSError as error:
+        raise InputError(str(path), str(error.strerror), "Create one with `moorage delegation init`") from None
+    except UnicodeDecodeError:
+        raise InputError(str(path), "is not UTF-8 text", "Save it as UTF-8") from None
+    except configparser.Error as error:
+        # The parser's own message quotes the line, which may contain a pasted secret.
+        line = getattr(error, "lineno", None) or getattr(error, "errors", [["?"]])[0][0]
+        raise InputError(f"{path}:{line}", "expected [section] or option = value, each only once") from None
+    sections: dict[str, dict[str, str]] = {name: {} for name in Config.model_fields}
+    for name in parser.sections():
+        if options := {option: value for option, value in parser[name].items() if value}:
+            sections[name] = options
+    try:
+        return Config.model_validate(sections, context=path.absolute().parent)
+    except ValidationError as error:
+        raise InputError(str(path), describe(error)) from None
+
+
+def read_secret(path: Path, option: str) -> SecretText:
+    """Read the one-line secret in the file that `option` names."""
+    try:
+        text = path.read_text(encoding="utf-8-sig").rstrip("\r\n")
+    except (OSError, UnicodeDecodeError):
+        raise InputError(option, f"cannot read {path} as UTF-8 text", "Check the file and its permissions") from None
+    if not text:
+        raise InputError(option, f"{path} is empty", "Write the secret to it")
+    return SecretText(text)

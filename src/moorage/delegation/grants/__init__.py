@@ -1,0 +1,1 @@
+"""Service grants: standing permission to act for a user on one project."""

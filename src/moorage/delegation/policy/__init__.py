@@ -1,0 +1,1 @@
+"""Configurable authorization rules. Security invariants are enforced in code, not here."""

@@ -1,0 +1,1 @@
+"""SPIFFE IDs, SVID verification and trust bundles."""

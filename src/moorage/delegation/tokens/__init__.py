@@ -1,0 +1,1 @@
+"""Issuing and validating delegated access tokens."""
