@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import random
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple, Protocol, TypeVar
 
@@ -62,7 +62,29 @@ class Store(Protocol):
     async def commit(self, transaction: Transaction) -> bool:
         """Apply a transaction durably, or return False if an expected revision does not match."""
 
+    def snapshot(self) -> AsyncGenerator[Entry, None]:
+        """Yield every entry in order, as of one instant, without blocking writers."""
+
     async def close(self) -> None: ...
+
+
+def encode_key(key: str) -> bytes:
+    """Keys may come from URLs or JSON, which can both carry lone surrogates."""
+    return key.encode(errors="surrogatepass")
+
+
+def decode_key(key: bytes) -> str:
+    return key.decode(errors="surrogatepass")
+
+
+def key_range(prefix: str, after: str = "", *, reverse: bool = False) -> tuple[bytes, bytes]:
+    """The half-open range that `Store.scan` reads."""
+    start = encode_key(prefix)
+    end = start + b"\xff"  # never occurs in UTF-8
+    if not after:
+        return start, end
+    marker = start + encode_key(after)
+    return (start, marker) if reverse else (marker + b"\0", end)
 
 
 async def transact(store: Store, prepare: Callable[[Transaction], Awaitable[T]]) -> T:

@@ -1,0 +1,170 @@
+"""The multi-node store, through the JSON gateway of etcd's v3 API. Reads are linearizable, which is etcd's default."""
+
+from __future__ import annotations
+
+import ssl
+from base64 import b64decode, b64encode
+from collections.abc import AsyncGenerator
+from http import HTTPStatus
+from typing import Any, Final
+
+import aiohttp
+import orjson
+
+from moorage.core.errors import InputError
+from moorage.delegation.config import StorageOptions
+from moorage.delegation.errors import Unavailable
+
+from .base import Entry, Transaction, decode_key, encode_key, key_range
+
+_Message = dict[str, Any]
+
+_KEYS_PER_READ: Final = 100
+_SNAPSHOT_PAGE: Final = 2000
+_REQUIRE_LEADER: Final = {"Grpc-Metadata-hasleader": "true"}
+"""A member without a leader then rejects a request on arrival, instead of holding it until the timeout."""
+_NO_LEADER: Final = "etcdserver: no leader"
+
+
+class _MemberError(Exception):
+    """One member failed a request. Unless `rejected`, the request may have been applied, or may still be."""
+
+    def __init__(self, reason: str, *, rejected: bool = False) -> None:
+        super().__init__(reason)
+        self.rejected = rejected
+
+
+class EtcdStore:
+    """A `Store` under one key prefix. It uses one member until that member fails."""
+
+    def __init__(self, options: StorageOptions) -> None:
+        self._endpoints = options.endpoints
+        self._prefix = options.prefix
+        self._current = 0
+        self._session = aiohttp.ClientSession(
+            connector=aiohttp.TCPConnector(ssl=_tls_context(options), limit=0, limit_per_host=100),
+            # A separate connect timeout shows that a write was never sent, so another member may take it.
+            timeout=aiohttp.ClientTimeout(total=options.timeout, sock_connect=options.timeout / 2),
+            headers={"Content-Type": "application/json", **_REQUIRE_LEADER},
+        )
+
+    async def get(self, *keys: str) -> list[Entry | None]:
+        entries: list[Entry | None] = []
+        for start in range(0, len(keys), _KEYS_PER_READ):
+            reads = [{"request_range": {"key": self._key(key)}} for key in keys[start : start + _KEYS_PER_READ]]
+            reply = await self._call("txn", {"success": reads}, repeatable=True)
+            entries += (next(iter(self._entries(item["response_range"])), None) for item in reply["responses"])
+        return entries
+
+    async def scan(self, prefix: str, *, limit: int, after: str = "", reverse: bool = False) -> list[Entry]:
+        if limit <= 0:  # etcd would take it as "no limit"
+            return []
+        request = self._range(prefix, after, limit, reverse=reverse)
+        return self._entries(await self._call("range", request, repeatable=True))
+
+    async def commit(self, transaction: Transaction) -> bool:
+        compare = [
+            {"key": self._key(key), "target": "MOD", "result": "EQUAL", "mod_revision": str(revision)}
+            for key, revision in transaction.expected.items()
+        ]
+        writes = [
+            {"request_delete_range": {"key": self._key(key)}}
+            if value is None
+            else {"request_put": {"key": self._key(key), "value": _base64(value)}}
+            for key, value in transaction.writes.items()
+        ]
+        # etcd evaluates a transaction without operations on the member's own, possibly stale, copy.
+        operations = writes or [{"request_range": {"key": self._key("-")}}]
+        reply = await self._call("txn", {"compare": compare, "success": operations}, repeatable=not writes)
+        return reply.get("succeeded") is True
+
+    async def snapshot(self) -> AsyncGenerator[Entry, None]:
+        after = ""
+        pinned: _Message = {}
+        while True:
+            reply = await self._call("range", self._range("", after, _SNAPSHOT_PAGE) | pinned, repeatable=True)
+            pinned.setdefault("revision", reply["header"]["revision"])
+            for entry in self._entries(reply):
+                after = entry.key
+                yield entry
+            if not reply.get("more"):
+                return
+
+    async def close(self) -> None:
+        await self._session.close()
+
+    def _key(self, key: str) -> str:
+        return _base64(encode_key(self._prefix + key))
+
+    def _range(self, prefix: str, after: str, limit: int, *, reverse: bool = False) -> _Message:
+        start, end = key_range(self._prefix + prefix, after, reverse=reverse)
+        # Keys ascend by default. Any explicit order makes etcd load the whole range before it applies the limit.
+        order = "DESCEND" if reverse else "NONE"
+        return {"key": _base64(start), "range_end": _base64(end), "limit": limit, "sort_order": order}
+
+    def _entries(self, reply: _Message) -> list[Entry]:
+        return [
+            Entry(
+                decode_key(b64decode(item["key"])).removeprefix(self._prefix),
+                b64decode(item.get("value", "")),
+                int(item["mod_revision"]),
+            )
+            for item in reply.get("kvs", ())
+        ]
+
+    async def _call(self, method: str, request: _Message, *, repeatable: bool) -> _Message:
+        """Try each member once. A write moves on only if the previous member cannot have applied it."""
+        body = orjson.dumps(request)
+        first, count = self._current, len(self._endpoints)
+        failures = []
+        for offset in range(count):
+            index = (first + offset) % count
+            try:
+                return await self._post(f"{self._endpoints[index]}/v3/kv/{method}", body)
+            except _MemberError as error:
+                failures.append(f"{self._endpoints[index]}: {error}")
+                if self._current == index:
+                    self._current = (index + 1) % count
+                if not (repeatable or error.rejected):
+                    break
+        raise Unavailable("the store", "; ".join(failures))
+
+    async def _post(self, url: str, body: bytes) -> _Message:
+        if self._session.closed:
+            raise _MemberError("the client is closed")
+        try:
+            async with self._session.post(url, data=body, allow_redirects=False) as response:
+                reply = orjson.loads(await response.read())
+        except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError) as error:
+            raise _MemberError(str(error), rejected=True) from None
+        except (aiohttp.ClientError, OSError) as error:
+            raise _MemberError(str(error) or "timed out") from None
+        except orjson.JSONDecodeError:
+            reply = None
+        match reply:
+            case {"header": {"revision": _}} if response.status == HTTPStatus.OK:
+                return dict(reply)
+            case {"message": str(message)}:
+                raise _MemberError(message[:200], rejected=message == _NO_LEADER)
+        raise _MemberError(f"HTTP {response.status} is not a response of etcd's v3 gateway")
+
+
+def _base64(data: bytes) -> str:
+    return b64encode(data).decode()
+
+
+def _tls_context(options: StorageOptions) -> ssl.SSLContext:
+    if (options.ca_file or options.cert_file) and not all(url.startswith("https://") for url in options.endpoints):
+        raise InputError("storage.endpoints", "must use https:// when ca_file or cert_file is set", "Change the URLs")
+    try:
+        context = ssl.create_default_context(cafile=options.ca_file)
+    except OSError:
+        raise InputError("storage.ca_file", "cannot be loaded", "Provide readable CA certificates in PEM") from None
+    if options.cert_file:
+        try:
+            context.load_cert_chain(options.cert_file, options.key_file, password=b"")
+        except OSError:
+            raise InputError(
+                "storage.cert_file", "cannot be loaded", "Provide a PEM certificate and its unencrypted key_file"
+            ) from None
+    return context
