@@ -10,22 +10,26 @@ JOBS ?= 3
 # What Python has read once is kept, wherever a container forbids it: else each worker and each process of a test reads all of it anew.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test conformance pythons check bench generate cases lock clean debian
+.PHONY: help demo test conformance soak pythons check bench generate cases lock clean debian
 
 help:  ## this list
 	@grep -hE '^[a-z]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-demo: .venv/.ready debian  ## the main job on one machine, from nothing to a login (KEEP=1 leaves it up; FEDERATION=1: browser logins at a Keycloak; POCKETID=1: a client of a Pocket-ID)
-	@$(PY) $(if $(POCKETID),tools/demo_pocketid.py,$(if $(FEDERATION),tools/demo_federation.py,tools/demo.py))
+demo: .venv/.ready debian  ## the main job on one machine, from nothing to a login (KEEP=1 leaves it up; FEDERATION=1: browser logins at a Keycloak; POCKETID=1: a client of a Pocket-ID; DELEGATION=1: a service acts for a user at Glance)
+	@$(PY) $(if $(DELEGATION),tools/demo_delegation.py,$(if $(POCKETID),tools/demo_pocketid.py,$(if $(FEDERATION),tools/demo_federation.py,tools/demo.py)))
 
 test: .venv/.ready debian  ## the whole suite on real parts from Python and Debian packages
-	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m "not conformance" tests
+	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m "not conformance and not soak" tests
 
 conformance: .venv/.ready debian  ## the same semantics on a real kube-apiserver (built once, cached)
 	@$(PY) tools/conformance.py
 	@$(PY) tools/keycloak.py
 	@JOBS=$(JOBS) $(PY) tools/pythons.py
-	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m conformance tests/conformance tests/e2e/federation tests/e2e/kubernetes tests/e2e/pocketid tests/keystone tests/pocketid tests/real tests/schema
+	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m conformance tests/conformance tests/delegation tests/e2e/federation tests/e2e/kubernetes tests/e2e/pocketid tests/keystone tests/pocketid tests/real tests/schema
+
+soak: .venv/.ready debian  ## fuzz the delegation service's parsers and API
+	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/soak.txt
+	@$(PY) -m pytest -m soak tests/delegation/soak
 
 pythons: .venv/.ready  ## types and a part of the suite on Python 3.12 and 3.13 (fetched once, cached)
 	@JOBS=$(JOBS) $(PY) tools/pythons.py
@@ -52,6 +56,8 @@ lock: .tools/bin/uv  ## resolve the locks anew
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 pyproject.toml --extra local --group dev -o locks/dev.txt
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 pyproject.toml --extra local --group dev --group bench -o locks/bench.txt
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 pyproject.toml --group image --constraint locks/dev.txt -o locks/image.txt
+	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 --group soak --constraint locks/dev.txt -o locks/soak.txt
+	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 --group glance -o locks/glance.txt
 	@echo "uv==$$($(UV) --version | cut -d' ' -f2)" | $(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 - -o locks/uv.txt
 
 debian:  ## the Debian packages that README names, where they are missing
@@ -65,9 +71,9 @@ clean:  ## what make made in this checkout
 	@.tools/bin/python -m pip install -q --disable-pip-version-check --require-hashes -r locks/uv.txt
 	@touch $@
 
-.venv/.ready: .tools/bin/uv locks/dev.txt pyproject.toml
+.venv/.ready: .tools/bin/uv locks/dev.txt pyproject.toml packages/moorage-auth/pyproject.toml
 	@echo "python environment: installing from locks/dev.txt"
 	@[ -x .venv/bin/python ] || $(UV) venv -q --python "$(PYTHON)" .venv
 	@$(UV) pip sync -q --compile-bytecode --python .venv --require-hashes locks/dev.txt
-	@$(UV) pip install -q --python .venv --no-deps -e .
+	@$(UV) pip install -q --python .venv --no-deps -e . -e packages/moorage-auth
 	@touch $@

@@ -1,0 +1,1 @@
+"""Obtain and accept the tokens of the Moorage delegation service."""
