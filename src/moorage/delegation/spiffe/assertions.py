@@ -14,8 +14,9 @@ from joserfc.errors import JoseError
 from joserfc.util import urlsafe_b64decode
 from pydantic import BaseModel, Field, FiniteFloat, ValidationError
 
-from ..config import SpiffeOptions
-from ..errors import describe, invalid_client
+from moorage.delegation.config import SpiffeOptions
+from moorage.delegation.errors import describe, invalid_client
+
 from .bundles import TrustBundles
 from .ids import SpiffeId, parse_id
 

@@ -23,9 +23,9 @@ from joserfc.jwk import ECKey, RSAKey
 from pydantic import BaseModel, ValidationError
 
 from moorage.core.errors import EnvironmentError_, InputError, MoorageError
+from moorage.delegation.config import SpiffeOptions
+from moorage.delegation.errors import Unavailable, describe
 
-from ..config import SpiffeOptions
-from ..errors import Unavailable, describe
 from .ids import SpiffeId, matches, parse_id, parse_pattern
 
 MAX_BUNDLE_BYTES: Final = 1 << 20

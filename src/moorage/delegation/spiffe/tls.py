@@ -12,9 +12,9 @@ import structlog
 from cryptography import x509
 
 from moorage.core.errors import InputError
+from moorage.delegation.config import CertificateOptions
+from moorage.delegation.errors import invalid_client
 
-from ..config import CertificateOptions
-from ..errors import invalid_client
 from .bundles import Bundle, TrustBundles, svid_id
 from .ids import SpiffeId
 
