@@ -1,0 +1,19 @@
+"""Errors that callers of this package can handle."""
+
+from keystoneauth1 import exceptions
+
+
+class GrantDisabled(exceptions.Unauthorized):
+    """The grant cannot be redeemed. Do not retry; ask the user for a new grant."""
+
+
+class OperationExpired(exceptions.Unauthorized):
+    """The on-behalf-of token can no longer be renewed. The user must start the operation again."""
+
+
+class Unavailable(exceptions.ServiceUnavailable):
+    """The delegation service or the SVID is unavailable. A later attempt may succeed."""
+
+
+class TokenRejected(Exception):
+    """A token failed validation. The message is meant for the log and never quotes the token."""

@@ -1,0 +1,5 @@
+"""A replacement for keystonemiddleware's `auth_token` that also validates delegated tokens offline."""
+
+from .filter import DelegationAuthProtocol, filter_factory
+
+__all__ = ["DelegationAuthProtocol", "filter_factory"]

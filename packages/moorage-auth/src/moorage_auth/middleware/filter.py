@@ -1,0 +1,97 @@
+"""The WSGI filter. It extends `auth_token`, so Keystone tokens, service tokens and all stock options keep working."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import webob
+import webob.exc
+from keystonemiddleware import auth_token
+
+from ..exceptions import TokenRejected, Unavailable
+from ..transport import Json, Transport
+from .claims import v3_token
+from .issuers import Issuers
+from .options import read_options
+from .resolver import Resolver
+from .validator import Validator
+
+_IDENTITY_PREFIXES = (
+    *("HTTP_X_USER_", "HTTP_X_ROLE", "HTTP_X_PROJECT_", "HTTP_X_TENANT", "HTTP_X_DOMAIN_", "HTTP_X_SERVICE_"),
+    *("HTTP_X_SYSTEM_SCOPE", "HTTP_OPENSTACK_SYSTEM_SCOPE", "HTTP_X_DELEGATION_", "HTTP_X_ACTOR_", "HTTP_X_GRANT_ID"),
+)
+
+
+class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
+    def __init__(self, app: object, conf: dict[str, Any]) -> None:
+        super().__init__(app, conf)
+        options = read_options(self._conf.oslo_conf_obj, conf)
+        transport = Transport(
+            options["endpoint"] or options["public_endpoint"],
+            verify=options["cafile"] or True,
+            cert=(options["certfile"], options["keyfile"]) if options["certfile"] else None,
+            timeout=options["timeout"],
+        )
+        own_type = self._conf.get("service_type")
+        self._validator = Validator(
+            Issuers(transport),
+            options["public_endpoint"],
+            service_types=options["service_types"] or ([own_type] if own_type else []),
+            domain_ids=frozenset(options["domain_ids"]),
+            require_project_domain_match=options["require_project_domain_match"],
+            clock_skew=options["clock_skew"],
+        )
+        self._resolver = Resolver(transport, options["resolver_cache_time"])
+        self._resolve_grants = options["resolve_grants"]
+        self._resolve_tokens = options["resolve_tokens"]
+
+    def process_request(self, request: webob.Request) -> webob.Response | None:
+        for name in list(request.environ):
+            if name.startswith(_IDENTITY_PREFIXES) and name != "HTTP_X_SERVICE_TOKEN":
+                del request.environ[name]
+        if not request.user_token:
+            scheme, _, bearer = request.headers.get("Authorization", "").partition(" ")
+            if scheme.lower() == "bearer" and self._validator.recognizes(bearer.strip()):
+                request.headers["X-Auth-Token"] = bearer.strip()
+        response = super().process_request(request)
+        if response is None and request.user_token_valid:
+            request.headers.update(_actor_headers(request.token_info["token"].get("OS-DELEGATION", {})))
+        return response
+
+    def fetch_token(self, token: str, allow_expired: bool = False) -> Json:
+        """A service token's `allow_expired` never applies to delegated tokens, which can be renewed instead."""
+        try:
+            body = self._validate_delegated(token)
+        except TokenRejected as error:
+            self.log.warning("Rejected a delegated token: %s", error)
+            raise auth_token.InvalidToken("Token authorization failed") from None
+        except Unavailable as error:
+            self.log.error("Cannot validate a delegated token: %s", error)
+            if self._delay_auth_decision:
+                raise auth_token.InvalidToken("Token authorization failed") from None
+            raise webob.exc.HTTPServiceUnavailable("The delegation service is temporarily unavailable.") from None
+        return {"token": body} if body else super().fetch_token(token, allow_expired=allow_expired)
+
+    def _validate_delegated(self, token: str) -> Json | None:
+        if (claims := self._validator.validate(token)) is None:
+            return None
+        if self._resolve_grants:
+            self._resolver.check_grant(claims)
+        body = v3_token(claims)
+        return self._resolver.refresh(token, body) if self._resolve_tokens else body
+
+
+def _actor_headers(delegation: Json) -> dict[str, str]:
+    actor = delegation.get("actor", {})
+    headers = {
+        "X-Actor-Id": actor.get("spiffe_id") or actor.get("user_id"),
+        "X-Actor-Client-Id": actor.get("client_id"),
+        "X-Grant-Id": delegation.get("grant_id"),
+    }
+    return {name: value for name, value in headers.items() if value}
+
+
+def filter_factory(global_conf: dict[str, Any], **local_conf: Any) -> Callable[[object], DelegationAuthProtocol]:
+    """The paste.deploy entry point."""
+    return lambda app: DelegationAuthProtocol(app, {**global_conf, **local_conf})

@@ -1,0 +1,73 @@
+"""Offline validation of a delegated token."""
+
+from __future__ import annotations
+
+import re
+import time
+from collections.abc import Collection
+from dataclasses import dataclass
+
+import jwt
+
+from ..exceptions import TokenRejected
+from ..transport import Json
+from ..unverified import peek
+from .claims import check_claims, require
+from .issuers import ALGORITHM, Issuers
+
+MAX_TOKEN_LIFETIME = 3600
+# The domain comes from an unverified claim and becomes part of a URL.
+_DOMAIN_ID = re.compile(r"[A-Za-z0-9_-]{1,64}")
+
+
+@dataclass(frozen=True)
+class Validator:
+    issuers: Issuers
+    public_endpoint: str
+    service_types: Collection[str] = ()
+    domain_ids: Collection[str] = ()
+    require_project_domain_match: bool = False
+    clock_skew: int = 60
+
+    def recognizes(self, token: str) -> bool:
+        """Whether the token says that it comes from the configured delegation service."""
+        return self._origin(token) is not None
+
+    def validate(self, token: str) -> Json | None:
+        """Return the verified claims, or None for another issuer's token. Raises TokenRejected or Unavailable."""
+        if (origin := self._origin(token)) is None:
+            return None
+        domain_id, header = origin
+        require(_DOMAIN_ID.fullmatch(domain_id), "iss: malformed domain ID")
+        require(not self.domain_ids or domain_id in self.domain_ids, "iss: the domain is not in domain_ids")
+        require(header.get("alg") == ALGORITHM, f"alg: must be {ALGORITHM}")
+        require(header.get("typ") in ("at+jwt", "JWT"), "typ: must be at+jwt")
+        require(isinstance(header.get("kid"), str), "kid: required")
+        require("crit" not in header, "crit: not supported")
+        claims = self._decode(token, domain_id, header["kid"])
+        check_claims(claims, domain_id)
+        if self.require_project_domain_match:
+            project_domain_id = claims["openstack_context"]["project_domain_id"]
+            require(project_domain_id == domain_id, "project_domain_id: differs from the issuer's domain")
+        require(not self.issuers.is_revoked(domain_id, claims["jti"]), "jti: revoked")
+        return claims
+
+    def _origin(self, token: str) -> tuple[str, Json] | None:
+        header, claims = peek(token) or ({}, {})
+        issuer, prefix = claims.get("iss"), f"{self.public_endpoint.rstrip('/')}/v4/oauth2/"
+        return (issuer[len(prefix) :], header) if isinstance(issuer, str) and issuer.startswith(prefix) else None
+
+    def _decode(self, token: str, domain_id: str, key_id: str) -> Json:
+        key = self.issuers.key(domain_id, key_id)
+        audience = f"openstack-apis:{domain_id}"
+        audiences = [audience, *(f"{audience}:{service_type}" for service_type in self.service_types)]
+        try:
+            claims = jwt.decode(token, key, [ALGORITHM], audience=audiences, leeway=self.clock_skew)
+        except (jwt.PyJWTError, TypeError, OverflowError) as error:
+            raise TokenRejected(type(error).__name__) from None
+        for name in ("exp", "iat", "nbf"):
+            require(type(claims.get(name)) is int, f"{name}: must be an integer")
+        # As for Keystone's tokens, clock skew never extends a token's life.
+        require(time.time() < claims["exp"], "exp: expired")
+        require(claims["exp"] - claims["iat"] <= MAX_TOKEN_LIFETIME, "exp: longer than any issued token's lifetime")
+        return claims

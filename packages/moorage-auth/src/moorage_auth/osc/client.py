@@ -1,0 +1,45 @@
+"""The part of the delegation API that users call."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from urllib.parse import parse_qsl, quote, urlsplit
+
+from keystoneauth1.session import Session
+
+from ..transport import Json
+
+
+class Client:
+    def __init__(self, session: Session, endpoint: str) -> None:
+        self.session = session
+        self._base = endpoint.rstrip("/").removesuffix("/v4") + "/v4"
+
+    def services(self) -> Iterator[Json]:
+        return self._list("delegatable-services", {})
+
+    def grants(self, **filters: str | None) -> Iterator[Json]:
+        return self._list("service-grants", filters)
+
+    def create_grant(self, **fields: object) -> Json:
+        body = {"service_grant": {name: value for name, value in fields.items() if value is not None}}
+        return dict(self.session.post(f"{self._base}/service-grants", json=body).json()["service_grant"])
+
+    def get_grant(self, grant_id: str) -> Json:
+        return dict(self.session.get(self._grant_url(grant_id)).json()["service_grant"])
+
+    def delete_grant(self, grant_id: str) -> None:
+        self.session.delete(self._grant_url(grant_id))
+
+    def _grant_url(self, grant_id: str) -> str:
+        return f"{self._base}/service-grants/{quote(grant_id, safe='')}"
+
+    def _list(self, collection: str, filters: Json) -> Iterator[Json]:
+        query = {name: value for name, value in filters.items() if value is not None}
+        while True:
+            page = self.session.get(f"{self._base}/{collection}", params=query).json()
+            yield from page[collection.replace("-", "_")]
+            if not (link := page["links"].get("next")):
+                return
+            # Only the query is followed, so the token is sent to no other host than the one the user chose.
+            query.update(parse_qsl(urlsplit(link).query))

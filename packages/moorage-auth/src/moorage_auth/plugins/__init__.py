@@ -1,0 +1,6 @@
+"""keystoneauth1 plugins with which a service acts for a user."""
+
+from .on_behalf_of import OnBehalfOf
+from .service_grant import ServiceGrant
+
+__all__ = ["OnBehalfOf", "ServiceGrant"]

@@ -1,0 +1,66 @@
+"""HTTP requests to the delegation service."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+import requests
+
+from .exceptions import Unavailable
+
+Json = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Transport:
+    """Opens a connection per request, so that a rotated SVID or trust bundle takes effect at once.
+
+    It bypasses keystoneauth1's session, which pools connections and writes form bodies to the debug log.
+    """
+
+    endpoint: str
+    verify: str | bool = True
+    cert: tuple[str, str] | None = None
+    timeout: float = 10
+
+    def request(
+        self, method: str, path: str, *, form: Json | None = None, headers: dict[str, str] | None = None
+    ) -> tuple[int, Json]:
+        """Return the status and JSON body of a definite response, or raise Unavailable."""
+        url = self.endpoint.rstrip("/") + path
+        try:
+            response = requests.request(
+                method,
+                url,
+                data=form,
+                headers=headers,
+                verify=self.verify,
+                cert=self.cert,
+                timeout=self.timeout,
+                allow_redirects=False,
+            )
+        except OSError as error:
+            raise Unavailable(f"Cannot reach {url}: {error}") from None
+        status = response.status_code
+        if status == 429 or status >= 500:
+            delay = response.headers.get("Retry-After", "")
+            raise Unavailable(
+                f"{url} is unavailable", http_status=status, retry_after=int(delay) if delay.isdecimal() else 0
+            )
+        try:
+            body = response.json()
+        except ValueError:
+            body = None
+        if not isinstance(body, dict):
+            raise Unavailable(f"{url} did not return a JSON object; check the configured URL", http_status=status)
+        return status, body
+
+    def describe_token(self, token: str) -> Json | None:
+        """The token's current Identity v3 body, with the catalog, or None if it is no longer valid."""
+        status, body = self.request("GET", "/v3/auth/tokens", headers={"X-Auth-Token": token, "X-Subject-Token": token})
+        if status in (401, 404):
+            return None
+        if status != 200 or not isinstance(body.get("token"), dict):
+            raise Unavailable(f"{self.endpoint} did not describe the token", http_status=status)
+        return body
