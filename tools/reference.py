@@ -82,14 +82,15 @@ def _rules(node: dict[str, Any], path: str) -> Iterator[str]:
 
 def _words(report: Any) -> Iterator[str]:
     """Reasons and events, as the kind's report.py declares them."""
-    from moorage.runtime.walk import OUTDATED
+    from moorage.runtime.walk import OUTDATED, UNPARSEABLE
 
     yield "## Conditions\n"
     yield "| type | reasons |\n|---|---|"
-    for type_, reasons in report.REASONS.items():
+    for type_, declared in report.REASONS.items():
+        reasons = dict.fromkeys((*declared, UNPARSEABLE) if type_ == "Ready" else declared)
         yield f"| {type_} | {', '.join(f'`{reason}`' for reason in reasons)} |"
     yield "\n## Events\n"
-    yield ", ".join(f"`{event}`" for event in dict.fromkeys((*report.EVENTS, OUTDATED))) + "\n"
+    yield ", ".join(f"`{event}`" for event in dict.fromkeys((*report.EVENTS, OUTDATED, UNPARSEABLE))) + "\n"
 
 
 def _commands() -> Iterator[str]:

@@ -11,9 +11,9 @@ from __future__ import annotations
 
 import base64
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from itertools import chain
 from typing import Any, Literal, Protocol
 
 import structlog
@@ -172,12 +172,12 @@ def _others(obj: JsonObject, request: JsonObject, admission: Admission, siblings
 def _shared(request: JsonObject, admission: Admission) -> frozenset[str]:
     """What the object and its stored form, which is judged beside it, may have in common with siblings."""
     assert admission.meets is not None
-    try:
-        return frozenset(
-            chain.from_iterable(admission.meets(obj) for obj in (request["object"], request.get("oldObject")) if obj)
-        )
-    except (KeyError, TypeError, AttributeError):
-        return frozenset()  # it does not fit its schema; `validate` says so, whatever its siblings are
+    shared: set[str] = set()
+    for obj in filter(None, (request["object"], request.get("oldObject"))):
+        # Either may not fit the schema. A malformed stored form must not hide the siblings of its repair.
+        with suppress(KeyError, TypeError, AttributeError):
+            shared.update(admission.meets(obj))
+    return frozenset(shared)
 
 
 def _parent(obj: JsonObject, request: JsonObject, admission: Admission, siblings: Siblings) -> JsonObject | None:

@@ -6,7 +6,7 @@ look anything up. Source: seed 000, Immutability and Validation Summary; spec/ke
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from itertools import chain
 from typing import Any, Final, get_args
 from urllib.parse import urlsplit
@@ -100,9 +100,17 @@ def _findings(obj: JsonObject, review: Review) -> Iterator[Finding]:
         _reach(backend.spec, review.parent),
         _conveyance(backend),
         _annotations(backend),
-        mapping.check(backend.spec, mapping.patterns(KIND.parse(review.old).spec) if review.old is not None else ()),
+        mapping.check(backend.spec, _stored_patterns(review.old)),
         siblings.check(backend, siblings.others(obj, review.siblings)),
     )
+
+
+def _stored_patterns(old: JsonObject | None) -> Collection[str]:
+    """An unparseable object has none, so the update that repairs it is checked in full."""
+    try:
+        return mapping.patterns(KIND.parse(old).spec) if old is not None else ()
+    except ValidationError:
+        return ()
 
 
 def _shape(spec: Spec) -> Iterator[Finding]:

@@ -18,6 +18,7 @@ from .aside import BY_KEYSTONE
 from .precedence import precedence
 from .seen import Mount, Rival
 from .types import KIND, KeystoneIdentityBackend
+from .unparseable import without_spec
 
 BY_DOMAIN: Final = "backend-by-domain"
 """Index of the backends of a Keystone that want the same domain, by namespace, Keystone and domain in small letters."""
@@ -37,7 +38,7 @@ def rivals_of(world: World, backend: KeystoneIdentityBackend, obj: JsonObject, m
     found: list[Rival] = []
     for other in siblings.others(obj, _candidates(world, backend, obj)):
         errors = [item for item in siblings.check(backend, [other]) if isinstance(item, FieldError)]
-        if errors and precedence(KIND.parse(other)) < precedence(backend):
+        if errors and precedence(without_spec(other)) < precedence(backend):
             why = "; ".join(f"{error.path} {error.detail}" for error in errors)
             found.append(Rival(other["metadata"]["name"], why))
     return tuple(sorted(found, key=lambda rival: rival.name))

@@ -9,9 +9,10 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain
-from typing import Any, Final, NamedTuple
+from typing import Final, NamedTuple
 
 from moorage.core.meta import JsonObject
+from moorage.runtime.parsing import text_at, value_at
 from moorage.schema.fielderror import duplicate, invalid
 
 from .federation import provider_key
@@ -45,7 +46,7 @@ def others(obj: JsonObject, candidates: Sequence[JsonObject]) -> list[JsonObject
     return [
         other
         for other in candidates
-        if other["spec"]["keystoneRef"]["name"] == keystone
+        if text_at(other, "spec", "keystoneRef", "name") == keystone
         and (meta := other["metadata"])["name"] != name
         and not meta.get("deletionTimestamp")
     ]
@@ -58,7 +59,7 @@ def meets(obj: JsonObject) -> Iterator[str]:
     keystone = spec["keystoneRef"]["name"]
     yield f"{keystone}/{spec['domain']['name'].lower()}"
     yield from (f"{keystone}/{domain}" for domain in _mapped(spec.get("mappings") or ()))
-    if spec["type"] != "LDAP":
+    if spec.get("type") != "LDAP":
         yield keystone
 
 
@@ -70,7 +71,7 @@ def check(backend: KeystoneIdentityBackend, found: Iterable[JsonObject]) -> Iter
     federated: list[Sibling] = []
     for other in found:
         spec = other["spec"]
-        domain: str = spec["domain"]["name"].lower()
+        domain = text_at(spec, "domain", "name").lower()
         if domain == wanted:
             owner = other["metadata"]["name"]
             detail = f"domain name collides with backend {owner} of the same Keystone (letter case does not count)"
@@ -79,7 +80,7 @@ def check(backend: KeystoneIdentityBackend, found: Iterable[JsonObject]) -> Iter
             if wanted in _mapped(spec.get("mappings") or ()):
                 yield f"spec.domain.name: backend {other['metadata']['name']} maps ephemeral users onto groups of this domain; {_CANNOT}"
             continue
-        if spec["type"] == "LDAP":
+        if spec.get("type") == "LDAP":
             ldap_domains[domain] = other["metadata"]["name"]
         else:
             federated.append(theirs := _facts_of(other))
@@ -150,12 +151,16 @@ def _groups_in_directories(spec: Spec, directories: dict[str, str]) -> Iterator[
                 yield f"spec.mappings[{rule_index}].local[{index}]: a group of LDAP backend {owner}; {_CANNOT}"
 
 
-def _mapped(rules: Sequence[JsonObject]) -> Iterator[str]:
+def _mapped(rules: object) -> Iterator[str]:
     """The domains, in small letters, into whose groups declared mapping rules put ephemeral users."""
-    for local in chain.from_iterable(rule["local"] for rule in rules):
-        named = (local["group"].get("domain") if local.get("group") else local.get("domain")) or {}
-        if named.get("name") and (local.get("user") or {}).get("type") != "local":
-            yield named["name"].lower()
+    for local in chain.from_iterable(_items(value_at(rule, "local")) for rule in _items(rules)):
+        name = text_at(value_at(local, "group") or local, "domain", "name")
+        if name and text_at(local, "user", "type") != "local":
+            yield name.lower()
+
+
+def _items(value: object) -> Sequence[object]:
+    return value if isinstance(value, list | tuple) else ()
 
 
 def _facts(name: str, spec: Spec) -> Sibling:
@@ -175,18 +180,19 @@ def _facts(name: str, spec: Spec) -> Sibling:
 
 
 def _facts_of(obj: JsonObject) -> Sibling:
+    """A sibling may have been stored under another schema, so any field may be missing or of another type."""
     spec, name = obj["spec"], obj["metadata"]["name"]
-    oidc: dict[str, Any] = spec.get("oidc") or {}
-    block: dict[str, Any] = oidc or spec.get("saml") or {}
+    oidc = spec.get("oidc")
+    block = oidc or spec.get("saml")
     return Sibling(
         name=name,
-        type=spec["type"],
-        domain=spec["domain"]["name"],
-        provider=block.get("identityProviderName") or name,
-        remote_id=block.get("issuer") or block.get("idpEntityID") or "",
-        remote_id_attribute=oidc.get("remoteIDAttribute", "HTTP_OIDC_ISS"),
-        introspects=bool((oidc.get("oauth2Introspection") or {}).get("enabled")),
-        session_type=oidc.get("sessionType", "client-cookie"),
-        state_input_headers=oidc.get("stateInputHeaders", "none"),
-        bundle=(oidc.get("caBundleSecretRef") or {}).get("name", ""),
+        type=text_at(spec, "type"),
+        domain=text_at(spec, "domain", "name"),
+        provider=text_at(block, "identityProviderName") or name,
+        remote_id=text_at(block, "issuer") or text_at(block, "idpEntityID"),
+        remote_id_attribute=text_at(oidc, "remoteIDAttribute") or "HTTP_OIDC_ISS",
+        introspects=bool(value_at(oidc, "oauth2Introspection", "enabled")),
+        session_type=text_at(oidc, "sessionType") or "client-cookie",
+        state_input_headers=text_at(oidc, "stateInputHeaders") or "none",
+        bundle=text_at(oidc, "caBundleSecretRef", "name"),
     )

@@ -18,6 +18,7 @@ from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
 from moorage.core.urls import url_fault, without_user
+from moorage.runtime.parsing import value_at
 from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid, not_supported, required
 from moorage.schema.review import Admission, Review, Verdict
 
@@ -288,7 +289,7 @@ def _unserved(keystone: Keystone) -> Iterator[str]:
 
 def _taken_away(keystone: Keystone, old: JsonObject | None) -> Iterator[str]:
     """What an update ends: without the sidecar's image nobody logs in through a federated backend any more."""
-    had = (((old or {}).get("spec") or {}).get("federation") or {}).get("proxyImage")
+    had = value_at(old, "spec", "federation", "proxyImage")
     if had and (keystone.spec.federation is None or keystone.spec.federation.proxy_image is None):
         yield (
             "spec.federation.proxyImage: was taken away: OIDC and SAML backends that are attached to this Keystone are closed, their people cannot"

@@ -25,7 +25,7 @@ from .gathering import closing, pause
 from .jobs import job_step
 from .manifests import bootstrap, database_name, db_sync, trust_flush
 from .met import Met
-from .network import Serving, network_policy
+from .network import Serving, allowed_ports, network_policy
 from .plan import Action, Ensure, Plan, Probe, Prune, Remove
 from .render import CONFIG_BASE, DOMAINS_BASE, FEDERATION_BASE, base_children, bundles, workload
 from .seen import (
@@ -98,6 +98,9 @@ def identity_backends(seen: Seen) -> Answer:
     stale = "".join(f"; {text}" for text in found.stale[:SHOWN])
     if held := sorted(item.name for item in seen.inputs.backends if item.held is not None):
         stale += f"; changes are held back for {_listed(tuple(held))}"
+    if seen.inputs.unparseable:
+        message = f"Correct the backends that cannot be parsed: {_listed(seen.inputs.unparseable, '; ')}"
+        return Waiting("WaitingForBackends", message + (f". {waiting_for(seen)}" if found.left else "") + stale)
     if found.left:
         return Waiting("WaitingForBackends", waiting_for(seen) + stale)
     if why := _not_rolled_out(seen):
@@ -176,8 +179,9 @@ def config(seen: Seen) -> Answer:
 
 def network(seen: Seen) -> Answer:
     """The NetworkPolicy, and its removal."""
-    wanted = network_policy(seen.keystone, seen.inputs.backends, Serving(_ports(seen), _forwards(seen)))
     live = seen.child(NETWORK_POLICY, seen.name)
+    kept = allowed_ports(live) if live and seen.inputs.held_federation else frozenset()
+    wanted = network_policy(seen.keystone, seen.inputs.backends, Serving(_ports(seen), _forwards(seen), kept))
     if wanted is not None:
         return _ensured(seen, "NetworkPolicy", (Ensure(NETWORK_POLICY, wanted),)) or Met("NetworkPolicyReady")
     if live is not None and seen.owns(live):

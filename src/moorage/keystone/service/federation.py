@@ -8,7 +8,7 @@ sibling; the order of the backends never matters. Source: spec/keystone.md 3.3 t
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final, TypeAlias
 
 from moorage.keystone.backend import federation as backend_federation
@@ -127,6 +127,20 @@ def project_all(backends: Iterable[Attached], ground: Ground) -> Federation:
         needs_pair=any(_generates(item) for item in first),
         sp=sp,
     )
+
+
+def held_back(desired: Federation, mounted: Federation) -> Federation:
+    """Keep the mounted proxy configuration, and report the backends whose changes therefore wait."""
+    keys = {name: digest_key(name) for name in desired.attached}
+    current = tuple(name for name, key in keys.items() if mounted.files.get(key) == desired.files[key])
+    why = "the shared proxy configuration is kept until the backend that reports InvalidStoredObject is corrected"
+    waiting = (Left(name, why, fault=True) for name in desired.attached if name not in current)
+    return replace(mounted, attached=current, left=(*desired.left, *waiting), total=desired.total)
+
+
+def digest_key(name: str) -> str:
+    """The data key that changes with any of a backend's projected settings."""
+    return f"{name}.digest"
 
 
 def _served(alive: Sequence[Attached], clashes: Mapping[str, str], ground: Ground) -> tuple[list[Served], list[Left]]:

@@ -62,7 +62,7 @@ def _rollover(seen: Seen) -> Plan | None:
     present, staged = seen.inputs.pair, seen.inputs.staged
     if staged is None:
         return Plan("FederationSecrets", (MakePair(f"{seen.name}{STAGED_SECRET}"),)) if STAGE in asked else None
-    if not seen.owns(staged):
+    if not seen.owns(staged) or (seen.inputs.unparseable and not alive):
         return None
     usable = isinstance(read_pair(data_of(staged) or {}), Pair)
     if usable and SWITCH in asked and present is not None and not _foreign(seen, present):
@@ -85,7 +85,7 @@ def exported(seen: Seen) -> Met | Plan | Waiting:
         return Waiting("WaitingForBackends", why)
     if wanted is not None:
         return Met("SPMetadataExported") if "SPMetadata" in seen.done else _export(seen, live)
-    if live is not None and not _saml(seen):
+    if live is not None and not _saml(seen) and not seen.inputs.unparseable:
         return Plan("SPMetadata", (Remove(SECRET, live),))
     return Met("SPMetadataNotRequired")
 

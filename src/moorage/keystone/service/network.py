@@ -36,6 +36,8 @@ class Serving:
 
     ports: tuple[int, ...] = (PORT,)
     forwards: bool = False
+    kept_egress: frozenset[int] = frozenset()
+    """Ports that stay open for a backend whose spec cannot be read."""
 
 
 def network_policy(keystone: Keystone, backends: Iterable[Attached], serving: Serving = Serving()) -> JsonObject | None:
@@ -57,11 +59,19 @@ def network_policy(keystone: Keystone, backends: Iterable[Attached], serving: Se
         ],
         "egress": [
             {"ports": [{"protocol": "UDP", "port": 53}, _tcp(53)]},
-            {"ports": [_tcp(port) for port in sorted(reached)]},
+            {"ports": [_tcp(port) for port in sorted(reached | serving.kept_egress)]},
             *(wanted.additional_egress or ()),
         ],
     }
     return {**child(keystone, "networking.k8s.io/v1", "NetworkPolicy"), "spec": spec}
+
+
+def allowed_ports(policy: JsonObject) -> frozenset[int]:
+    """The ports of the egress rule that `network_policy` derives from the database, the cache and the backends."""
+    match policy["spec"].get("egress"):
+        case [_, {"ports": ports} as rule, *_] if not rule.get("to"):
+            return frozenset(item["port"] for item in ports if isinstance(item.get("port"), int))
+    return frozenset()
 
 
 def _tcp(port: int) -> JsonObject:

@@ -13,6 +13,7 @@ from datetime import datetime
 from typing import Final
 
 import aiohttp
+from pydantic_core import ValidationError
 
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
@@ -60,6 +61,7 @@ from .seen import (
 )
 from .troubles import troubles
 from .types import KIND, Keystone
+from .unparseable import with_unparseable
 
 TIMEOUT: Final = 10.0
 """Seconds that one look at the Identity API may take."""
@@ -130,17 +132,26 @@ def _inputs(world: World, keystone: Keystone) -> Inputs:
     policy = overrides.config_map_ref.name if overrides and overrides.config_map_ref else None
     found = world.cache.list(BACKEND.resource, index=BACKENDS_OF, value=f"{namespace}/{keystone.metadata.name}")
     domains = _secret(world, namespace, mounted(world.cache.get(DEPLOYMENT, keystone.key), "domains")) or {}
-    return Inputs(
+    backends, unparseable = [], []
+    for obj in found:
+        try:
+            backends.append(_attached(world, obj, domains.get("data") or {}))
+        except ValidationError as error:
+            unparseable.append((obj, error))
+    inputs = Inputs(
         keystone=keystone,
         database=_secret(world, namespace, spec.database.secret_ref.name if spec.database.secret_ref else None),
         admin=_secret(world, namespace, spec.bootstrap.admin_password_secret_ref.name),
         policy=world.cache.get(CONFIG_MAP, Key(namespace, policy)) if policy else None,
-        backends=tuple(_attached(world, item, domains.get("data") or {}) for item in found),
+        backends=tuple(backends),
         passphrase=_secret(world, namespace, keystone.metadata.name + PASSPHRASE_SECRET),
         pair=_secret(world, namespace, keystone.metadata.name + PAIR_SUFFIX),
         staged=_secret(world, namespace, keystone.metadata.name + STAGED_SECRET),
         running=federated_pods.image_of(world.cache.get(DEPLOYMENT, keystone.key)),
     )
+    for obj, problem in unparseable:
+        inputs = with_unparseable(world, inputs, obj, problem)
+    return inputs
 
 
 def _attached(world: World, obj: JsonObject, files: Mapping[str, str]) -> Attached:
@@ -152,7 +163,9 @@ async def _with_holds(world: World, inputs: Inputs) -> Inputs:
     """Probe changed LDAP backends, and substitute the mounted configuration for each change that is held back."""
     checks = []
     for item in inputs.backends:
-        candidate = rollout_gate.candidate_of(world, item.backend, item.materials) if item.mounted else None
+        if not item.mounted or item.recovered:
+            continue
+        candidate = rollout_gate.candidate_of(world, item.backend, item.materials)
         if isinstance(candidate, rollout_gate.Candidate) and candidate.replaces is not None:
             checks.append(_with_hold(world, item, candidate))
     checked = {item.name: item for item in await asyncio.gather(*checks)}

@@ -20,7 +20,7 @@ from . import federated_pods, manifests, pods
 from .conf import ConfigFault, Facts, config_files, overridden
 from .domains import Domains, Left, data_of
 from .domains import project_all as domains_of
-from .federation import Federation, Ground
+from .federation import Federation, Ground, held_back
 from .federation import project_all as federation_of
 from .plan import Ensure, Project
 from .seen import CONFIG_MAP, DEPLOYMENT, PDB, PVC, SECRET, SERVICE, Attached, Inputs, SecretFault, secret_text
@@ -86,6 +86,8 @@ def wanted(inputs: Inputs) -> Wanted:
     keystone = inputs.keystone
     name = keystone.metadata.name
     domains, federation = domains_of(inputs.backends), federation_of(inputs.backends, ground(inputs))
+    if inputs.held_federation is not None:
+        federation = held_back(federation, inputs.held_federation)
     facts = Facts(inputs.policy, bool(domains.files), federation.facts)
     files = Bundle(f"{name}-{FEDERATION_BASE}", federation.files) if federation.files else None
     return Wanted(

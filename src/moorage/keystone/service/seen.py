@@ -20,6 +20,7 @@ from moorage.keystone.backend.types import KeystoneIdentityBackend
 from .types import Keystone
 
 if TYPE_CHECKING:
+    from .federation import Federation
     from .render import Wanted
 
 SECRET: Final = ResourceType("", "v1", "Secret", "secrets")
@@ -74,6 +75,8 @@ class Attached:
     """Whether the Deployment has a file for its domain; unlike `projected`, that holds through a roll."""
     held: Mapping[str, bytes] | None = field(default=None, repr=False)
     """The mounted files to keep while an LDAP change is held back. `backend.spec` then describes these files."""
+    recovered: bool = False
+    """Whether the spec was rebuilt from the mounted files because the stored backend cannot be parsed."""
 
     @property
     def name(self) -> str:
@@ -94,6 +97,8 @@ class Attached:
 
     @property
     def domain_ready(self) -> bool:
+        if self.recovered:
+            return True
         return any(c.type == "DomainReady" and c.status == "True" for c in self.backend.status.conditions)
 
 
@@ -106,6 +111,8 @@ class Inputs:
         pair: the Secret with our own key pair of the SAML service provider.
         staged: the Secret with the key pair that will take its place.
         running: image of the sidecar that the Deployment runs, "" without one.
+        unparseable: each backend that cannot be parsed, with its invalid fields.
+        held_federation: the mounted proxy configuration, if one of those backends depends on it.
     """
 
     keystone: Keystone
@@ -117,6 +124,8 @@ class Inputs:
     pair: JsonObject | None = field(default=None, repr=False)
     staged: JsonObject | None = field(default=None, repr=False)
     running: str = ""
+    unparseable: tuple[str, ...] = ()
+    held_federation: Federation | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,0 +1,25 @@
+"""Read what other resources need to know about a backend, even if its stored form cannot be parsed."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import Final
+
+from pydantic_core import ValidationError
+
+from moorage.core.meta import JsonObject
+from moorage.schema.model import StoredCondition
+
+from .types import KIND, KeystoneIdentityBackend, Status
+
+_PLACEHOLDER: Final = {"keystoneRef": {"name": "unknown"}, "domain": {"name": "unknown"}, "type": "LDAP"}
+
+
+def without_spec(obj: JsonObject) -> KeystoneIdentityBackend:
+    """Keep the metadata and valid conditions, with a placeholder spec. Deletion is paused, so it is not terminating."""
+    conditions = []
+    for item in (obj.get("status") or {}).get("conditions") or ():
+        with suppress(ValidationError):
+            conditions.append(StoredCondition.model_validate(item))
+    backend = KIND.parse({"metadata": {**obj["metadata"], "deletionTimestamp": None}, "spec": _PLACEHOLDER})
+    return backend.model_copy(update={"status": Status(conditions=tuple(conditions))})

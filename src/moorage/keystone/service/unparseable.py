@@ -1,0 +1,127 @@
+"""Keep serving the mounted configuration of backends whose stored form cannot be parsed.
+
+An LDAP backend is rebuilt from its mounted files. Federated backends share one proxy configuration, which cannot be
+rendered without every spec, so all of it stays as mounted.
+"""
+
+from __future__ import annotations
+
+import configparser
+from collections.abc import Iterator
+from dataclasses import replace
+
+from pydantic_core import ValidationError
+
+from moorage.core.meta import JsonObject, Key
+from moorage.keystone.backend.ldap import ca_key, conf_key
+from moorage.keystone.backend.ldap_mounted import mounted_config
+from moorage.keystone.backend.observe_mount import data_of, mounted_secret
+from moorage.keystone.backend.types import (
+    CONFIG_PROJECTED,
+    FEDERATION_OBJECTS_READY,
+    Domain,
+    KeystoneRef,
+    Spec,
+)
+from moorage.keystone.backend.unparseable import without_spec
+from moorage.runtime.parsing import describe, text_at
+from moorage.runtime.world import World
+
+from .conf import FederationFacts
+from .federation import BASE_KEY, CONFIG_VOLUME, MELLON_VOLUME, METADATA_VOLUME, Federation, Mount, digest_key
+from .seen import CONFIG_MAP, DEPLOYMENT, Attached, Inputs
+
+
+class _NotRecoverable(Exception):
+    """The mounted files are missing or were not rendered by this operator."""
+
+
+def with_unparseable(world: World, inputs: Inputs, obj: JsonObject, error: ValidationError) -> Inputs:
+    """Add a backend that failed to parse with `error`.
+
+    Raises:
+        ValidationError: its configuration may be in use and cannot be recovered, so any rollout could lock users out.
+    """
+    problem = f"{obj['metadata']['name']} ({describe(error)})"
+    inputs = replace(inputs, unparseable=tuple(sorted((*inputs.unparseable, problem))))
+    deployment = world.cache.get(DEPLOYMENT, inputs.keystone.key)
+    if deployment is None:
+        return inputs
+    declared = text_at(obj, "spec", "type")
+    try:
+        if declared not in ("OIDC", "SAML") and (kept := _mounted_ldap(world, deployment, obj)):
+            return replace(inputs, backends=(*inputs.backends, kept))
+        if declared != "LDAP" and (federation := _mounted_federation(world, deployment, obj)):
+            return replace(inputs, held_federation=federation)
+    except _NotRecoverable:
+        raise error from None
+    return inputs
+
+
+def _files(world: World, deployment: JsonObject, volume: str) -> dict[str, bytes]:
+    name = mounted_secret(deployment, volume)
+    files = data_of(world, deployment["metadata"]["namespace"], name) if name else {}
+    if files is None:
+        raise _NotRecoverable
+    return dict(files)
+
+
+def _mounted_ldap(world: World, deployment: JsonObject, obj: JsonObject) -> Attached | None:
+    domain = text_at(obj, "spec", "domain", "name")
+    mounted = _files(world, deployment, "domains")
+    if not domain and _was_served(obj):
+        raise _NotRecoverable
+    if conf_key(domain) not in mounted:
+        return None
+    files = {key: mounted[key] for key in (conf_key(domain), ca_key(domain)) if key in mounted}
+    config = mounted_config(domain, files, files)
+    if config is None:
+        raise _NotRecoverable
+    spec = Spec(
+        keystone_ref=KeystoneRef(name=deployment["metadata"]["name"]),
+        domain=Domain(name=domain),
+        type="LDAP",
+        ldap=config.ldap,
+        extra_options=config.extra,
+    )
+    backend = without_spec(obj).model_copy(update={"spec": spec})
+    return Attached(backend, mounted=True, held=files, recovered=True)
+
+
+def _was_served(obj: JsonObject) -> bool:
+    conditions = without_spec(obj).status.conditions
+    return any(
+        item.type in (CONFIG_PROJECTED, FEDERATION_OBJECTS_READY) and item.status == "True" for item in conditions
+    )
+
+
+def _mounted_federation(world: World, deployment: JsonObject, obj: JsonObject) -> Federation | None:
+    files = _files(world, deployment, CONFIG_VOLUME)
+    # A provider that may be enabled in Keystone needs the proxy to strip its claim headers, even without files.
+    if not files or not (digest_key(obj["metadata"]["name"]) in files or _was_served(obj)):
+        return None
+    if BASE_KEY not in files:
+        raise _NotRecoverable
+    volumes = {volume["name"]: volume for volume in deployment["spec"]["template"]["spec"]["volumes"]}
+    name = text_at(volumes, "config", "configMap", "name")
+    config = world.cache.get(CONFIG_MAP, Key(deployment["metadata"]["namespace"], name))
+    return Federation(files, tuple(_mounts(volumes)), facts=_facts(text_at(config, "data", "keystone.conf")))
+
+
+def _mounts(volumes: dict[str, JsonObject]) -> Iterator[Mount]:
+    for name in (CONFIG_VOLUME, METADATA_VOLUME, MELLON_VOLUME):
+        for item in volumes.get(name, {}).get("secret", {}).get("items", ()):
+            yield Mount(name, item["key"], item["path"])
+
+
+def _facts(keystone_conf: str) -> FederationFacts:
+    parser = configparser.ConfigParser(interpolation=None, strict=False, default_section="")
+    try:
+        parser.read_string(keystone_conf)
+    except configparser.Error:
+        raise _NotRecoverable from None
+    if not parser.sections():
+        raise _NotRecoverable
+    # The other sections that can have this option come from extraConfig, which is still applied.
+    protocols = (name for name in parser.sections() if name not in ("DEFAULT", "federation"))
+    return FederationFacts({name: key for name in protocols if (key := parser[name].get("remote_id_attribute"))})
