@@ -13,6 +13,8 @@ from moorage.schema.rule import Column, Rule
 
 GROUP: Final = "pocketid.internal"
 VERSION: Final = "v1alpha1"
+ALLOW_WEAKER: Final = f"{GROUP}/allow-weaker-settings"
+"""Annotation; "true" lets the first adoption relax the security settings of an existing client or user."""
 REPLACING: Final = "true, replacing "
 """How a request for a new secret begins once a pass has accepted it."""
 AWAITED: Final = "awaitedID"

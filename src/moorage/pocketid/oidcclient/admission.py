@@ -16,9 +16,9 @@ from moorage.core.meta import JsonObject, is_terminating
 from moorage.pocketid.judgement import Check, Finding, admission, asked_by, limit, lines, one_line, selector, twice
 from moorage.pocketid.oidcclient.addresses import addresses
 from moorage.pocketid.oidcclient.sizes import excess
-from moorage.pocketid.oidcclient.types import ALLOW_WEAKER, KIND, REFRESH, REGENERATE, SECRET_SUFFIX, PocketIDOIDCClient
+from moorage.pocketid.oidcclient.types import KIND, REFRESH, REGENERATE, SECRET_SUFFIX, PocketIDOIDCClient
 from moorage.pocketid.oidcclient.types_secret import SecretKeys
-from moorage.pocketid.references import MANAGED_BY, OPERATOR
+from moorage.pocketid.references import ALLOW_WEAKER, MANAGED_BY, OPERATOR
 from moorage.pocketid.selection import same_instance
 from moorage.schema.fielderror import ErrorType, FieldError, duplicate, forbidden, invalid
 from moorage.schema.review import Review

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from moorage.pocketid.references import ALLOW_WEAKER
 from moorage.pocketid.rest_types import Client
 
 from .seen import Seen
-from .types import ALLOW_WEAKER, Spec
+from .types import Spec
 from .wanted import is_newborn, members, own_id
 
 _PROTECTIONS: Final = ("pkceEnabled", "requiresReauthentication", "requiresPushedAuthorizationRequests")

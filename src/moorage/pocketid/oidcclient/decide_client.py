@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.outcome import Failed, Stalled, Waiting
+from moorage.pocketid.references import ALLOW_WEAKER
 
 from .adoption import weakened_settings
 from .lookups import Absent, Ambiguous, Found
@@ -20,7 +21,7 @@ from .secret_snapshot import Mode, mode_of
 from .seen import Seen
 from .seen_parts import Fault
 from .sizes import excess
-from .types import ALLOW_WEAKER, GROUP_FINALIZER, REFRESH
+from .types import GROUP_FINALIZER, REFRESH
 from .wanted import create_body, is_newborn
 
 

@@ -37,8 +37,6 @@ REGENERATE: Final = f"{GROUP}/regenerate-client-secret"
 """Annotation; "true" asks for one new secret."""
 REFRESH: Final = f"{GROUP}/refresh-client-metadata"
 """Annotation; "true" asks Pocket-ID to fetch the metadata document again."""
-ALLOW_WEAKER: Final = f"{GROUP}/allow-weaker-settings"
-"""Annotation; "true" lets the first adoption relax the security settings of an existing client."""
 SECRET_SUFFIX: Final = "-oidc-credentials"  # noqa: S105 - part of a name
 
 _URL: Final[Any] = field(doc="A URL, kept as it is; wildcards are allowed.", min_length=1, max_length=2048)

@@ -14,6 +14,7 @@ from typing import Final
 from moorage.core import names
 from moorage.core.meta import JsonObject
 from moorage.pocketid.judgement import Check, Finding, admission, asked_by, beside, claims, one_line, selector
+from moorage.pocketid.references import ALLOW_WEAKER
 from moorage.pocketid.user.types import DATA_SUFFIX, DELETE, KIND, PocketIDUser
 from moorage.schema.fielderror import duplicate, invalid
 from moorage.schema.review import Review
@@ -94,5 +95,5 @@ def _username(obj: JsonObject) -> str | None:
     return None if spec.get("userInfoSecretRef") else str(obj["metadata"]["name"])
 
 
-CHECKS: Final[tuple[Check[PocketIDUser], ...]] = (secrets, doubts, asked_by(DELETE), selector, siblings)
+CHECKS: Final[tuple[Check[PocketIDUser], ...]] = (secrets, doubts, asked_by(DELETE, ALLOW_WEAKER), selector, siblings)
 ADMISSION: Final = admission(KIND, CHECKS, meets)

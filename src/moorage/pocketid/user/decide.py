@@ -10,6 +10,7 @@ from datetime import timedelta
 from typing import Final
 
 from moorage.core.outcome import Done, Outcome, Stalled, Waiting
+from moorage.pocketid.references import ALLOW_WEAKER
 from moorage.pocketid.rest_types import STATIC_KEY_OWNER, nfc
 from moorage.pocketid.sibling import (
     REFUSED_POLL,
@@ -32,6 +33,7 @@ from moorage.pocketid.sibling_deletion import (
 )
 from moorage.runtime.room import Event, Released
 
+from .adoption import weakened_settings
 from .decide_keys import (
     inherited_keys_are_recorded,
     keys_are_made,
@@ -85,6 +87,18 @@ def secrets_are_ours(seen: Seen) -> Answer:
     return Waiting(
         "ForeignSecret", f"Secret {names} exists and is not of this resource; delete or rename it", after=REFUSED_POLL
     )
+
+
+def adoption_weakens_nothing(seen: Seen) -> Answer:
+    """Leave an existing user untouched until the spec covers their disabled state and claims."""
+    settings = weakened_settings(seen)
+    if not settings:
+        return None
+    message = (
+        f"adoption would reset the existing user. To keep their settings, declare {'; '.join(settings)}."
+        f' To accept the change, set annotation {ALLOW_WEAKER}: "true"'
+    )
+    return Waiting("AdoptionBlocked", message, after=seen.resync)
 
 
 def link_is_announced(seen: Seen) -> Answer:
@@ -157,7 +171,8 @@ def directory_agrees(seen: Seen) -> Answer:
 
 RULES: Final[tuple[Rule, ...]] = (
     instance_is_selected, instance_is_ready, server_can_be_asked, values_are_there, look_worked, nobody_else_has_it, it_is_a_person,
-    keys_of_an_administrator_go, powers_are_given, secrets_are_ours, bound_first("userID", "oneTimeLoginExpiresAt"), keys_of_a_lost_user_go, link_is_announced, user_exists,
+    keys_of_an_administrator_go, powers_are_given, secrets_are_ours, adoption_weakens_nothing,
+    bound_first("userID", "oneTimeLoginExpiresAt"), keys_of_a_lost_user_go, link_is_announced, user_exists,
     it_is_taken, inherited_keys_are_recorded,
     made_keys_are_kept, stray_keys_go, settings_are_current, claims_are_exact, link_is_made, data_is_written, secrets_are_tidy, keys_are_made,
     directory_agrees,

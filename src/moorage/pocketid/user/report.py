@@ -17,11 +17,13 @@ from .keys import place
 from .powers import overreach
 from .seen import Seen
 
-REASONS: Final = {READY: (*SHARED_REASONS, "ValueNotFound", "ForeignSecret", "ManagedByDirectory", "NotPermitted")}
+REASONS: Final = {
+    READY: (*SHARED_REASONS, "ValueNotFound", "ForeignSecret", "ManagedByDirectory", "NotPermitted", "AdoptionBlocked")
+}
 """Every reason by condition type, for the reference."""
 EVENTS: Final = (
     "UserCreated", "UserAdopted", "UserUpdated", "UserDeleted", "APIKeyDeleted", "Retained", "ValueNotFound", "ForeignSecret",
-    "ManagedByDirectory", "NotPermitted", *SHARED_EVENTS,
+    "ManagedByDirectory", "NotPermitted", "AdoptionBlocked", *SHARED_EVENTS,
 )  # fmt: skip
 """Every event reason, for the reference."""
 
