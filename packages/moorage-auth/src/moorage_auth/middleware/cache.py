@@ -8,7 +8,7 @@ from collections.abc import Callable
 from time import monotonic
 from typing import Generic, TypeVar
 
-from ..exceptions import TokenRejected, Unavailable
+from moorage_auth.exceptions import TokenRejected, Unavailable
 
 T = TypeVar("T")
 FAILURE_SECONDS = 2

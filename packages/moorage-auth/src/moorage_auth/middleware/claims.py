@@ -6,8 +6,8 @@ import re
 from datetime import datetime, timezone
 from typing import Any
 
-from ..exceptions import TokenRejected
-from ..transport import Json
+from moorage_auth.exceptions import TokenRejected
+from moorage_auth.transport import Json
 
 _UNSAFE_IN_HEADER = re.compile(r"[\x00-\x1f\x7f]")
 

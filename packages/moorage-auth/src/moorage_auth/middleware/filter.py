@@ -9,8 +9,9 @@ import webob
 import webob.exc
 from keystonemiddleware import auth_token
 
-from ..exceptions import TokenRejected, Unavailable
-from ..transport import Json, Transport
+from moorage_auth.exceptions import TokenRejected, Unavailable
+from moorage_auth.transport import Json, Transport
+
 from .claims import v3_token
 from .issuers import Issuers
 from .options import read_options

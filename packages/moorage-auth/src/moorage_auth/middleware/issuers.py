@@ -6,8 +6,9 @@ from typing import Any
 
 import jwt
 
-from ..exceptions import TokenRejected, Unavailable
-from ..transport import Transport
+from moorage_auth.exceptions import TokenRejected, Unavailable
+from moorage_auth.transport import Transport
+
 from .cache import Cache
 
 ALGORITHM = "ES256"

@@ -5,8 +5,9 @@ from __future__ import annotations
 import copy
 from urllib.parse import quote
 
-from ..exceptions import TokenRejected, Unavailable
-from ..transport import Json, Transport
+from moorage_auth.exceptions import TokenRejected, Unavailable
+from moorage_auth.transport import Json, Transport
+
 from .cache import Cache
 from .claims import require
 

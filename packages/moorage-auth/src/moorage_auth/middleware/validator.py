@@ -9,9 +9,10 @@ from dataclasses import dataclass
 
 import jwt
 
-from ..exceptions import TokenRejected
-from ..transport import Json
-from ..unverified import peek
+from moorage_auth.exceptions import TokenRejected
+from moorage_auth.transport import Json
+from moorage_auth.unverified import peek
+
 from .claims import check_claims, require
 from .issuers import ALGORITHM, Issuers
 

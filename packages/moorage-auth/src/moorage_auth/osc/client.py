@@ -7,7 +7,7 @@ from urllib.parse import parse_qsl, quote, urlsplit
 
 from keystoneauth1.session import Session
 
-from ..transport import Json
+from moorage_auth.transport import Json
 
 
 class Client:

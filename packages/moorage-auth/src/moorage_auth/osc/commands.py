@@ -13,7 +13,8 @@ from osc_lib.cli.format_columns import ListColumn
 from osc_lib.command import command
 from osc_lib.exceptions import CommandError
 
-from ..transport import Json
+from moorage_auth.transport import Json
+
 from .client import Client
 
 Table = tuple[Sequence[str], Iterable[Any]]

@@ -16,8 +16,9 @@ from keystoneauth1 import access, exceptions
 from keystoneauth1.identity.base import BaseIdentityPlugin
 from keystoneauth1.session import Session
 
-from ..exceptions import GrantDisabled, OperationExpired, Unavailable
-from ..transport import Json
+from moorage_auth.exceptions import GrantDisabled, OperationExpired, Unavailable
+from moorage_auth.transport import Json
+
 from .credentials import Credentials
 
 LOG = logging.getLogger(__name__)

@@ -11,8 +11,8 @@ from pathlib import Path
 from keystoneauth1.exceptions import OptionError
 from keystoneauth1.session import Session
 
-from ..exceptions import Unavailable
-from ..transport import Transport
+from moorage_auth.exceptions import Unavailable
+from moorage_auth.transport import Transport
 
 ASSERTION_TYPE = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
 DEFAULT_TIMEOUT = 30

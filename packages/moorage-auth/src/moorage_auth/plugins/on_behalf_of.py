@@ -11,8 +11,9 @@ from contextlib import contextmanager
 from keystoneauth1 import exceptions
 from keystoneauth1.session import Session
 
-from ..exceptions import OperationExpired, Unavailable
-from ..transport import Json
+from moorage_auth.exceptions import OperationExpired, Unavailable
+from moorage_auth.transport import Json
+
 from .base import DelegationPlugin
 from .credentials import Credentials
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ..transport import Json
+from moorage_auth.transport import Json
+
 from .base import DelegationPlugin
 from .credentials import Credentials
 

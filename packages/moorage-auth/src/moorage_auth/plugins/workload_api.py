@@ -11,7 +11,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from spiffe import WorkloadApiClient
 from spiffe.errors import PySpiffeError
 
-from ..exceptions import Unavailable
+from moorage_auth.exceptions import Unavailable
 
 
 @contextmanager

@@ -1,0 +1,304 @@
+"""The offline filter against tokens signed with the issuer's real key, but with claims it would never issue."""
+
+import functools
+import json
+import time
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from joserfc import jws
+from joserfc.jwk import ECKey, OctKey
+from joserfc.util import json_b64encode
+from keystonemiddleware.exceptions import ConfigurationError
+from oslo_config import cfg
+from tests.delegation.integrations.wsgi import protect
+
+from moorage_auth.exceptions import TokenRejected
+from moorage_auth.middleware import filter_factory
+from moorage_auth.middleware.cache import Cache
+
+pytestmark = pytest.mark.usefixtures("frozen")
+BASE = "https://delegation.example.test"
+KEYS = {name: ECKey.generate_key("P-256", {"kid": name}) for name in ("a", "b", "next")}
+JWKS, REVOCATIONS = "/v4/oauth2/a/jwks", "/v4/oauth2/a/jwks/revocation"
+ON_BEHALF_OF = {"auth_method": "on_behalf_of", "actor_client_id": "heat", "root_jti": "root", "auth_time": 1}
+GRANT = {
+    "enabled": True,
+    "version": 1,
+    "grantor_user_id": "user",
+    "target": {"project_id": "project"},
+    "grantee": {"type": "client", "client_id": "heat"},
+}
+
+
+def forge(changes=(), domain="a", key=None, **header):
+    """A valid grant token with `changes` applied by dotted path; None removes a claim."""
+    now = int(time.time())
+    claims = {
+        "iss": f"{BASE}/v4/oauth2/{domain}",
+        "aud": f"openstack-apis:{domain}",
+        "sub": "user",
+        "jti": "token-id",
+        "iat": now,
+        "nbf": now,
+        "exp": now + 900,
+        "token_use": "access",
+        "amr": ["service_grant"],
+        "client_id": "heat",
+        "grant_version": 1,
+        "act": {"client_id": "heat", "sub_type": "spiffe", "sub": "spiffe://cloud/heat"},
+        "delegation_context": {"auth_method": "service_grant", "grant_id": "g", "delegated_project_id": "project"},
+        "openstack_context": {
+            "scope_type": "project",
+            "user_id": "user",
+            "user_name": "Zoë",
+            "user_domain_id": domain,
+            "user_domain_name": "Users",
+            "project_id": "project",
+            "project_name": "demo",
+            "project_domain_id": "default",
+            "project_domain_name": "Default",
+            "roles": ["member"],
+            "scope_roles": [{"id": "member", "name": "member"}],
+        },
+    }
+    for path, value in dict(changes).items():
+        *parents, name = path.split(".")
+        parent = functools.reduce(dict.get, parents, claims)
+        parent[name] = value
+        if value is None:
+            del parent[name]
+    key = key or KEYS[domain]
+    return jws.serialize_compact({"alg": "ES256", "typ": "at+jwt", "kid": key.kid, **header}, json.dumps(claims), key)
+
+
+def roles(*names):
+    return {"openstack_context.roles": names, "openstack_context.scope_roles": [{"id": "r", "name": n} for n in names]}
+
+
+@pytest.fixture
+def build(peer):
+    for domain in "ab":
+        peer.routes[f"/v4/oauth2/{domain}/jwks"] = 200, {"keys": [KEYS[domain].as_dict(private=False)]}
+        peer.routes[f"/v4/oauth2/{domain}/jwks/revocation"] = 200, {"revoked_jtis": []}
+    peer.routes["/v3"] = (
+        200,
+        {"version": {"id": "v3.14", "status": "stable", "links": [{"rel": "self", "href": f"{peer.url}/v3"}]}},
+    )
+    user = {"id": "from-keystone", "name": "nova", "domain": {"id": "default", "name": "Default"}}
+    expiry = (datetime.now(UTC) + timedelta(days=1)).isoformat()
+    token = {"methods": ["password"], "user": user, "roles": [{"id": "s", "name": "service"}], "expires_at": expiry}
+    peer.routes["/v3/auth/tokens"] = 200, {"token": token}, ("X-Subject-Token", "fernet")
+    return functools.partial(
+        protect,
+        filter_factory,
+        www_authenticate_uri=peer.url,
+        auth_type="admin_token",
+        endpoint=f"{peer.url}/v3",
+        token="service",
+        cafile=peer.ca,
+        delegation_public_endpoint=BASE,
+        delegation_endpoint=peer.url,
+        delegation_cafile=peer.ca,
+    )
+
+
+def test_one_filter_serves_every_domain_and_both_headers_offline(build, peer):
+    call = build()
+    for domain in "ab":
+        token = forge(domain=domain)
+        expected = {
+            "X-Identity-Status": "Confirmed",
+            "X-Auth-Token": token,
+            "X-User-Name": "Zoë",
+            "X-User-Domain-Id": domain,
+            "X-Project-Id": "project",
+            "X-Roles": "member",
+            "X-Actor-Id": "spiffe://cloud/heat",
+            "X-Actor-Client-Id": "heat",
+            "X-Grant-Id": "g",
+        }
+        for headers in ({"X-Auth-Token": token}, {"Authorization": f"bearer {token}"}):
+            assert expected.items() <= call(headers=headers).json.items()
+    assert len(peer.requests) == 4
+
+
+def test_accepts_on_behalf_of_and_human_grantees(build):
+    call = build()
+    assert call(forge({"delegation_context": ON_BEHALF_OF})).json["X-Actor-Client-Id"] == "heat"
+    assert call(forge({"client_id": None, "act": {"sub_type": "user_id", "sub": "bob"}})).json["X-Actor-Id"] == "bob"
+
+
+@pytest.mark.parametrize(
+    ("changes", "reason"),
+    [
+        pytest.param({"openstack_context.project_id": "other"}, "project_id", marks=pytest.mark.case("T70")),
+        pytest.param({"openstack_context.scope_type": "system"}, "scope_type", marks=pytest.mark.case("T70")),
+        ({"delegation_context": ON_BEHALF_OF | {"delegated_project_id": "other"}}, "project_id"),
+        pytest.param({"aud": "openstack-apis:b"}, "InvalidAudience", marks=pytest.mark.case("T71")),
+        pytest.param({"iss": f"{BASE}/v4/oauth2/b", "aud": "openstack-apis:b"}, "kid", marks=pytest.mark.case("T71")),
+        pytest.param({"openstack_context.user_domain_id": "b"}, "user_domain_id", marks=pytest.mark.case("T71")),
+        pytest.param({"token_use": "id"}, "token_use", marks=pytest.mark.case("T72")),
+        pytest.param({"aud": "heat"}, "InvalidAudience", marks=pytest.mark.case("T72")),
+        pytest.param({"openstack_context": None}, "openstack_context", marks=pytest.mark.case("T72")),
+        pytest.param({"delegation_context": {"auth_method": "new"}}, "auth_method", marks=pytest.mark.case("T73")),
+        pytest.param(
+            {"act": None, "delegation_context": {"auth_method": "plain", "delegated_project_id": "project"}},
+            "auth_method",
+            marks=pytest.mark.case("T73"),
+        ),
+        pytest.param(
+            {"openstack_context.user_name": "a\r\nX-Roles: admin"}, "user_name", marks=pytest.mark.case("T75")
+        ),
+        pytest.param(roles("member,admin"), "scope_roles", marks=pytest.mark.case("T75")),
+        pytest.param(roles("member\n"), "name", marks=pytest.mark.case("T75")),
+        (roles(" admin"), "scope_roles"),
+        ({"openstack_context.roles": ["admin"]}, "roles"),
+        ({"delegation_context.delegated_project_id": None}, "delegated_project_id"),
+        ({"delegation_context": {"auth_method": "app_cred"}}, "delegated_project_id"),
+        ({"delegation_context": ON_BEHALF_OF | {"actor_client_id": "other"}}, "actor_client_id"),
+        ({"act": None}, "act"),
+        ({"act.act": {"sub": "other"}}, "act"),
+        ({"client_id": "other"}, "client_id"),
+        ({"amr": ["service_grant", "mfa"]}, "amr"),
+        ({"sub": "other"}, "user_id"),
+        ({"exp": 10**30}, "exp"),
+        ({"iss": f"{BASE}/v4/oauth2/b/../a"}, "iss: malformed"),
+        ({"iss": f"{BASE}/v4/oauth2/c"}, "iss: unknown"),
+        ({"aud": None}, "MissingRequiredClaim"),
+        *(({name: None}, name) for name in ("exp", "iat", "nbf", "sub", "jti")),
+    ],
+)
+def test_rejects_claims(build, caplog, changes, reason):
+    token = forge(changes)
+    assert build()(token).status_code == 401
+    assert f"delegated token: {reason}" in caplog.text
+    assert token not in caplog.text
+
+
+def test_rejects_other_signatures(build):
+    unsigned = f"{json_b64encode({'alg': 'none', 'typ': 'at+jwt', 'kid': 'a'}).decode()}.{forge().split('.')[1]}."
+    tokens = [unsigned, forge(key=KEYS["b"], kid="a"), forge(key=OctKey.generate_key(), alg="HS256", kid="a")]
+    assert [build()(token).status_code for token in tokens] == [401] * 3
+
+
+@pytest.mark.case("T66")
+def test_a_narrowed_token_needs_the_matching_service_type(build):
+    token = forge({"aud": ["openstack-apis:a:volumev3"]})
+    assert build()(token).status_code == 401
+    assert build(service_type="image")(token).status_code == 401
+    assert build(service_type="volumev3")(token).status_code == 200
+    assert build(delegation_service_types="block-storage,volumev3")(token).status_code == 200
+
+
+@pytest.mark.parametrize("option", [{"delegation_domain_ids": "b"}, {"delegation_require_project_domain_match": "yes"}])
+def test_domain_restrictions(build, option):
+    call = build(**option)
+    assert call(forge()).status_code == 401
+    assert call(forge({"openstack_context.project_domain_id": "b"}, "b")).status_code == 200
+
+
+@pytest.mark.case("T74")
+@pytest.mark.parametrize("kind", ["missing", "keystone", "foreign", "delegated"])
+def test_identity_headers_from_the_caller_are_removed(build, peer, kind):
+    token, user = {
+        "missing": (None, None),
+        "keystone": ("fernet", "from-keystone"),
+        "foreign": (forge({"iss": f"{BASE}.other.test/v4/oauth2/a"}), "from-keystone"),
+        "delegated": (forge(), "user"),
+    }[kind]
+    names = """X-User X-User-Id X-Roles X-Role X-Project-Id X-Tenant X-Domain-Id X-System-Scope OpenStack-System-Scope
+        X-Is-Admin-Project X-Service-Roles X-Service-Catalog X-Identity-Status X-Delegation-Id X-Actor-Id X-Grant-Id"""
+    seen = build(delay_auth_decision=True)(token, dict.fromkeys(names.split(), "spoofed")).json
+    assert "spoofed" not in seen.values()
+    assert seen.get("X-User-Id") == user
+
+
+@pytest.mark.case("T76")
+@pytest.mark.parametrize("failure", [(503, {}), (200, {}), (200, "not an object")])
+@pytest.mark.parametrize(("path", "max_age"), [(JWKS, 300), (REVOCATIONS, 60)])
+def test_never_uses_a_stale_document(build, peer, frozen, path, max_age, failure):
+    call, token = build(), forge()
+    assert call(token).status_code == 200
+    healthy, peer.routes[path] = peer.routes[path], failure
+    frozen.shift(max_age - 1)
+    assert call(token).status_code == 200
+    frozen.shift(1)
+    assert [call(token).status_code for _ in range(3)] == [503] * 3
+    assert len(peer.received(path)) == 2
+    peer.routes[path] = healthy
+    frozen.shift(2)
+    assert call(token).status_code == 200
+
+
+def test_follows_key_rotation_and_the_revocation_list(build, peer, frozen):
+    call, old, new = build(), forge(), forge(key=KEYS["next"])
+    assert [call(token).status_code for token in (old, new, new)] == [200, 401, 401]
+    assert len(peer.received(JWKS)) == 1
+    peer.routes[JWKS] = 200, {"keys": [KEYS["next"].as_dict(private=False)]}
+    frozen.shift(30)
+    assert [call(token).status_code for token in (new, old)] == [200, 401]
+    peer.routes[REVOCATIONS] = 200, {"revoked_jtis": ["token-id"]}
+    frozen.shift(30)
+    assert call(new).status_code == 401
+
+
+@pytest.mark.case("T94")
+@pytest.mark.parametrize(("offset", "status"), [(-61, 401), (-60, 200), (899, 200), (900, 401)])
+def test_validity_window_holds_even_with_a_service_token(build, peer, frozen, offset, status):
+    token = forge()
+    frozen.shift(offset)
+    assert build()(token, {"X-Service-Token": "fernet"}).status_code == status
+
+
+@pytest.mark.case("T70")
+@pytest.mark.parametrize(
+    "change",
+    [
+        {"enabled": False},
+        {"version": 2},
+        {"grantor_user_id": "other"},
+        {"target": {"project_id": "other"}},
+        {"grantee": {"type": "client", "client_id": "other"}},
+    ],
+)
+def test_the_resolver_compares_token_and_grant(build, peer, frozen, change):
+    call = build(delegation_resolve_grants=True, delegation_certfile=peer.cert, delegation_keyfile=peer.key)
+    peer.routes["/v4/service-grants/g"] = 200, {"service_grant": GRANT}
+    assert call(forge()).status_code == 200
+    peer.routes["/v4/service-grants/g"] = 200, {"service_grant": GRANT | change}
+    frozen.shift(10)
+    assert call(forge()).status_code == 401
+
+
+def test_the_cache_is_bounded_and_failures_evict_nothing():
+    loads = []
+
+    def load(key):
+        if key.isdigit():
+            raise TokenRejected(key)
+        loads.append(key)
+        return key
+
+    cache = Cache(load, size=2)
+    for number, key in enumerate("abacab"):
+        cache.get(key, 60)
+        with pytest.raises(TokenRejected):
+            cache.get(str(number), 60)
+    assert loads == list("abcb")
+
+
+def test_reads_the_service_configuration_file(build, tmp_path):
+    (tmp_path / "api.conf").write_text("[delegation_auth]\nservice_types = image\n")
+    conf = cfg.ConfigOpts()
+    conf([], default_config_files=[str(tmp_path / "api.conf")], default_config_dirs=[])
+    assert build(oslo_config_config=conf)(forge({"aud": ["openstack-apis:a:image"]})).status_code == 200
+
+
+@pytest.mark.parametrize(
+    ("name", "value"),
+    [("public_endpoint", "host"), ("clock_skew", 61), ("resolve_grants", True), ("certfile", "x"), ("typo", 1)],
+)
+def test_a_bad_option_stops_start_up(build, name, value):
+    with pytest.raises(ConfigurationError, match=name):
+        build(**{f"delegation_{name}": value})

@@ -1,0 +1,21 @@
+"""Call an application through real middleware, in process."""
+
+import webob
+from oslo_config import cfg
+
+
+def echo(environ, start_response):
+    return webob.Response(json=dict(webob.Request(environ).headers))(environ, start_response)
+
+
+def protect(filter_factory, **options):
+    """A function from a token and extra headers to the response, whose JSON is the headers the application saw."""
+    conf = cfg.ConfigOpts()
+    conf([], project="test", default_config_files=[], default_config_dirs=[])
+    app = filter_factory({}, **{"oslo_config_config": conf, "token_cache_time": -1, **options})(echo)
+
+    def call(token=None, headers=()):
+        sent = {"X-Auth-Token": token, "Authorization": f"Bearer {token}"} if token else {}
+        return webob.Request.blank("/", headers=sent | dict(headers)).get_response(app)
+
+    return call
