@@ -7,6 +7,7 @@ requests, which watches with bookmarks need.
 from __future__ import annotations
 
 import os
+import ssl
 import urllib.request
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -33,6 +34,15 @@ def built(binary: Path) -> Path:
 
 
 @dataclass(frozen=True)
+class Tls:
+    """Files for mutual TLS. The certificate must be valid for both servers and clients."""
+
+    ca_file: Path
+    cert_file: Path
+    key_file: Path
+
+
+@dataclass(frozen=True)
 class Etcd:
     """A running etcd: its client URL and its process."""
 
@@ -40,19 +50,19 @@ class Etcd:
     process: Process
 
 
-def _healthy(url: str) -> bool:
+def healthy(url: str, context: ssl.SSLContext | None = None) -> bool:
     try:
-        with urllib.request.urlopen(f"{url}/health", timeout=2) as answer:
+        with urllib.request.urlopen(f"{url}/health", timeout=2, context=context) as answer:
             return b'"true"' in answer.read()
     except (URLError, OSError):
         return False
 
 
 @contextmanager
-def etcd(folder: Path, *, fsync: bool = False) -> Iterator[Etcd]:
+def etcd(folder: Path, *, fsync: bool = False, tls: Tls | None = None) -> Iterator[Etcd]:
     """Serve an empty etcd from `folder`; `fsync` makes its writes durable, as in production."""
     client, peer = free_port(), free_port()
-    url, peer_url = f"http://127.0.0.1:{client}", f"http://127.0.0.1:{peer}"
+    url, peer_url = f"{'https' if tls else 'http'}://127.0.0.1:{client}", f"http://127.0.0.1:{peer}"
     argv = [
         str(built(BINARY)),
         *("--data-dir", str(folder / "etcd")),
@@ -61,5 +71,11 @@ def etcd(folder: Path, *, fsync: bool = False) -> Iterator[Etcd]:
         *("--initial-cluster", f"default={peer_url}"),
         *(() if fsync else ("--unsafe-no-fsync",)),
     ]
-    with running(Command("etcd", argv, folder), port=client, ready=lambda: _healthy(url)) as process:
+    context = None
+    if tls:
+        argv += [f"--trusted-ca-file={tls.ca_file}", f"--cert-file={tls.cert_file}", f"--key-file={tls.key_file}"]
+        argv.append("--client-cert-auth")
+        context = ssl.create_default_context(cafile=tls.ca_file)
+        context.load_cert_chain(tls.cert_file, tls.key_file)
+    with running(Command("etcd", argv, folder), port=client, ready=lambda: healthy(url, context)) as process:
         yield Etcd(url, process)

@@ -1,0 +1,113 @@
+"""Three etcd members whose peer traffic passes through loopback proxies, so that a test can partition them."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import signal
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
+from urllib.request import urlopen
+
+from tests.real.etcd import BINARY, built, healthy
+from tests.real.ports import free_port, holds
+from tests.real.process import Command, Process, poll
+
+
+@dataclass(eq=False)
+class Member:
+    name: str
+    port: int = field(default_factory=free_port)
+    peer_port: int = field(default_factory=free_port)
+    proxy_url: str = ""
+    process: Process = field(init=False)
+
+    @property
+    def url(self) -> str:
+        return f"http://127.0.0.1:{self.port}"
+
+    async def wait(self) -> None:
+        await asyncio.to_thread(poll, lambda: healthy(self.url), what=f"{self.name} is healthy")
+
+    async def wait_for_no_leader(self) -> None:
+        await asyncio.to_thread(poll, lambda: "leader" not in self.status(), what=f"{self.name} has no leader")
+
+    def status(self) -> dict:
+        with urlopen(f"{self.url}/v3/maintenance/status", b"{}", timeout=10) as response:
+            return json.load(response)
+
+
+class Cluster:
+    def __init__(self) -> None:
+        self.members = [Member(f"etcd{number}") for number in range(3)]
+        self._isolated: Member | None = None
+        self._links: dict[asyncio.Task, asyncio.StreamWriter] = {}
+
+    async def leader(self) -> Member:
+        async with asyncio.timeout(30):
+            while True:
+                for member in self.members:
+                    status = await asyncio.to_thread(member.status)
+                    if status.get("leader") == status["header"]["member_id"]:
+                        return member
+
+    def isolate(self, member: Member) -> None:
+        """Cut a member off from its peers in both directions. Clients can still reach it."""
+        self._isolated = member
+
+    def heal(self) -> None:
+        self._isolated = None
+
+    async def _proxy(self, target: Member, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        ends = {target}
+
+        async def copy(source: asyncio.StreamReader, sink: asyncio.StreamWriter) -> None:
+            with suppress(OSError):
+                while data := await source.read(65536):
+                    # Every Raft request names its sender in this header.
+                    ends.update(m for m in self.members if f"X-Peerurls: {m.proxy_url}\r".encode() in data)
+                    if self._isolated in ends or sink.is_closing():
+                        break
+                    sink.write(data)
+            sink.close()
+
+        self._links[asyncio.current_task()] = writer
+        with suppress(OSError):
+            upstream_reader, upstream_writer = await asyncio.open_connection("127.0.0.1", target.peer_port)
+            await asyncio.gather(copy(reader, upstream_writer), copy(upstream_reader, writer))
+        writer.close()
+        del self._links[asyncio.current_task()]
+
+    async def _close_links(self) -> None:
+        for writer in self._links.values():
+            writer.close()
+        await asyncio.gather(*self._links)
+
+
+@asynccontextmanager
+async def etcd_cluster(folder: Path) -> AsyncIterator[Cluster]:
+    cluster = Cluster()
+    async with AsyncExitStack() as stack:
+        stack.push_async_callback(cluster._close_links)
+        for member in cluster.members:
+            proxy = await asyncio.start_server(partial(cluster._proxy, member), "127.0.0.1", 0)
+            stack.callback(proxy.close)
+            member.proxy_url = f"http://127.0.0.1:{proxy.sockets[0].getsockname()[1]}"
+        peers = ",".join(f"{member.name}={member.proxy_url}" for member in cluster.members)
+        for member in cluster.members:
+            argv = [
+                str(built(BINARY)),
+                *("--name", member.name, "--initial-cluster", peers, "--unsafe-no-fsync"),
+                *("--listen-client-urls", member.url, "--advertise-client-urls", member.url),
+                *("--listen-peer-urls", f"http://127.0.0.1:{member.peer_port}"),
+                *("--initial-advertise-peer-urls", member.proxy_url),
+            ]
+            member.process = Command(member.name, argv, folder, stop_signal=signal.SIGKILL).start()
+            stack.push_async_callback(asyncio.to_thread, member.process.stop)
+        for member in cluster.members:
+            await asyncio.to_thread(member.process.wait_until, partial(holds, member.process.pid, member.port))
+            await member.wait()
+        yield cluster
