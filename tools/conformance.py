@@ -1,6 +1,6 @@
-"""Builds the real Kubernetes, etcd and Helm that the tests compare with; each binary once, kept outside the checkout.
+"""Builds the real Kubernetes, etcd, Helm, SPIRE and OPA for the tests; each binary once, kept outside the checkout.
 
-Enters: the Go modules `tools/kubernetes`, `tools/etcd` and `tools/helm` (their go.sum pins every byte). Leaves: programs in
+Enters: the Go modules under `tools/` (their go.sum pins every byte). Leaves: programs in
 `~/.cache/moorage/<name>-<version>/bin`, where tests/real looks for them. A present program is never built again; a build
 that breaks leaves nothing behind. It must not install anything elsewhere.
 
@@ -30,6 +30,7 @@ class Program:
     version: str
     package: str
     ldflags: str
+    cgo: bool = False
 
     @property
     def binary(self) -> Path:
@@ -50,6 +51,10 @@ PROGRAMS = (
     _kubernetes("kube-controller-manager"),
     _kubernetes("kubectl"),
     Program("helm", "helm", "3.22.0", "helm.sh/helm/v3/cmd/helm", "-s -w"),
+    # The server's SQLite driver needs cgo; the agent uses it too so that both share compiled packages.
+    Program("spire-server", "spire", "1.13.3", "github.com/spiffe/spire/cmd/spire-server", "-s -w", cgo=True),
+    Program("spire-agent", "spire", "1.13.3", "github.com/spiffe/spire/cmd/spire-agent", "-s -w", cgo=True),
+    Program("opa", "opa", "1.22.3", "github.com/open-policy-agent/opa", "-s -w"),
 )
 
 
@@ -58,8 +63,9 @@ def build(program: Program) -> None:
     program.binary.parent.mkdir(parents=True, exist_ok=True)
     half = program.binary.with_name(f".{program.name}.{os.getpid()}")
     command = ["go", "build", "-ldflags", program.ldflags, "-o", str(half), program.package]
+    environment = os.environ | {"CGO_ENABLED": "1" if program.cgo else "0"}
     try:
-        subprocess.run(command, cwd=TOOLS / program.module, env=os.environ | {"CGO_ENABLED": "0"}, check=True)
+        subprocess.run(command, cwd=TOOLS / program.module, env=environment, check=True)
         half.rename(program.binary)
     finally:
         half.unlink(missing_ok=True)
