@@ -1,0 +1,24 @@
+"""`moorage delegation`. Commands import their heavy dependencies when they run, so that `--help` stays fast."""
+
+import click
+
+from . import audit, backup, clients, grants, keys, policy, service, trusts
+
+command = click.Group(
+    "delegation",
+    help="Run and administer the service delegation API.",
+    commands=[
+        service.init,
+        service.serve,
+        service.check,
+        service.dev_svid,
+        clients.client,
+        grants.grant,
+        keys.key,
+        audit.audit,
+        backup.backup,
+        backup.restore,
+        trusts.trusts,
+        policy.policy,
+    ],
+)

@@ -1,0 +1,61 @@
+"""`moorage delegation backup|restore`."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import click
+
+from .options import config_option, run
+
+
+@click.command()
+@click.argument("file", type=click.Path(dir_okay=False, path_type=Path))
+@config_option
+def backup(file: Path, config_path: Path) -> None:
+    """Write a snapshot of the store to a new file.
+
+    The service can keep running. The master key and the audit log are not included.
+    """
+    from moorage.delegation.backup import create_backup
+    from moorage.delegation.config import load_config
+
+    click.echo(f"Wrote {run(create_backup(load_config(config_path), file))} entries to {file}")
+
+
+@click.command()
+@click.argument("file", type=click.Path(exists=True, dir_okay=False, path_type=Path))
+@config_option
+@click.option(
+    "--audit-directory",
+    "directories",
+    multiple=True,
+    type=click.Path(exists=True, file_okay=False, path_type=Path),
+    help="Audit log from which to re-apply later revocations and client changes. Repeat it for every node.",
+)
+@click.option(
+    "--accept-lost-revocations",
+    is_flag=True,
+    help="Restore without a complete audit log. Grants and clients revoked after the backup may work again.",
+)
+def restore(file: Path, config_path: Path, directories: tuple[Path, ...], accept_lost_revocations: bool) -> None:
+    """Restore a backup into an empty store.
+
+    Stop every node first. Signing keys are replaced, so services must redeem their grants again.
+    """
+    from moorage.delegation.backup import restore_backup
+    from moorage.delegation.config import load_config
+
+    config = load_config(config_path)
+    replayed = run(restore_backup(config, file, directories, accept_lost_revocations=accept_lost_revocations))
+    click.echo(f"Restored {file} and replaced the signing keys")
+    for change, count in sorted(replayed.counts.items()):
+        click.echo(f"  {change}: {count}")
+    for client in replayed.uncertain_clients:
+        click.echo(
+            f"warning: client {client.provider_id} in domain {client.domain_id} is disabled because the audit log"
+            " does not confirm its last change. Review it, then enable it",
+            err=True,
+        )
+    if accept_lost_revocations:
+        click.echo("warning: grants and clients revoked after the backup may work again. Review them", err=True)
