@@ -23,11 +23,15 @@ class Member:
     port: int = field(default_factory=free_port)
     peer_port: int = field(default_factory=free_port)
     proxy_url: str = ""
+    command: Command = field(init=False)
     process: Process = field(init=False)
 
     @property
     def url(self) -> str:
         return f"http://127.0.0.1:{self.port}"
+
+    async def stop(self) -> None:
+        await asyncio.to_thread(self.process.stop)
 
     async def wait(self) -> None:
         await asyncio.to_thread(poll, lambda: healthy(self.url), what=f"{self.name} is healthy")
@@ -59,7 +63,11 @@ class Cluster:
         self._isolated = member
 
     def heal(self) -> None:
+        """End the partition and restart killed members."""
         self._isolated = None
+        for member in self.members:
+            if member.process.child.poll() is not None:
+                member.process = member.command.start()
 
     async def _proxy(self, target: Member, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         ends = {target}
@@ -100,13 +108,14 @@ async def etcd_cluster(folder: Path) -> AsyncIterator[Cluster]:
         for member in cluster.members:
             argv = [
                 str(built(BINARY)),
-                *("--name", member.name, "--initial-cluster", peers, "--unsafe-no-fsync"),
+                *("--name", member.name, "--initial-cluster", peers),
                 *("--listen-client-urls", member.url, "--advertise-client-urls", member.url),
                 *("--listen-peer-urls", f"http://127.0.0.1:{member.peer_port}"),
                 *("--initial-advertise-peer-urls", member.proxy_url),
             ]
-            member.process = Command(member.name, argv, folder, stop_signal=signal.SIGKILL).start()
-            stack.push_async_callback(asyncio.to_thread, member.process.stop)
+            member.command = Command(member.name, argv, folder, stop_signal=signal.SIGKILL)
+            member.process = member.command.start()
+            stack.push_async_callback(member.stop)
         for member in cluster.members:
             await asyncio.to_thread(member.process.wait_until, partial(holds, member.process.pid, member.port))
             await member.wait()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import AsyncExitStack, aclosing
@@ -32,7 +33,7 @@ _BATCH_BYTES: Final = 512 * 1024
 
 async def create_backup(config: Config, path: Path) -> int:
     """Write a consistent snapshot to a new file, and return the number of entries."""
-    if path.exists():
+    if await asyncio.to_thread(path.exists):
         raise InputError(str(path), "already exists", "Name a new file")
     master_key = MasterKey(config.storage.master_key_file)
     async with closing_store(await open_store(config.storage)) as store:
