@@ -225,7 +225,8 @@ class _Consumer:
             # Only Keystone declares the exchange: a wrong guess at its durability could stop Keystone's publishing.
             await queue.bind(options.exchange, f"{options.topic}.info")
             tag = await queue.consume(inbox.put)
-            consumers = (await channel.get_underlay_channel()).consumers  # loses the tag if the queue is deleted
+            # aio-pika does not report that RabbitMQ cancelled a consumer, as it does when the queue is deleted.
+            consumers = (await channel.get_underlay_channel()).consumers  # type: ignore[attr-defined]
             self._reported.clear()
             _log.info("receiving Keystone notifications", broker=broker.address, queue=options.queue)
             while not channel.is_closed and tag in consumers:

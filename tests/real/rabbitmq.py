@@ -1,0 +1,61 @@
+"""A private RabbitMQ node from Debian's package, on loopback."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from urllib.parse import quote
+
+from tests.real.ports import free_port
+from tests.real.process import Command, running
+
+BIN = Path("/usr/lib/rabbitmq/bin")
+PASSWORD = "rabbit@password"
+
+
+@dataclass(frozen=True)
+class RabbitMq:
+    port: int
+    environment: dict[str, str]
+
+    @property
+    def transport_url(self) -> str:
+        return f"rabbit://openstack:{quote(PASSWORD, safe='')}@127.0.0.1:{self.port}/"
+
+    def control(self, *arguments: str) -> None:
+        subprocess.run([BIN / "rabbitmqctl", *arguments], env=self.environment, check=True, timeout=60)
+
+
+@contextmanager
+def rabbitmq(folder: Path) -> Iterator[RabbitMq]:
+    port, epmd_port = free_port(), free_port()
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / "rabbitmq.conf").write_text(
+        f"listeners.tcp.1 = 127.0.0.1:{port}\nlog.console = true\nlog.file = false\n"
+        f"default_user = openstack\ndefault_pass = {PASSWORD}\n"
+    )
+    environment = {
+        "PATH": os.environ["PATH"],
+        "HOME": str(folder),
+        "LANG": "C.UTF-8",
+        "ERL_EPMD_ADDRESS": "127.0.0.1",
+        "ERL_EPMD_PORT": str(epmd_port),
+        "ERL_FLAGS": "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}",
+        "RABBITMQ_NODENAME": "test@localhost",
+        "RABBITMQ_DIST_PORT": str(free_port()),
+        "RABBITMQ_CONF_ENV_FILE": os.devnull,
+        "RABBITMQ_CONFIG_FILE": str(folder / "rabbitmq.conf"),
+        "RABBITMQ_ENABLED_PLUGINS_FILE": str(folder / "enabled_plugins"),
+        "RABBITMQ_MNESIA_BASE": str(folder / "mnesia"),
+        "RABBITMQ_LOG_BASE": str(folder / "log"),
+    }
+    # An epmd that Erlang starts itself would outlive the node.
+    with (
+        running(Command("epmd", ["epmd"], folder, environment), port=epmd_port),
+        running(Command("rabbitmq", [str(BIN / "rabbitmq-server")], folder, environment), port=port, limit=180),
+    ):
+        yield RabbitMq(port, environment)
