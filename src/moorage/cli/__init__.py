@@ -42,6 +42,7 @@ COMMANDS = {
     ),
     "crds": ("crds", "Print the CRDs, RBAC and webhook configurations that belong to this version."),
     "pocketid": ("pocketid", "Look into a Pocket-ID: export it as manifests, find what no resource owns."),
+    "delegation": ("delegation", "Run and administer the service delegation API."),
     "support-bundle": (
         "support_bundle",
         "Collect versions, statuses, events and redacted logs in one archive. No Secret is read and no secret is in it.",

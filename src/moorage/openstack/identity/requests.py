@@ -164,10 +164,6 @@ class Caller:
 
     # --- login
 
-    async def own_token(self) -> SecretText:
-        """Return this client's token, logging in if necessary."""
-        return (await self._token()).text
-
     async def _token(self) -> Token:
         return await self._tokens.get(self._login, self._log_in)
 

@@ -1,0 +1,123 @@
+"""`moorage delegation client`."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from operator import itemgetter
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from moorage.core.meta import JsonObject
+
+from .options import domain_option, given, output_option, print_record, print_records, seconds, with_cloud
+
+if TYPE_CHECKING:
+    from moorage.delegation.admin.cloud import Cloud
+
+_SETTINGS = (
+    click.option("--spiffe-id", "spiffe_ids", multiple=True, help="SPIFFE ID, which may end in /*. Repeatable."),
+    click.option("--service-type", "service_types", multiple=True, help="Audience that it introspects. Repeatable."),
+    click.option("--enable/--disable", "enabled", default=None, help="Whether the client may authenticate."),
+    click.option("--display-name", help="Name that users see. Defaults to NAME at creation."),
+    click.option("--service-grants/--no-service-grants", default=None, help="Whether it may redeem grants."),
+    click.option("--on-behalf-of/--no-on-behalf-of", default=None, help="Whether it may exchange users' tokens."),
+    click.option("--cross-domain/--no-cross-domain", default=None, help="Whether it serves users of all domains."),
+    click.option(
+        "--max-role", "max_role_ids", multiple=True, help="Role it may hold; list implied ones too. Repeatable."
+    ),
+    click.option("--max-grant-lifetime", callback=seconds, help="Longest lifetime of a grant, such as 8760h."),
+    click.option("--max-operation-lifetime", callback=seconds, help="Longest on-behalf-of operation, such as 6h."),
+    click.option("--max-grants-per-project", type=int, help="Enabled grants allowed per project."),
+    click.option("--rate-burst", type=int, help="Token requests allowed at once, per node."),
+    click.option("--rate-per-minute", type=int, help="Sustained token requests per minute, per node."),
+)
+_UNSET: dict[str, JsonObject] = {
+    "max-role": {"max_role_ids": []},
+    "max-grant-lifetime": {"max_grant_lifetime": None},
+    "max-grants-per-project": {"max_grants_per_project": None},
+}
+
+
+def _settings(function: Callable[..., None]) -> Callable[..., None]:
+    for option in reversed(_SETTINGS):
+        function = option(function)
+    return function
+
+
+def _body(settings: dict[str, Any]) -> JsonObject:
+    body = given({name: settings.pop(name) for name in ("spiffe_ids", "service_types", "enabled")})
+    rate = given({"burst": settings.pop("rate_burst"), "per_minute": settings.pop("rate_per_minute")})
+    if delegation := given(settings | {"token_rate_limit": rate or None}):
+        body["delegation"] = delegation
+    return body
+
+
+@click.group()
+def client() -> None:
+    """Manage registered services (system administrators)."""
+
+
+@client.command()
+@click.argument("name")
+@click.option("--jwt", is_flag=True, help="Authenticate by JWT-SVID instead of X.509-SVID. Cannot be changed.")
+@_settings
+@domain_option
+@output_option
+@with_cloud
+def create(cloud: Cloud, name: str, jwt: bool, domain: str, output: str, **settings: Any) -> None:
+    """Register a service."""
+    body = _body(settings)
+    body.update(provider_id=name, token_endpoint_auth_method="private_key_jwt" if jwt else "tls_client_auth")
+    body.get("delegation", {}).setdefault("display_name", name)
+    created = cloud.request("POST", "oauth2", domain, "clients", body={"oauth2_client": body})
+    print_record(created["oauth2_client"], output)
+
+
+@client.command()
+@click.argument("name")
+@_settings
+@click.option("--unset", multiple=True, type=click.Choice(list(_UNSET)), help="Remove a limit. Repeatable.")
+@domain_option
+@output_option
+@with_cloud
+def update(cloud: Cloud, name: str, unset: tuple[str, ...], domain: str, output: str, **settings: Any) -> None:
+    """Change a service. A repeatable option replaces its list."""
+    body = _body(settings)
+    for limit in unset:
+        body["delegation"] = _UNSET[limit] | body.get("delegation", {})
+    updated = cloud.request("PUT", "oauth2", domain, "clients", name, body={"oauth2_client": body})
+    print_record(updated["oauth2_client"], output)
+
+
+@client.command("list")
+@domain_option
+@output_option
+@with_cloud
+def list_clients(cloud: Cloud, domain: str, output: str) -> None:
+    """List a domain's services."""
+    fields = {"NAME": "provider_id", "CLIENT ID": "client_id", "ENABLED": "enabled", "SPIFFE IDS": "spiffe_ids"}
+    clients = cloud.collect("oauth2_clients", "oauth2", domain, "clients")
+    print_records(clients, output, {title: itemgetter(field) for title, field in fields.items()})
+
+
+@client.command()
+@click.argument("name")
+@domain_option
+@output_option
+@with_cloud
+def show(cloud: Cloud, name: str, domain: str, output: str) -> None:
+    """Show a service."""
+    print_record(cloud.request("GET", "oauth2", domain, "clients", name)["oauth2_client"], output)
+
+
+@client.command()
+@click.argument("name")
+@click.option("--yes", is_flag=True, help="Confirm that all grants to this service are disabled permanently.")
+@domain_option
+@with_cloud
+def delete(cloud: Cloud, name: str, yes: bool, domain: str) -> None:
+    """Delete a service and disable its grants."""
+    if not yes:
+        raise click.UsageError("this disables its grants permanently; add --yes, or use `update --disable` to pause it")
+    cloud.request("DELETE", "oauth2", domain, "clients", name)

@@ -1,0 +1,94 @@
+"""`moorage delegation grant`."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+from operator import itemgetter
+from typing import TYPE_CHECKING, Any
+
+import click
+
+from .options import given, output_option, print_record, print_records, seconds, with_cloud
+
+if TYPE_CHECKING:
+    from moorage.delegation.admin.cloud import Cloud
+
+
+@click.group()
+def grant() -> None:
+    """Create, inspect and revoke grants."""
+
+
+@grant.command()
+@click.argument("grantee")
+@click.option("--user", "is_user", is_flag=True, help="GRANTEE is the ID of a user.")
+@click.option("--role", "roles", multiple=True, help="Name of a role. Repeatable. Default: all that are allowed.")
+@click.option("--expires-in", callback=seconds, help="Lifetime, such as 720h.")
+@click.option("--description", help="Purpose of the grant.")
+@output_option
+@with_cloud
+def create(
+    cloud: Cloud,
+    grantee: str,
+    is_user: bool,
+    roles: tuple[str, ...],
+    expires_in: int | None,
+    description: str | None,
+    output: str,
+) -> None:
+    """Grant roles on your current project.
+
+    GRANTEE is the client ID or display name of a service.
+    """
+    body = {
+        "project_id": cloud.project_id(),
+        "grantee_user_id": grantee if is_user else None,
+        "grantee_client_id": None if is_user else cloud.find_service(grantee)["client_id"],
+        "roles": tuple({"name": name} for name in roles),
+        "expires_at": None if expires_in is None else (datetime.now(UTC) + timedelta(seconds=expires_in)).isoformat(),
+        "description": description,
+    }
+    print_record(cloud.request("POST", "service-grants", body={"service_grant": given(body)})["service_grant"], output)
+
+
+@grant.command("list")
+@click.option("--grantor", "grantor_user_id", help="Only grants from the user with this ID.")
+@click.option("--project", "project_id", help="Only grants on the project with this ID.")
+@click.option("--client", "grantee_client_id", help="Only grants to the service with this client ID.")
+@click.option("--enabled/--disabled", default=None, help="Only grants in this state.")
+@click.option("--received", is_flag=True, help="Grants that other users gave to you.")
+@output_option
+@with_cloud
+def list_grants(cloud: Cloud, received: bool, output: str, **filters: Any) -> None:
+    """List your grants and those that you administer."""
+    query = given(filters | {"role": "grantee" if received else None})
+    print_records(
+        cloud.collect("service_grants", "service-grants", query=query),
+        output,
+        {
+            "ID": itemgetter("id"),
+            "GRANTOR": itemgetter("grantor_user_id"),
+            "GRANTEE": lambda item: item["grantee"].get("client_id") or item["grantee"]["user_id"],
+            "PROJECT": lambda item: item["target"]["project_id"],
+            "ROLES": itemgetter("roles"),
+            "STATE": lambda item: item["disabled_reason"] or "enabled",
+            "LAST REDEEMED": itemgetter("last_redeemed_at"),
+        },
+    )
+
+
+@grant.command()
+@click.argument("grant_id")
+@output_option
+@with_cloud
+def show(cloud: Cloud, grant_id: str, output: str) -> None:
+    """Show a grant."""
+    print_record(cloud.request("GET", "service-grants", grant_id)["service_grant"], output)
+
+
+@grant.command()
+@click.argument("grant_id")
+@with_cloud
+def delete(cloud: Cloud, grant_id: str) -> None:
+    """Revoke a grant."""
+    cloud.request("DELETE", "service-grants", grant_id)

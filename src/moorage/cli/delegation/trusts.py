@@ -1,0 +1,45 @@
+"""`moorage delegation trusts`."""
+
+from __future__ import annotations
+
+from operator import itemgetter
+from typing import TYPE_CHECKING
+
+import click
+
+from .options import output_option, print_records, with_cloud
+
+if TYPE_CHECKING:
+    from moorage.delegation.admin.cloud import Cloud
+
+
+@click.command()
+@click.option(
+    "--map",
+    "mappings",
+    multiple=True,
+    metavar="TRUSTEE=SERVICE",
+    help="The service (client ID or display name) that replaces a trustee (user ID or name). Repeatable.",
+)
+@output_option
+@with_cloud
+def trusts(cloud: Cloud, mappings: tuple[str, ...], output: str) -> None:
+    """Report trusts and the grants that would replace them.
+
+    Changes nothing. Needs an account that may list all trusts, such as a system reader.
+    """
+    from moorage.delegation.admin.trusts import report
+
+    if not all("=" in mapping for mapping in mappings):
+        raise click.BadParameter("write TRUSTEE=SERVICE", param_hint="--map")
+    services = {trustee: cloud.find_service(name) for trustee, name in (mapping.split("=", 1) for mapping in mappings)}
+    fields = {
+        "TRUST": "trust_id",
+        "GRANTOR": "grantor_user_id",
+        "TRUSTEE": "trustee",
+        "PROJECT": "project_id",
+        "ROLES": "roles",
+        "SERVICE": "service",
+    }
+    columns = {title: itemgetter(field) for title, field in fields.items()}
+    print_records(report(cloud, services), output, {**columns, "NOTES": lambda row: "; ".join(row["notes"])})

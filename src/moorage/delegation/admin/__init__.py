@@ -1,0 +1,1 @@
+"""Client-side code behind the administration commands."""

@@ -1,0 +1,106 @@
+"""Call the delegation API and Keystone with credentials from clouds.yaml or the OS_* variables."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Final
+from urllib.parse import parse_qsl, urlsplit
+
+from keystoneauth1 import exceptions
+from openstack.config import OpenStackConfig
+from openstack.config.cloud_region import CloudRegion
+from openstack.exceptions import ConfigException
+
+from moorage.core.errors import InputError, RefusedError, WireError
+from moorage.core.meta import JsonObject
+from moorage.openstack.identity.requests import quoted
+
+SERVICE_TYPE: Final = "delegation"
+_TIMEOUT: Final = 60
+
+
+class Cloud:
+    def __init__(self, region: CloudRegion, endpoint: str | None) -> None:
+        self._region, self._endpoint = region, endpoint
+        self._session = region.get_session()
+
+    def project_id(self) -> str:
+        if project_id := self._session.get_project_id():
+            return project_id
+        raise InputError("credentials", "not scoped to a project", "Set OS_PROJECT_NAME, or choose another --os-cloud")
+
+    def request(
+        self, method: str, *path: str, body: JsonObject | None = None, query: JsonObject | None = None
+    ) -> JsonObject:
+        """Call the delegation API. `path` are the segments after /v4."""
+        base = (self._endpoint or self._catalog_url(SERVICE_TYPE)).rstrip("/").removesuffix("/v4")
+        return self._send(method, f"{base}/v4", path, body, query)
+
+    def collect(self, collection: str, *path: str, query: JsonObject | None = None) -> list[JsonObject]:
+        """Read every page of a list."""
+        items: list[JsonObject] = []
+        while True:
+            page = self.request("GET", *path, query=query)
+            items += page[collection]
+            if not page["links"]["next"]:
+                return items
+            query = dict(parse_qsl(urlsplit(page["links"]["next"]).query))
+
+    def find_service(self, name: str) -> JsonObject:
+        services = self.collect("delegatable_services", "delegatable-services")
+        by_id = [service for service in services if service["client_id"] == name]
+        found = by_id or [service for service in services if service["display_name"] == name]
+        if len(found) != 1:
+            choices = ", ".join(f"{item['client_id']} ({item['display_name']})" for item in found or services)
+            fix = f"Choose from {choices}" if choices else "Register one with `moorage delegation client create`"
+            raise InputError(name, "matches several services" if found else "no such service", fix)
+        return found[0]
+
+    def read_keystone(self, *path: str) -> JsonObject:
+        return self._send("GET", f"{self._catalog_url('identity').rstrip('/').removesuffix('/v3')}/v3", path)
+
+    def _catalog_url(self, service_type: str) -> str:
+        region = self._region
+        try:
+            url = region.get_endpoint(service_type) or self._session.get_endpoint(
+                service_type=service_type,
+                interface=region.get_interface(service_type),
+                region_name=region.get_region_name(service_type) or None,
+            )
+        except exceptions.CatalogException:
+            url = None
+        if not url:
+            raise InputError("catalog", f"no endpoint of type {service_type}", "Register one, or pass --endpoint")
+        return url
+
+    def _send(
+        self,
+        method: str,
+        base: str,
+        path: tuple[str, ...],
+        body: JsonObject | None = None,
+        query: JsonObject | None = None,
+    ) -> JsonObject:
+        url = "/".join([base, *map(quoted, path)])
+        # A redirect would carry the token to another server.
+        response = self._session.request(url, method, json=body, params=query, redirect=False)
+        try:
+            return {} if response.status_code == 204 else dict(response.json())
+        except (TypeError, ValueError):
+            raise WireError(url, f"the response ({response.status_code}) is not JSON", "Check the endpoint") from None
+
+
+@contextmanager
+def connect(name: str | None, endpoint: str | None) -> Iterator[Cloud]:
+    """Yield a client, and translate the libraries' exceptions into ours."""
+    try:
+        region = OpenStackConfig(override_defaults={"api_timeout": _TIMEOUT}).get_one(name)
+        with region.get_session().session:
+            yield Cloud(region, endpoint)
+    except (ConfigException, exceptions.AuthPluginException, exceptions.AuthorizationFailure) as error:
+        raise InputError("credentials", str(error).rstrip("."), "Pass --os-cloud or set the OS_* variables") from None
+    except exceptions.HTTPClientError as error:
+        raise RefusedError(str(error)) from None
+    except exceptions.ClientException as error:
+        raise WireError(str(error)) from None

@@ -1,0 +1,87 @@
+"""Report Keystone's trusts and the grants that would replace them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from datetime import datetime, timedelta
+from functools import cache
+
+from keystoneauth1.exceptions import NotFound
+
+from moorage.core.errors import WireError
+from moorage.core.meta import JsonObject
+from moorage.delegation.models import utcnow
+
+from .cloud import Cloud
+
+
+def report(cloud: Cloud, services: Mapping[str, JsonObject]) -> list[JsonObject]:
+    """Describe every usable trust. `services` are delegatable services by the trustee's user ID or name."""
+
+    @cache
+    def user_name(user_id: str) -> str:
+        try:
+            return str(cloud.read_keystone("users", user_id)["user"]["name"])
+        except NotFound:
+            return user_id
+
+    listing = cloud.read_keystone("OS-TRUST", "trusts")
+    if listing.get("truncated"):
+        raise WireError("Keystone", "the list of trusts is truncated", "Unset list_limit in keystone.conf")
+    rows = []
+    for summary in listing["trusts"]:
+        with suppress(NotFound):  # expired, used up or just deleted
+            trust = cloud.read_keystone("OS-TRUST", "trusts", summary["id"])["trust"]  # the list omits the roles
+            name = user_name(trust["trustee_user_id"])
+            service = services.get(trust["trustee_user_id"]) or services.get(name)
+            rows.append(replacement(trust, service, utcnow()) | {"trustee": name})
+    return rows
+
+
+def replacement(trust: JsonObject, service: JsonObject | None, now: datetime) -> JsonObject:
+    """Return a report row. `service_grant` is the request that the trustor would send, if one can replace the trust."""
+    obstacles, notes, grant = list(_obstacles(trust, service)), list(_differences(trust)), None
+    if service and not obstacles:
+        expiry, limit = trust.get("expires_at"), service["max_grant_lifetime"]
+        if limit and (expiry is None or datetime.fromisoformat(expiry) > now + timedelta(seconds=limit)):
+            expiry = None
+            notes.append(f"the grant would expire after {limit} seconds")
+        grant = {
+            "grantee_client_id": service["client_id"],
+            "project_id": trust["project_id"],
+            "roles": [{"id": role["id"]} for role in trust["roles"]],
+            "expires_at": expiry,
+            "description": f"Replaces trust {trust['id']}",
+        }
+    return {
+        "trust_id": trust["id"],
+        "grantor_user_id": trust["trustor_user_id"],
+        "project_id": trust.get("project_id"),
+        "roles": [role["name"] for role in trust["roles"]],
+        "service": service["display_name"] if service else None,
+        "service_grant": grant,
+        "notes": obstacles + notes,
+    }
+
+
+def _obstacles(trust: JsonObject, service: JsonObject | None) -> Iterator[str]:
+    if not trust.get("project_id") or not trust["roles"]:
+        yield "a grant needs a project and a role"
+    if trust.get("redelegated_trust_id"):
+        yield "redelegated: the original user must grant directly"
+    if service is None:
+        yield "name the trustee's service with --map"
+    elif not service["service_grants"]:
+        yield "the service does not accept grants"
+    elif ceiling := service["max_role_ids"]:
+        yield from (f"the service may not hold {role['name']}" for role in trust["roles"] if role["id"] not in ceiling)
+
+
+def _differences(trust: JsonObject) -> Iterator[str]:
+    if not trust["impersonation"]:
+        yield "new resources would belong to the grantor, not the trustee"
+    if trust.get("remaining_uses") is not None:
+        yield "grants have no use counter"
+    if trust.get("redelegation_count"):
+        yield "grants cannot be redelegated"

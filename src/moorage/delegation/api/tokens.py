@@ -1,0 +1,120 @@
+"""The OAuth2 token and introspection endpoints."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import structlog
+from aiohttp import web
+
+from moorage.delegation.audit.events import Event
+from moorage.delegation.clients.authentication import (
+    AuthenticatedClient,
+    authenticate_assertion,
+    authenticate_svid,
+    check_grant_type,
+)
+from moorage.delegation.context import Context
+from moorage.delegation.errors import ApiError, invalid_client, invalid_request
+from moorage.delegation.identity.caller import Caller
+from moorage.delegation.ratelimit import Limit
+from moorage.delegation.tokens.exchange import exchange
+from moorage.delegation.tokens.redemption import redeem_as_service, redeem_as_user
+from moorage.delegation.tokens.request import (
+    ACCESS_TOKEN,
+    ExchangeRequest,
+    Form,
+    RedemptionRequest,
+    parse_token_request,
+)
+from moorage.delegation.tokens.signing import InvalidToken, IssuedToken
+from moorage.delegation.tokens.validation import validate
+from moorage.delegation.tokens.views import introspection_body
+
+from .requests import bearer_token, peer_svid, read_form, user
+from .responses import json_response
+
+_log = structlog.get_logger(__name__)
+
+
+async def issue_token(ctx: Context, request: web.Request) -> web.Response:
+    """Redeem a grant, or exchange a user's token on their behalf."""
+    form = await read_form(request)
+    parsed, domain_id = parse_token_request(form), request.match_info["domain_id"]
+    if "DPoP" in request.headers:
+        raise invalid_request("DPoP: not supported; only bearer tokens are issued")
+    service = await _authenticate_client(ctx, request, form)
+    if service is None:
+        return _token_response(await _redeem_as_user(ctx, request, parsed))
+    limit = service.client.policy.token_rate_limit
+    ctx.limiter.charge(("client", service.client.client_id), Limit(limit.burst, limit.per_minute))
+    with _audit_refusal(ctx, service.caller, parsed):
+        check_grant_type(service.client, form.required("grant_type"))
+        if isinstance(parsed, RedemptionRequest):
+            return _token_response(await redeem_as_service(ctx, service, domain_id, parsed))
+        return _token_response(await exchange(ctx, service, domain_id, parsed))
+
+
+async def introspect(ctx: Context, request: web.Request) -> web.Response:
+    """Check a token of any domain against live state (RFC 7662). The path names the calling client's domain."""
+    form = await read_form(request)
+    token = form.required("token")
+    service = await _authenticate_client(ctx, request, form)
+    if service is None:
+        raise invalid_client()
+    try:
+        return json_response(introspection_body(await validate(ctx, token, service.client.service_types)))
+    except InvalidToken as error:
+        _log.info("introspection_inactive", client_id=service.client.client_id, reason=str(error))
+        return json_response({"active": False})
+
+
+async def _authenticate_client(ctx: Context, request: web.Request, form: Form) -> AuthenticatedClient | None:
+    """Return None if the request has no SVID."""
+    spiffe_id, assertion, claimed_id = peer_svid(request), form.client_assertion(), form.optional("client_id")
+    other = "Authorization" in request.headers or "X-Auth-Token" in request.headers or form.optional("client_secret")
+    if sum(map(bool, (spiffe_id, assertion, other))) > 1:
+        raise invalid_request("use only one of a client certificate, client_assertion and an authorization header")
+    domain_id = request.match_info["domain_id"]
+    if spiffe_id:
+        return await authenticate_svid(ctx, spiffe_id, "tls_client_auth", domain_id, claimed_id)
+    return await authenticate_assertion(ctx, assertion, domain_id, claimed_id) if assertion else None
+
+
+async def _redeem_as_user(
+    ctx: Context, request: web.Request, parsed: RedemptionRequest | ExchangeRequest
+) -> IssuedToken:
+    if not (ctx.config.delegation.human_grantees and bearer_token(request) and isinstance(parsed, RedemptionRequest)):
+        raise invalid_client("present an X.509-SVID at the internal endpoint, or a JWT-SVID in client_assertion")
+    try:
+        caller = await user(ctx, request)
+    except ApiError as error:
+        raise (invalid_client() if error.status == 401 else error) from None
+    ctx.limiter.charge(("user", caller.user_id), ctx.default_limit)
+    with _audit_refusal(ctx, caller, parsed):
+        return await redeem_as_user(ctx, caller, request.match_info["domain_id"], parsed)
+
+
+@contextmanager
+def _audit_refusal(ctx: Context, caller: Caller, parsed: RedemptionRequest | ExchangeRequest) -> Iterator[None]:
+    try:
+        yield
+    except ApiError as error:
+        grant_id = parsed.grant_id if isinstance(parsed, RedemptionRequest) else None
+        actor = {name: getattr(caller, name) or None for name in ("client_id", "spiffe_id", "user_id")}
+        name = "service_grant.redeem" if grant_id else "on_behalf_of.exchange"
+        details = {"grant_id": grant_id, "actor": actor, "message": str(error)}
+        ctx.audit.enqueue(Event(name, caller, grant_id or "unknown", details), "failure", error.code)
+        raise
+
+
+def _token_response(token: IssuedToken) -> web.Response:
+    body = {
+        "access_token": token.text,
+        "token_type": "Bearer",
+        "issued_token_type": ACCESS_TOKEN,
+        "expires_in": token.claims.exp - token.claims.iat,
+        "scope": token.claims.scope,
+    }
+    return json_response(body, headers={"Pragma": "no-cache"})

@@ -1,0 +1,144 @@
+"""Append signed audit events to disk, one JSON object per line, with one fsync per batch.
+
+Each process writes its own files and starts a new one every UTC day and after any write error. A partly written line
+can therefore only be the last of its file, and old files can be archived while the service runs.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hmac
+import os
+import socket
+import uuid
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from pathlib import Path
+from typing import BinaryIO, Final
+
+import orjson
+import structlog
+
+from moorage.core.errors import InputError
+from moorage.core.meta import JsonObject
+from moorage.delegation import metrics
+from moorage.delegation.batching import Batcher
+from moorage.delegation.errors import ApiError, Unavailable
+from moorage.delegation.models import utcnow
+from moorage.delegation.store.base import Store, Transaction, transact
+from moorage.files import create_directory, sync_directory
+
+from .events import Event, Outcome, to_cadf
+
+FORMAT: Final = 1
+_MAX_QUEUED: Final = 10_000
+_log = structlog.get_logger(__name__)
+
+
+def signature(record: JsonObject, key: bytes) -> str:
+    """HMAC-SHA256 of a record without its `signature`, as compact JSON with sorted keys."""
+    return hmac.digest(key, orjson.dumps(record, option=orjson.OPT_SORT_KEYS), "sha256").hex()
+
+
+class AuditLog:
+    def __init__(self, directory: Path, key: bytes) -> None:
+        with suppress(OSError):
+            create_directory(directory, 0o700)
+        if not (directory.is_dir() and os.access(directory, os.W_OK)):
+            raise InputError("delegation.audit_directory", f"cannot write to {directory}", "Check its permissions")
+        self._directory, self._key = directory, key
+        self._observer = {"typeURI": "service/security", "id": str(uuid.uuid4()), "name": socket.gethostname()}
+        self._batcher = Batcher(self._flush)
+        self._queued = 0
+        self._file: BinaryIO | None = None
+        self._segment = ""
+        self._sequence = 0
+
+    async def record(self, event: Event, outcome: Outcome = "success") -> None:
+        """Return once the event is on disk, or raise Unavailable."""
+        written = self.enqueue(event, outcome)
+        if written is None or not await written:
+            raise Unavailable("the audit log", f"cannot write to {self._directory}")
+
+    def enqueue(self, event: Event, outcome: Outcome = "success", reason: str = "") -> asyncio.Future[bool] | None:
+        """Write an event in the background. A failure is counted, not raised."""
+        if self._queued >= _MAX_QUEUED:
+            metrics.AUDIT_EVENTS_LOST.inc()
+            return None
+        self._queued += 1
+        return self._batcher.submit(to_cadf(event, outcome, reason, self._observer))
+
+    async def transact(self, store: Store, prepare: Callable[[Transaction], Awaitable[Event | None]]) -> bool:
+        """Commit a change only after a `pending` event for it is on disk, then record its outcome.
+
+        `prepare` returns None if there is nothing to change. The result says whether something changed.
+        """
+        pending: Event | None = None
+
+        async def announce(transaction: Transaction) -> Event | None:
+            nonlocal pending
+            event = await prepare(transaction)
+            if event is not None and event != pending:
+                await self.record(event, "pending")
+                pending = event
+            return event
+
+        try:
+            committed = await transact(store, announce)
+        except ApiError as error:
+            if pending is not None:
+                self.enqueue(pending, "unknown" if isinstance(error, Unavailable) else "failure", error.code)
+            raise
+        if pending is not None:
+            with suppress(Unavailable):  # the change cannot be undone, and the pending event is its trace
+                await self.record(pending, "success" if committed else "failure")
+        return committed is not None
+
+    async def close(self) -> None:
+        await self._batcher.drain()
+        self._close_file()
+
+    async def _flush(self, records: list[JsonObject]) -> list[bool]:
+        try:
+            await asyncio.to_thread(self._append, records)
+        except OSError as error:
+            self._close_file()
+            metrics.AUDIT_EVENTS_LOST.inc(len(records))
+            _log.error("audit_write_failed", error=str(error), events=len(records))
+            return [False] * len(records)
+        finally:
+            self._queued -= len(records)
+        return [True] * len(records)
+
+    def _append(self, records: list[JsonObject]) -> None:
+        file = self._current_file()
+        for record in records:
+            self._sequence += 1
+            record.update(format=FORMAT, segment=self._segment, seq=self._sequence)
+            record["signature"] = signature(record, self._key)
+        file.write(b"".join(orjson.dumps(record, option=orjson.OPT_APPEND_NEWLINE) for record in records))
+        file.flush()
+        os.fdatasync(file.fileno())
+
+    def _current_file(self) -> BinaryIO:
+        today = utcnow().date().isoformat()
+        if self._file is None or not self._segment.startswith(today) or os.fstat(self._file.fileno()).st_nlink == 0:
+            self._close_file()
+            self._segment, self._sequence = f"{today}-{uuid.uuid4().hex[:12]}", 0
+            self._file = os.fdopen(os.open(self._path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "wb")
+            sync_directory(self._directory)
+        return self._file
+
+    @property
+    def _path(self) -> Path:
+        return self._directory / f"{self._segment}.jsonl"
+
+    def _close_file(self) -> None:
+        file, self._file = self._file, None
+        if file is None:
+            return
+        with suppress(OSError):
+            file.close()
+        with suppress(OSError):
+            if self._path.stat().st_size == 0:  # a full disk would otherwise leave one empty file per request
+                self._path.unlink()

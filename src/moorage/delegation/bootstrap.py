@@ -1,0 +1,66 @@
+"""Set up a directory for the service: configuration, master key, store and, for trials, a local CA."""
+
+from __future__ import annotations
+
+import configparser
+import io
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Final
+from urllib.parse import urlsplit
+
+from moorage.core.errors import InputError
+from moorage.files import create_directory, write_atomic
+
+from .config import Config, load_config
+from .master_key import MasterKey, generate_master_key
+from .spiffe.dev import DevAuthority
+from .store.opening import open_store
+
+CONFIG_NAME: Final = "delegation.conf"
+DEV_DIRECTORY: Final = "dev"
+DEV_SERVICES: Final = ("heat", "glance")
+
+
+def write_config(directory: Path, options: Mapping[str, Mapping[str, object]], *, dev: bool) -> Config:
+    """Write and validate a new configuration. Options that are None are left out, and existing keys are kept."""
+    create_directory(directory, 0o700)
+    if not (directory / "master.key").exists():
+        write_atomic(directory / "master.key", generate_master_key())
+    parser = configparser.ConfigParser(interpolation=None)
+    for section, values in options.items():
+        parser[section] = {name: str(value) for name, value in values.items() if value is not None}
+    parser.read_dict({"storage": {"master_key_file": "master.key"}})
+    if dev:
+        _add_dev_authority(directory / DEV_DIRECTORY, parser)
+    text = io.StringIO()
+    parser.write(text)
+    path = directory / CONFIG_NAME
+    write_atomic(path, text.getvalue().encode())
+    try:
+        return load_config(path)
+    except InputError:
+        path.unlink()  # so that the command can be repeated with corrected options
+        raise
+
+
+async def create_store(config: Config) -> None:
+    """Create the store unless it exists, and tie it to the master key."""
+    master_key = MasterKey(config.storage.master_key_file)
+    store = await open_store(config.storage, create=True)
+    try:
+        await master_key.bind(store)
+    finally:
+        await store.close()
+
+
+def _add_dev_authority(directory: Path, parser: configparser.ConfigParser) -> None:
+    trust_domain = parser["spiffe"]["trust_domain"]
+    exists = (directory / "bundle.json").exists()
+    authority = DevAuthority.load(directory) if exists else DevAuthority.create(directory, trust_domain)
+    hosts = {"localhost", "127.0.0.1", urlsplit(parser["oauth2"]["internal_endpoint"]).hostname or "localhost"}
+    authority.x509_svid(f"spiffe://{trust_domain}/service/delegation", directory / "server", hosts=sorted(hosts))
+    for name in DEV_SERVICES:
+        authority.x509_svid(f"spiffe://{trust_domain}/service/{name}", directory / name)
+    certificate = {"cert_file": f"{DEV_DIRECTORY}/server.pem", "key_file": f"{DEV_DIRECTORY}/server.key"}
+    parser.read_dict({"spiffe": {"bundle_file": f"{DEV_DIRECTORY}/bundle.json"}, "interface_internal": certificate})

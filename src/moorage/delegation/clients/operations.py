@@ -1,0 +1,126 @@
+"""Create, read, update and delete clients."""
+
+from __future__ import annotations
+
+import uuid
+from collections.abc import Iterable
+
+from moorage.delegation.audit.events import Event
+from moorage.delegation.context import Context
+from moorage.delegation.errors import not_found
+from moorage.delegation.grants.lifecycle import disable_client_grants
+from moorage.delegation.identity.caller import Caller
+from moorage.delegation.models import utcnow
+from moorage.delegation.spiffe.ids import parse_pattern
+from moorage.delegation.store.base import Transaction
+
+from . import rules
+from .models import Client, ClientCreate, ClientUpdate, DelegatableService
+
+
+async def create_client(ctx: Context, caller: Caller, domain_id: str, request: ClientCreate) -> Client:
+    await ctx.policy.enforce("oauth2_client:create", caller, {"domain_id": domain_id})
+    if await ctx.keystone.domain(domain_id) is None:
+        raise not_found("domain")
+    now = utcnow()
+    blank = Client(
+        client_id=str(uuid.uuid4()),
+        provider_id=request.provider_id,
+        domain_id=domain_id,
+        token_endpoint_auth_method=request.token_endpoint_auth_method,
+        created_at=now,
+        updated_at=now,
+    )
+    client = rules.apply_update(blank, request, await _requested_ceiling(ctx, domain_id, request))
+    rules.check_client(client, None, ctx.config)
+
+    async def prepare(transaction: Transaction) -> Event:
+        rules.check_conflicts(client, await ctx.clients.all_for_update(transaction))
+        await ctx.keys.ensure(domain_id)
+        ctx.clients.save(transaction, client)
+        return _event("oauth2_client.create", caller, None, client)
+
+    await ctx.audit.transact(ctx.store, prepare)
+    return client
+
+
+async def update_client(ctx: Context, caller: Caller, domain_id: str, name: str, request: ClientUpdate) -> Client:
+    await ctx.policy.enforce("oauth2_client:update", caller, {"domain_id": domain_id})
+    ceiling = await _requested_ceiling(ctx, domain_id, request)
+
+    async def prepare(transaction: Transaction) -> Event | None:
+        registered = await ctx.clients.all_for_update(transaction)
+        old = _find(registered, domain_id, name)
+        new = rules.apply_update(old, request, ceiling)
+        if new.to_bytes() == old.to_bytes():
+            return None
+        new = new.model_copy(update={"updated_at": utcnow()})
+        rules.check_client(new, old, ctx.config)
+        rules.check_conflicts(new, registered)
+        ctx.clients.save(transaction, new)
+        return _event("oauth2_client.delegation.update", caller, old, new)
+
+    await ctx.audit.transact(ctx.store, prepare)
+    return _find(await ctx.clients.all(), domain_id, name)
+
+
+async def delete_client(ctx: Context, caller: Caller, domain_id: str, name: str) -> None:
+    """Delete a client. That alone makes its grants unusable; marking them is for the users' information."""
+    await ctx.policy.enforce("oauth2_client:delete", caller, {"domain_id": domain_id})
+    client_id = ""
+
+    async def prepare(transaction: Transaction) -> Event:
+        nonlocal client_id
+        old = _find(await ctx.clients.all_for_update(transaction), domain_id, name)
+        new = old.model_copy(update={"enabled": False, "deleted_at": utcnow()})
+        client_id = old.client_id
+        ctx.clients.save(transaction, new)
+        ctx.grants.schedule_client_cleanup(transaction, client_id)
+        return _event("oauth2_client.delete", caller, old, new)
+
+    await ctx.audit.transact(ctx.store, prepare)
+    await disable_client_grants(ctx, client_id, limit=100)  # maintenance does the rest
+
+
+async def show_client(ctx: Context, caller: Caller, domain_id: str, name: str) -> Client:
+    await ctx.policy.enforce("oauth2_client:show", caller, {"domain_id": domain_id})
+    return _find(await ctx.clients.all(), domain_id, name)
+
+
+async def list_clients(ctx: Context, caller: Caller, domain_id: str) -> list[Client]:
+    await ctx.policy.enforce("oauth2_client:list", caller, {"domain_id": domain_id})
+    return [client for client in await ctx.clients.all() if client.domain_id == domain_id]
+
+
+async def list_delegatable_services(ctx: Context, caller: Caller) -> list[DelegatableService]:
+    await ctx.policy.enforce("delegatable_service:list", caller, {})
+    services = [
+        DelegatableService(client_id=client.client_id, **client.policy.model_dump(exclude={"token_rate_limit"}))
+        for client in await ctx.clients.all()
+        if client.delegation and client.serves(caller.user_domain_id)
+    ]
+    return sorted(services, key=lambda service: (service.display_name, service.client_id))
+
+
+async def _requested_ceiling(ctx: Context, domain_id: str, request: ClientUpdate) -> tuple[str, ...] | None:
+    update = request.delegation
+    if update is None or not update.model_fields_set & {"max_role_ids", "max_roles"}:
+        return None
+    roles = await ctx.keystone.roles() + await ctx.keystone.roles(domain_id)
+    return rules.resolve_ceiling(update, roles, await ctx.keystone.implied_roles.refresh())
+
+
+def _find(clients: Iterable[Client], domain_id: str, name: str) -> Client:
+    for client in clients:
+        if (client.domain_id, client.provider_id) == (domain_id, name):
+            return client
+    raise not_found("client")
+
+
+def _event(name: str, caller: Caller, old: Client | None, new: Client) -> Event:
+    details = {
+        "old": old.model_dump(mode="json") if old else None,
+        "new": new.model_dump(mode="json"),
+        "trust_domain_wildcard": any(parse_pattern(text).segments == ("*",) for text in new.spiffe_ids),
+    }
+    return Event(name, caller, new.client_id, details)

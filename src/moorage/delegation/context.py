@@ -1,0 +1,86 @@
+"""The dependencies that operations use, and their start-up."""
+
+from __future__ import annotations
+
+import ssl
+from collections.abc import AsyncIterator
+from contextlib import AsyncExitStack, asynccontextmanager
+from dataclasses import dataclass, field
+
+import aiohttp
+
+from moorage.net.calls import Calls
+
+from .audit.log import AuditLog
+from .clients.repository import ClientRepository
+from .config import Config
+from .grants.repository import GrantRepository
+from .identity.account import create_client, tls_context
+from .identity.keystone import Keystone
+from .master_key import MasterKey
+from .policy.engines import OpaPolicy, OsloPolicy, Policy
+from .ratelimit import Limit, RateLimiter
+from .spiffe.bundles import TrustBundles
+from .store.base import Store
+from .store.opening import open_store
+from .tokens.keys import KeyRepository
+
+
+@dataclass(frozen=True, slots=True)
+class Context:
+    config: Config
+    store: Store
+    master_key: MasterKey
+    clients: ClientRepository
+    grants: GrantRepository
+    keys: KeyRepository
+    audit: AuditLog
+    policy: Policy
+    bundles: TrustBundles
+    keystone: Keystone
+    http: aiohttp.ClientSession
+    keystone_tls: ssl.SSLContext | None
+    restored_at: int
+    """When the store was restored from a backup, which lacks the record of JWT-SVIDs used after it was taken."""
+    limiter: RateLimiter = field(default_factory=RateLimiter)
+
+    @property
+    def default_limit(self) -> Limit:
+        options = self.config.oauth2
+        return Limit(options.token_rate_limit_burst_size, options.token_rate_limit_replenish_per_minute)
+
+
+@asynccontextmanager
+async def open_context(config: Config) -> AsyncIterator[Context]:
+    async with AsyncExitStack() as stack:
+        master_key = MasterKey(config.storage.master_key_file)
+        identity = create_client(config.keystone, await stack.enter_async_context(Calls()))
+        timeout = aiohttp.ClientTimeout(total=config.keystone.timeout)
+        http = await stack.enter_async_context(
+            aiohttp.ClientSession(timeout=timeout, cookie_jar=aiohttp.DummyCookieJar())
+        )
+        policy = OpaPolicy(config.policy.opa_url, http) if config.policy.opa_url else OsloPolicy(config.policy.file)
+        store = await open_store(config.storage)
+        stack.push_async_callback(store.close)
+        await master_key.bind(store)
+        (restored,) = await store.get("meta/restored_at")
+        audit = AuditLog(config.delegation.audit_directory, master_key.audit_key)
+        stack.push_async_callback(audit.close)
+        bundles = TrustBundles(config.spiffe)
+        stack.push_async_callback(bundles.close)
+        await bundles.refresh()
+        yield Context(
+            config=config,
+            store=store,
+            master_key=master_key,
+            clients=ClientRepository(store),
+            grants=GrantRepository(store),
+            keys=KeyRepository(store, master_key),
+            audit=audit,
+            policy=policy,
+            bundles=bundles,
+            keystone=Keystone(identity, config.keystone.timeout),
+            http=http,
+            keystone_tls=tls_context(config.keystone),
+            restored_at=int(restored.value) if restored else 0,
+        )

@@ -1,0 +1,134 @@
+"""Create a grant: check the grantor, the grantee, the roles and the quotas."""
+
+from __future__ import annotations
+
+import hashlib
+import time
+import uuid
+from datetime import datetime, timedelta
+from typing import Final
+
+from moorage.delegation.audit.events import Event
+from moorage.delegation.clients.models import SERVICE_GRANT, DelegationPolicy
+from moorage.delegation.context import Context
+from moorage.delegation.errors import ApiError, forbidden, invalid_request
+from moorage.delegation.identity.caller import Caller
+from moorage.delegation.models import utcnow
+from moorage.delegation.store.base import Transaction
+
+from . import rules
+from .lifecycle import disable_expired
+from .models import ClientGrantee, CreatedVia, Grant, GrantCreate, Target, UserGrantee
+from .repository import enabled_counter, project_counter
+
+_IDEMPOTENCY_SECONDS: Final = 86400
+
+
+class QuotaExceeded(ApiError):
+    def __init__(self, limit: int, what: str) -> None:
+        super().__init__(429, "quota_exceeded", f"the limit of {limit} {what} is reached; delete unused ones")
+
+
+async def create_grant(ctx: Context, caller: Caller, request: GrantCreate, idempotency_key: str = "") -> Grant:
+    rules.check_not_delegated(caller, ctx.config.delegation)
+    rules.check_target(caller, request.project_id, ctx.config.delegation)
+    grantee, policy = await _find_grantee(ctx, caller, request)
+    now = utcnow()
+    grant = Grant(
+        id=uuid.uuid4().hex,
+        domain_id=caller.user_domain_id,
+        grantor_user_id=caller.user_id,
+        grantee=grantee,
+        target=Target(project_id=caller.project_id),
+        project_domain_id=caller.project_domain_id,
+        expires_at=rules.choose_expiry(request.expires_at, await _expiry_limits(ctx, caller, policy, now), now),
+        roles=rules.choose_roles(request.roles, caller, await ctx.keystone.access(caller.subject), policy.max_role_ids),
+        description=request.description,
+        created_at=now,
+        created_via=CreatedVia(auth_method=caller.auth_type.value, app_cred_id=caller.app_cred_id or None),
+    )
+    await ctx.policy.enforce("service_grant:create", caller, grant.attributes())
+    await ctx.keys.ensure(grant.domain_id)
+    earlier: Grant | None = None
+
+    async def prepare(transaction: Transaction) -> Event | None:
+        nonlocal earlier
+        if idempotency_key and (earlier := await _claim_key(ctx, transaction, idempotency_key, request, grant)):
+            return None
+        _check_quotas(ctx, grant, policy, await ctx.grants.replace(transaction, None, grant))
+        return Event("service_grant.create", caller, grant.id, grant.audit_details())
+
+    async def commit() -> None:
+        async with ctx.grants.project_lock(grant):
+            await ctx.audit.transact(ctx.store, prepare)
+
+    try:
+        await commit()
+    except QuotaExceeded:
+        await disable_expired(ctx)  # grants that expired since the last sweep are still counted
+        await commit()
+    return earlier or grant
+
+
+async def _find_grantee(
+    ctx: Context, caller: Caller, request: GrantCreate
+) -> tuple[ClientGrantee | UserGrantee, DelegationPolicy]:
+    if request.grantee_user_id:
+        return await _find_user(ctx, caller, request.grantee_user_id), DelegationPolicy()
+    client = await ctx.clients.get(request.grantee_client_id or "")
+    if client is None or not (client.serves(caller.user_domain_id) and client.may_use(SERVICE_GRANT)):
+        message = "grantee_client_id: no such service accepts grants; choose one from /v4/delegatable-services"
+        raise ApiError(404, "not_found", message)
+    return ClientGrantee(client_id=client.client_id, client_domain_id=client.domain_id), client.policy
+
+
+async def _find_user(ctx: Context, caller: Caller, user_id: str) -> UserGrantee:
+    options = ctx.config.delegation
+    if not options.human_grantees:
+        raise invalid_request("grantee_user_id: grants to users are turned off in this cloud (human_grantees)")
+    user = await ctx.keystone.user(user_id)
+    visible = user and user.enabled and (user.domain_id == caller.user_domain_id or options.cross_domain_human_grantees)
+    if user is None or not visible or user.id == caller.user_id:
+        raise invalid_request("grantee_user_id: must be the ID of another enabled user that you may delegate to")
+    return UserGrantee(user_id=user.id)
+
+
+async def _expiry_limits(ctx: Context, caller: Caller, policy: DelegationPolicy, now: datetime) -> dict[str, datetime]:
+    limits = {}
+    if policy.max_grant_lifetime:
+        limits["the service's max_grant_lifetime"] = now + timedelta(seconds=policy.max_grant_lifetime)
+    if caller.app_cred_id:
+        credential = await ctx.keystone.application_credential(caller.user_id, caller.app_cred_id)
+        if credential is None or credential.project_id != caller.project_id:
+            raise forbidden("the application credential is not valid for this project", "delegated_chain")
+        if credential.expires_at:
+            limits["the application credential's expiry"] = credential.expires_at.replace(microsecond=0)
+    return limits
+
+
+def _check_quotas(ctx: Context, grant: Grant, policy: DelegationPolicy, counts: dict[str, int]) -> None:
+    options = ctx.config.delegation
+    if counts[project_counter(grant)] > options.max_grants_per_project:
+        raise QuotaExceeded(options.max_grants_per_project, "stored grants per project")
+    enabled = counts[enabled_counter(grant)]
+    if grant.grantee_user_id and enabled > options.max_user_grants_per_grantor:
+        raise QuotaExceeded(options.max_user_grants_per_grantor, "grants to other users")
+    if policy.max_grants_per_project and enabled > policy.max_grants_per_project:
+        raise QuotaExceeded(policy.max_grants_per_project, "grants per project for this service")
+
+
+async def _claim_key(
+    ctx: Context, transaction: Transaction, idempotency_key: str, request: GrantCreate, grant: Grant
+) -> Grant | None:
+    """Reserve an idempotency key for `grant`, or return the grant that an earlier request with it created."""
+    key = f"idempotency/{grant.grantor_user_id}/{hashlib.sha256(idempotency_key.encode()).hexdigest()}"
+    digest = hashlib.sha256(request.to_bytes() + grant.created_via.to_bytes()).hexdigest()
+    (entry,) = await ctx.store.get(key)
+    if entry is None:
+        transaction.expect(key, None)
+        transaction.put(key, f"{digest} {grant.id}".encode(), keep_until=time.time() + _IDEMPOTENCY_SECONDS)
+        return None
+    earlier_digest, earlier_id = entry.value.decode().split()
+    if earlier_digest == digest and (earlier := await ctx.grants.get(earlier_id)):
+        return earlier
+    raise ApiError(409, "conflict", "Idempotency-Key: used for another request or a deleted grant; use a new key")

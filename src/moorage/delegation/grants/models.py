@@ -1,0 +1,133 @@
+"""The service grant resource and its requests."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Annotated, Literal, Self, TypeAlias
+
+from pydantic import AwareDatetime, Field, computed_field, model_validator
+
+from moorage.core.meta import JsonObject
+from moorage.delegation.identity.models import Named, UserOnProject
+from moorage.delegation.models import Description, Id, Name, PageQuery, Record, RequestBody, RoleReference
+
+DisabledReason: TypeAlias = Literal["role_lost", "grantor_disabled", "grantee_removed", "revoked", "expired"]
+
+
+class ClientGrantee(Record):
+    type: Literal["client"] = "client"
+    client_id: str
+    client_domain_id: str
+
+
+class UserGrantee(Record):
+    type: Literal["user"] = "user"
+    user_id: str
+
+
+class Target(Record):
+    type: Literal["project"] = "project"
+    project_id: str
+
+
+class CreatedVia(Record):
+    auth_method: str
+    app_cred_id: str | None = None
+
+
+class Grant(Record):
+    id: str
+    domain_id: str
+    """The grantor's domain, at whose token endpoint the grant is redeemed."""
+    grantor_user_id: str
+    grantee: Annotated[ClientGrantee | UserGrantee, Field(discriminator="type")]
+    target: Target
+    project_domain_id: str
+    roles: tuple[Named, ...]
+    expires_at: datetime | None
+    description: str | None
+    created_at: datetime
+    created_via: CreatedVia
+    enabled: bool = True
+    """Best known state: a lost role may not be noticed until the next redemption. Never returns to true."""
+    disabled_reason: DisabledReason | None = None
+    disabled_at: datetime | None = None
+    last_redeemed_at: datetime | None = None
+    """Updated at most every five minutes."""
+    version: int = 1
+
+    @computed_field  # type: ignore[prop-decorator]
+    @property
+    def role_ids(self) -> list[str]:
+        return [role.id for role in self.roles]
+
+    @property
+    def subject(self) -> UserOnProject:
+        return UserOnProject(self.grantor_user_id, self.domain_id, self.target.project_id, self.project_domain_id)
+
+    @property
+    def grantee_client_id(self) -> str | None:
+        return self.grantee.client_id if isinstance(self.grantee, ClientGrantee) else None
+
+    @property
+    def grantee_user_id(self) -> str | None:
+        return self.grantee.user_id if isinstance(self.grantee, UserGrantee) else None
+
+    def attributes(self) -> JsonObject:
+        """The values that policy rules and list filters compare."""
+        return {
+            "grantor_user_id": self.grantor_user_id,
+            "grantee_client_id": self.grantee_client_id,
+            "grantee_user_id": self.grantee_user_id,
+            "project_id": self.target.project_id,
+            "domain_id": self.domain_id,
+            "project_domain_id": self.project_domain_id,
+            "enabled": self.enabled,
+        }
+
+    def audit_details(self, spiffe_id: str = "") -> JsonObject:
+        return {
+            "grant_id": self.id,
+            "grantor_user_id": self.grantor_user_id,
+            "actor": {
+                "client_id": self.grantee_client_id,
+                "spiffe_id": spiffe_id or None,
+                "user_id": self.grantee_user_id,
+            },
+            "delegated_project_id": self.target.project_id,
+            "roles": [role.name for role in self.roles],
+        }
+
+
+class GrantCreate(RequestBody):
+    project_id: Id
+    """Must be the project that the caller's token is scoped to."""
+    grantee_client_id: Id | None = None
+    grantee_user_id: Name | None = None
+    roles: Annotated[tuple[RoleReference, ...], Field(min_length=1, max_length=100)] | None = None
+    """Defaults to all of the caller's roles that the service may hold."""
+    expires_at: AwareDatetime | None = None
+    """Defaults to the latest time allowed, or never."""
+    description: Description | None = None
+
+    @model_validator(mode="after")
+    def _check(self) -> Self:
+        if (self.grantee_client_id is None) == (self.grantee_user_id is None):
+            raise ValueError("set exactly one of grantee_client_id and grantee_user_id")
+        if self.expires_at and self.expires_at.year > 9000:
+            raise ValueError("expires_at must be before the year 9001; leave it out for no expiry")
+        return self
+
+
+class GrantCreateBody(RequestBody):
+    service_grant: GrantCreate
+
+
+class GrantQuery(PageQuery):
+    grantor_user_id: Name | None = None
+    project_id: Id | None = None
+    grantee_client_id: Id | None = None
+    domain_id: Id | None = None
+    enabled: bool | None = None
+    role: Literal["grantee"] | None = None
+    """List the grants that other users gave to the caller."""

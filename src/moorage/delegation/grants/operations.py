@@ -1,0 +1,99 @@
+"""Show, list and delete grants. A grant that the caller may not see looks like one that does not exist."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from moorage.core.meta import JsonObject
+from moorage.delegation.audit.events import Event
+from moorage.delegation.context import Context
+from moorage.delegation.errors import ApiError, forbidden, not_found
+from moorage.delegation.identity.caller import FIRST_PARTY, AuthType, Caller
+from moorage.delegation.store.base import Transaction
+
+from .models import Grant, GrantQuery
+from .repository import ALL_GRANTS, index
+from .rules import is_within_boundary
+
+_MAX_EXAMINED: Final = 2000
+"""Grants examined per list request. A sparse filter gets a short page and a next link."""
+_INDEXED_FILTERS: Final = ("grantor_user_id", "project_id", "grantee_client_id", "domain_id")
+
+
+async def show_grant(ctx: Context, caller: Caller, grant_id: str) -> Grant:
+    grant = await ctx.grants.get(grant_id)
+    if grant is None and caller.is_resolver and await ctx.grants.was_deleted(grant_id):
+        raise ApiError(410, "revoked", "the grant was deleted")
+    return await _require_visible(ctx, caller, grant)
+
+
+async def delete_grant(ctx: Context, caller: Caller, grant_id: str) -> None:
+    grant = await _require_visible(ctx, caller, await ctx.grants.get(grant_id))
+    if caller.auth_type not in (*FIRST_PARTY, AuthType.SVID):
+        raise forbidden("a delegated token cannot delete grants; use the SVID or log in as the user", "delegated_chain")
+    await ctx.policy.enforce("service_grant:delete", caller, grant.attributes())
+
+    async def prepare(transaction: Transaction) -> Event:
+        current = await ctx.grants.get(grant_id, transaction)
+        if current is None:
+            raise not_found("service grant")
+        await ctx.grants.replace(transaction, current, None)
+        return Event("service_grant.revoke", caller, grant_id, grant.audit_details(caller.spiffe_id))
+
+    async with ctx.grants.project_lock(grant):
+        await ctx.audit.transact(ctx.store, prepare)
+
+
+async def list_grants(ctx: Context, caller: Caller, query: GrantQuery) -> tuple[list[Grant], str | None]:
+    """Return a page in scan order, and the marker from which to continue if there may be more."""
+    filters = query.model_dump(include={*_INDEXED_FILTERS, "enabled"}, exclude_none=True)
+    prefixes = await _listable_indexes(ctx, caller, query, filters)
+    found: list[Grant] = []
+    marker, batch = query.marker or "", max(query.limit + 1, 50)
+    for _ in range(0, _MAX_EXAMINED, batch):
+        ids = await ctx.grants.ids(prefixes, after=marker, limit=batch, reverse=query.page_reverse)
+        for grant in await ctx.grants.get_many(ids):
+            if filters.items() <= grant.attributes().items() and await _is_visible(ctx, caller, grant):
+                if len(found) == query.limit:
+                    return found, found[-1].id
+                found.append(grant)
+        if len(ids) < batch:
+            return found, None
+        marker = ids[-1]
+    return found, marker
+
+
+async def _listable_indexes(ctx: Context, caller: Caller, query: GrantQuery, filters: JsonObject) -> list[str]:
+    """Choose the indexes to scan, so that other users' grants are not even read."""
+    if caller.auth_type is AuthType.SVID:
+        raise forbidden("a service cannot list grants; request them by ID")
+    if query.role == "grantee":
+        collections = {"grantee_user_id": caller.user_id}
+    elif await ctx.policy.allows("service_grant:list", caller, {}):
+        return [next((index(name, filters[name]) for name in _INDEXED_FILTERS if name in filters), ALL_GRANTS)]
+    else:
+        collections = {
+            "grantor_user_id": caller.user_id,
+            "project_id": caller.project_id,
+            "domain_id": caller.domain_id,
+        }
+    prefixes = [
+        index(name, value)
+        for name, value in collections.items()
+        if value and await ctx.policy.allows("service_grant:list", caller, {name: value})
+    ]
+    if not prefixes:
+        raise forbidden("policy does not allow service_grant:list")
+    return prefixes
+
+
+async def _is_visible(ctx: Context, caller: Caller, grant: Grant | None) -> bool:
+    # The policy is asked about a missing grant too, so that neither its latency nor its failure reveals which exist.
+    allowed = await ctx.policy.allows("service_grant:show", caller, grant.attributes() if grant else {})
+    return allowed and grant is not None and is_within_boundary(caller, grant)
+
+
+async def _require_visible(ctx: Context, caller: Caller, grant: Grant | None) -> Grant:
+    if await _is_visible(ctx, caller, grant) and grant is not None:
+        return grant
+    raise not_found("service grant")

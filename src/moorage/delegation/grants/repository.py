@@ -1,0 +1,146 @@
+"""Store grants. A record, its indexes and its quota counters always change in one transaction.
+
+grant/{id}                          the record
+grant-by/{attribute}/{value}/{id}   indexes for lists and lifecycle hooks
+grant-expires/{time}/{id}           enabled grants by expiry
+grant-disabled/{time}/{id}          disabled grants by age
+grant-count/...                     quota counters
+grant-deleted/{id}                  kept while tokens of a deleted grant may still be valid
+grant-cleanup/{client id}           deleted clients whose grants are not all marked yet
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import AsyncIterator, Sequence
+from datetime import datetime
+from typing import Final, Literal
+from urllib.parse import quote
+from weakref import WeakValueDictionary
+
+from moorage.delegation.config import MAX_CLOCK_SKEW, MAX_TOKEN_LIFETIME
+from moorage.delegation.store.base import Store, Transaction, iterate
+
+from .models import Grant
+
+ALL_GRANTS: Final = "grant/"
+_CLEANUP: Final = "grant-cleanup/"
+
+
+def index(attribute: str, value: str) -> str:
+    """The key prefix of the grants with this value. `domain_id` covers the grantor's and the project's domain."""
+    return f"grant-by/{attribute}/{quote(value, safe='')}/"
+
+
+def project_counter(grant: Grant) -> str:
+    return f"grant-count/project/{grant.target.project_id}"
+
+
+def enabled_counter(grant: Grant) -> str:
+    if grant.grantee_client_id:
+        return f"grant-count/client/{grant.grantee_client_id}/{grant.target.project_id}"
+    return f"grant-count/grantor/{grant.grantor_user_id}"
+
+
+def _counters(grant: Grant | None) -> set[str]:
+    if grant is None:
+        return set()
+    return {project_counter(grant), enabled_counter(grant)} if grant.enabled else {project_counter(grant)}
+
+
+def _index_keys(grant: Grant | None) -> set[str]:
+    if grant is None:
+        return set()
+    values = grant.attributes()
+    indexed = ("grantor_user_id", "grantee_client_id", "grantee_user_id", "project_id", "domain_id")
+    prefixes = {index(name, values[name]) for name in indexed if values[name]}
+    prefixes.add(index("domain_id", grant.project_domain_id))
+    if grant.disabled_at:
+        prefixes.add(f"grant-disabled/{int(grant.disabled_at.timestamp()):012}/")
+    elif grant.expires_at:
+        prefixes.add(f"grant-expires/{int(grant.expires_at.timestamp()):012}/")
+    return {prefix + grant.id for prefix in prefixes}
+
+
+class GrantRepository:
+    def __init__(self, store: Store) -> None:
+        self._store = store
+        self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
+
+    def project_lock(self, grant: Grant) -> asyncio.Lock:
+        """Queue this node's writes to one project, which would otherwise keep conflicting on its counters."""
+        return self._locks.setdefault(grant.target.project_id, asyncio.Lock())
+
+    async def get(self, grant_id: str, transaction: Transaction | None = None) -> Grant | None:
+        """Read a grant. With a transaction, a concurrent change makes that transaction fail."""
+        (entry,) = await self._store.get(ALL_GRANTS + grant_id)
+        if transaction is not None:
+            transaction.expect(ALL_GRANTS + grant_id, entry)
+        return Grant.model_validate_json(entry.value) if entry else None
+
+    async def get_many(self, ids: Sequence[str]) -> list[Grant]:
+        entries = await self._store.get(*(ALL_GRANTS + id for id in ids))
+        return [Grant.model_validate_json(entry.value) for entry in entries if entry]
+
+    async def was_deleted(self, grant_id: str) -> bool:
+        return any(await self._store.get(f"grant-deleted/{grant_id}"))
+
+    async def ids(self, prefixes: Sequence[str], *, after: str, limit: int, reverse: bool) -> list[str]:
+        """Return one page of the union of several indexes."""
+        found: set[str] = set()
+        for prefix in prefixes:
+            entries = await self._store.scan(prefix, after=after, limit=limit, reverse=reverse)
+            found.update(entry.key.removeprefix(prefix) for entry in entries)
+        return sorted(found, reverse=reverse)[:limit]
+
+    async def each(self, prefix: str) -> AsyncIterator[Grant]:
+        async for entry in iterate(self._store, prefix):
+            if grant := await self.get(entry.key.removeprefix(prefix)):
+                yield grant
+
+    async def due(self, timeline: Literal["expires", "disabled"], until: datetime) -> AsyncIterator[Grant]:
+        async for entry in iterate(self._store, f"grant-{timeline}/"):
+            _, moment, grant_id = entry.key.split("/")
+            if int(moment) > until.timestamp():
+                return
+            if grant := await self.get(grant_id):
+                yield grant
+
+    async def replace(self, transaction: Transaction, old: Grant | None, new: Grant | None) -> dict[str, int]:
+        """Add a creation, update or deletion to a transaction. Return the new values of the changed counters."""
+        if new is not None:
+            transaction.put(ALL_GRANTS + new.id, new.to_bytes())
+        elif old is not None:
+            transaction.delete(ALL_GRANTS + old.id)
+            transaction.put(f"grant-deleted/{old.id}", keep_until=time.time() + MAX_TOKEN_LIFETIME + MAX_CLOCK_SKEW)
+        old_keys, new_keys = _index_keys(old), _index_keys(new)
+        for key in old_keys - new_keys:
+            transaction.delete(key)
+        for key in new_keys - old_keys:
+            transaction.put(key)
+        changed, counts = sorted(_counters(old) ^ _counters(new)), {}
+        for key, entry in zip(changed, await self._store.get(*changed), strict=True):
+            counts[key] = (int(entry.value) if entry else 0) + (1 if key in _counters(new) else -1)
+            transaction.expect(key, entry)
+            if counts[key]:
+                transaction.put(key, b"%d" % counts[key])
+            else:
+                transaction.delete(key)
+        return counts
+
+    async def record_redemption(self, grant_id: str, now: datetime) -> None:
+        """Update `last_redeemed_at`, unless another write gets there first."""
+        transaction = Transaction()
+        if grant := await self.get(grant_id, transaction):
+            transaction.put(ALL_GRANTS + grant_id, grant.model_copy(update={"last_redeemed_at": now}).to_bytes())
+            await self._store.commit(transaction)
+
+    def schedule_client_cleanup(self, transaction: Transaction, client_id: str) -> None:
+        transaction.put(_CLEANUP + client_id)
+
+    async def pending_client_cleanups(self) -> list[str]:
+        return [entry.key.removeprefix(_CLEANUP) async for entry in iterate(self._store, _CLEANUP)]
+
+    async def finish_client_cleanup(self, client_id: str) -> None:
+        await self._store.commit(Transaction(writes={_CLEANUP + client_id: None}))

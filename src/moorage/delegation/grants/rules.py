@@ -1,0 +1,128 @@
+"""Pure authorization decisions about grants. Policy cannot override them."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
+from typing import Final
+
+from moorage.delegation.clients.models import Client
+from moorage.delegation.config import DelegationOptions
+from moorage.delegation.errors import ApiError, forbidden, invalid_request
+from moorage.delegation.identity.caller import AuthType, Caller
+from moorage.delegation.identity.models import Access, ImpliedRoles, Named, Roles
+from moorage.delegation.models import RoleReference
+from moorage.delegation.roles import effective_roles, expand, resolve_role
+
+from .models import ClientGrantee, DisabledReason, Grant
+
+_MIN_LIFETIME: Final = timedelta(seconds=60)
+
+
+@dataclass(frozen=True, slots=True)
+class Refusal:
+    """Why a grant cannot be used. With `disable_as`, the cause is permanent and is recorded on the grant."""
+
+    cause: str
+    disable_as: DisabledReason | None = None
+
+    def error(self) -> ApiError:
+        fix = "the grantor must create a new grant" if self.disable_as else "it works again once that is reverted"
+        return ApiError(403, "grant_disabled", f"the grant is disabled ({self.cause}); {fix}")
+
+
+def permanent(reason: DisabledReason) -> Refusal:
+    return Refusal(reason, reason)
+
+
+def check_not_delegated(caller: Caller, options: DelegationOptions) -> None:
+    """Keep the delegation depth at one: only a user's own, unrestricted credential may create or redeem a grant."""
+    if caller.auth_type is AuthType.PLAIN or (caller.auth_type is AuthType.APP_CRED and options.app_cred_grantors):
+        return
+    raise forbidden(f"a token of type {caller.auth_type} cannot do this; log in as the user", "delegated_chain")
+
+
+def check_target(caller: Caller, project_id: str, options: DelegationOptions) -> None:
+    if caller.project_id != project_id:
+        raise forbidden("project_id: use a token that is scoped to this project", "project_scope_required")
+    if not options.allow_foreign_domain_target and caller.project_domain_id != caller.user_domain_id:
+        raise forbidden("project_id: this cloud allows delegation only within your own domain", "foreign_domain")
+
+
+def choose_expiry(requested: datetime | None, limits: dict[str, datetime], now: datetime) -> datetime | None:
+    """Check a requested expiry against the named limits, or default to the earliest of them."""
+    if requested is None:
+        return min(limits.values(), default=None)
+    if requested < now + _MIN_LIFETIME:
+        raise invalid_request("expires_at: must be at least 60 seconds in the future")
+    requested = requested.astimezone(UTC).replace(microsecond=0)
+    for name, limit in limits.items():
+        if requested > limit:
+            raise invalid_request(f"expires_at: exceeds {name}; choose {limit.isoformat()} or earlier")
+    return requested
+
+
+def choose_roles(
+    requested: Sequence[RoleReference] | None, caller: Caller, access: Access, ceiling: Collection[str]
+) -> tuple[Named, ...]:
+    """Pick the roles of a new grant. A requested role is granted or refused, never dropped."""
+    if not access.enabled:
+        raise forbidden("project_id: the project, the user or one of their domains is disabled", "project_disabled")
+    # The token's roles matter too: an application credential may have fewer than its user.
+    held = effective_roles(caller.roles, access.roles, ())
+    if not held:
+        raise forbidden(
+            "roles: you have no stored role assignment on this project; roles that exist only during a federated "
+            "login cannot be delegated, so ask for a direct assignment",
+            "no_persistent_roles",
+        )
+    allowed = effective_roles(held, held, ceiling)
+    chosen = set() if requested else set(allowed)
+    for reference in requested or ():
+        role_id = resolve_role(reference, held, "roles")
+        if role_id is None:
+            choices = ", ".join(sorted(held.values()))
+            raise forbidden(f"roles: you lack {reference.id or reference.name!r}; you have {choices}", "role_not_held")
+        if role_id not in allowed:
+            raise forbidden(f"roles: this service may not hold {held[role_id]!r}; leave it out", "role_above_ceiling")
+        chosen.add(role_id)
+    if not chosen:
+        raise forbidden("roles: this service may hold none of your roles on the project", "role_above_ceiling")
+    return tuple(Named(id=id, name=held[id]) for id in sorted(chosen, key=held.__getitem__))
+
+
+def is_held_by(grant: Grant, client: Client) -> bool:
+    grantee = grant.grantee
+    return (
+        isinstance(grantee, ClientGrantee)
+        and (grantee.client_id, grantee.client_domain_id) == (client.client_id, client.domain_id)
+        and client.serves(grant.domain_id)
+    )
+
+
+def is_within_boundary(caller: Caller, grant: Grant) -> bool:
+    return not caller.is_delegated or caller.project_id == grant.target.project_id
+
+
+def check_record(grant: Grant, now: float) -> Refusal | None:
+    if not grant.enabled:
+        return permanent(grant.disabled_reason or "revoked")
+    return permanent("expired") if grant.expires_at and int(grant.expires_at.timestamp()) <= now else None
+
+
+def evaluate(
+    grant: Grant, access: Access, implied: ImpliedRoles, ceiling: Collection[str], options: DelegationOptions
+) -> Roles | Refusal:
+    """Return the roles that a grant confers, given the grantor's live access."""
+    if access.user is None or access.user_domain is None:
+        return permanent("grantor_disabled")
+    if not (access.user.enabled and access.user_domain.enabled):
+        return Refusal("grantor_disabled", "grantor_disabled" if options.disable_on_grantor_disable == "mark" else None)
+    if access.project is None or access.project_domain is None:
+        return permanent("role_lost")
+    if not access.enabled:
+        return Refusal("project_disabled")
+    if not options.allow_foreign_domain_target and grant.project_domain_id != grant.domain_id:
+        return Refusal("foreign_domain")
+    return effective_roles(expand(grant.role_ids, implied), access.roles, ceiling) or permanent("role_lost")

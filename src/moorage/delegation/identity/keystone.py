@@ -1,0 +1,167 @@
+"""Read users, roles and tokens from Keystone.
+
+Each read has three outcomes: a value, a definite "does not exist", or `Unavailable`. An outage or a malformed response
+must never look like a missing user or an empty role list, because those disable grants permanently.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import time
+from collections.abc import AsyncIterator, Awaitable, Mapping
+from contextlib import asynccontextmanager
+from datetime import UTC, datetime
+from typing import Final, TypeVar
+
+from pydantic import ValidationError
+
+from moorage.delegation.errors import Unavailable, describe
+from moorage.delegation.models import Record
+from moorage.openstack.identity.client import Identity
+from moorage.openstack.identity.errors import IdentityError, NotFound
+from moorage.openstack.identity.requests import quoted
+
+from .models import (
+    Access,
+    ApplicationCredential,
+    Domain,
+    Endpoint,
+    ImpliedRoles,
+    KeystoneToken,
+    Project,
+    RevocationEvent,
+    Role,
+    RoleAssignment,
+    RoleInference,
+    Roles,
+    Service,
+    User,
+    UserOnProject,
+)
+from .reads import Cached, SharedReads
+
+M = TypeVar("M", bound=Record)
+
+TOKEN_SYNTAX: Final = re.compile(r"[!-~]{1,12000}")
+_REVOCATION_OVERLAP: Final = 300
+"""Seconds by which a query for revocation events reaches back, to cover clock differences and late commits."""
+
+
+class Keystone:
+    def __init__(self, client: Identity, timeout: float) -> None:
+        self.client, self._timeout = client, timeout
+        self._reads = SharedReads()
+        self.implied_roles = Cached(self._implied_roles, max_age=60)
+        self.services = Cached(lambda: self._pages(Service, "services", {}), max_age=60)
+        self.endpoints = Cached(lambda: self._pages(Endpoint, "endpoints", {}), max_age=60)
+
+    async def access(self, subject: UserOnProject) -> Access:
+        """Read a user's live access in four concurrent requests, or five if the project is in another domain."""
+        user, user_domain, project, project_domain, roles = await asyncio.gather(
+            self.user(subject.user_id),
+            self.domain(subject.user_domain_id),
+            self._find(Project, "/projects", "project", subject.project_id),
+            self.domain(subject.project_domain_id),
+            self._reads.read(subject, lambda: self._effective_roles(subject)),
+        )
+        if roles is None and user and project:
+            raise Unavailable("Keystone", "role assignments of an existing user and project were not found")
+        return Access(user, user_domain, project, project_domain, roles or {})
+
+    def user(self, user_id: str) -> Awaitable[User | None]:
+        return self._find(User, "/users", "user", user_id)
+
+    def domain(self, domain_id: str) -> Awaitable[Domain | None]:
+        return self._find(Domain, "/domains", "domain", domain_id)
+
+    def application_credential(self, user_id: str, credential_id: str) -> Awaitable[ApplicationCredential | None]:
+        path = f"/users/{quoted(user_id)}/application_credentials"
+        return self._find(ApplicationCredential, path, "application_credential", credential_id)
+
+    async def roles(self, domain_id: str | None = None) -> list[Role]:
+        """List the global roles, or a domain's own."""
+        return await self._pages(Role, "roles", {"domain_id": domain_id} if domain_id else {})
+
+    async def validate(self, token: str) -> KeystoneToken | None:
+        """Return a Keystone token's content, or None if it is invalid."""
+
+        async def fetch() -> KeystoneToken | None:
+            async with self._request():
+                try:
+                    body = await self.client.call("GET", "/auth/tokens", params=[("nocatalog", "1")], subject=token)
+                except NotFound:
+                    return None
+                return KeystoneToken.model_validate(body.get("token"))
+
+        return await self._reads.read(("token", token), fetch) if TOKEN_SYNTAX.fullmatch(token) else None
+
+    async def revocations(self, since: int) -> list[RevocationEvent]:
+        """Return at least the revocation events recorded after `since`."""
+        start = (since // _REVOCATION_OVERLAP - 1) * _REVOCATION_OVERLAP  # rounded, so that requests share reads
+
+        async def fetch() -> list[RevocationEvent]:
+            # Keystone caches the list per `since` value. Varying the microseconds bypasses a stale cache.
+            moment = datetime.fromtimestamp(start, UTC).replace(microsecond=int(time.time()) % 1_000_000)
+            async with self._request():
+                return await self._list(RevocationEvent, "/OS-REVOKE/events", "events", {"since": moment.isoformat()})
+
+        return await self._reads.read(("revocations", start), fetch)
+
+    async def _effective_roles(self, subject: UserOnProject) -> Roles | None:
+        query = {
+            "effective": "1",
+            "include_names": "1",
+            "user.id": subject.user_id,
+            "scope.project.id": subject.project_id,
+        }
+        async with self._request():
+            try:
+                rows = await self._list(RoleAssignment, "/role_assignments", "role_assignments", query)
+            except NotFound:
+                return None
+        if any((row.user.id, row.scope.project.id) != (subject.user_id, subject.project_id) for row in rows):
+            raise Unavailable("Keystone", "it returned role assignments of another user or project")
+        return {row.role.id: row.role.name for row in rows}
+
+    async def _implied_roles(self) -> ImpliedRoles:
+        async with self._request():
+            rules = await self._list(RoleInference, "/role_inferences", "role_inferences", {})
+        return {rule.prior_role.id: frozenset(role.id for role in rule.implies) for rule in rules}
+
+    def _find(self, model: type[M], collection: str, member: str, object_id: str) -> Awaitable[M | None]:
+        async def fetch() -> M | None:
+            async with self._request():
+                try:
+                    body = await self.client.call("GET", f"{collection}/{quoted(object_id)}")
+                except NotFound as error:
+                    # Keystone names the missing ID. Any other 404 comes from something like a proxy without a route.
+                    if object_id in error.why:
+                        return None
+                    raise
+                return model.model_validate(body.get(member))
+
+        return self._reads.read((collection, object_id), fetch)
+
+    async def _list(self, model: type[M], path: str, member: str, query: Mapping[str, str]) -> list[M]:
+        """Read one of the lists that Keystone does not paginate."""
+        body = await self.client.call("GET", path, params=list(query.items()))
+        if not isinstance(body.get(member), list) or body.get("truncated") or (body.get("links") or {}).get("next"):
+            raise Unavailable("Keystone", f"GET {path} did not return a complete list")
+        return [model.model_validate(item) for item in body[member]]
+
+    async def _pages(self, model: type[M], collection: str, query: Mapping[str, str]) -> list[M]:
+        async with self._request():
+            return [model.model_validate(item) for item in await self.client.pages(f"/{collection}", collection, query)]
+
+    @asynccontextmanager
+    async def _request(self) -> AsyncIterator[None]:
+        try:
+            async with asyncio.timeout(self._timeout):
+                yield
+        except TimeoutError:
+            raise Unavailable("Keystone", f"no response within {self._timeout:g} seconds") from None
+        except ValidationError as error:
+            raise Unavailable("Keystone", f"unexpected response: {describe(error)}") from None
+        except IdentityError as error:
+            raise Unavailable("Keystone", str(error)) from error

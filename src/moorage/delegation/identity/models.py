@@ -1,0 +1,143 @@
+"""The parts of Keystone's responses that decisions depend on. A missing field is an error, never a default."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from typing import Annotated, Any, TypeAlias
+
+from pydantic import AfterValidator, Field, StrictBool
+
+from moorage.delegation.models import Record
+
+Timestamp = Annotated[datetime, AfterValidator(lambda value: value if value.tzinfo else value.replace(tzinfo=UTC))]
+Roles: TypeAlias = Mapping[str, str]
+"""Role names by ID."""
+ImpliedRoles: TypeAlias = Mapping[str, frozenset[str]]
+"""The IDs that each role ID directly implies."""
+
+
+class Reference(Record):
+    id: str
+
+
+class Named(Reference):
+    name: str
+
+
+class Role(Named):
+    domain_id: str | None = None
+
+
+class Domain(Named):
+    enabled: StrictBool
+
+
+class User(Named):
+    enabled: StrictBool
+    domain_id: str
+
+
+class Project(Named):
+    enabled: StrictBool
+    domain_id: str
+
+
+class ApplicationCredential(Reference):
+    project_id: str | None
+    expires_at: Timestamp | None
+
+
+class AssignmentScope(Record):
+    project: Reference
+
+
+class RoleAssignment(Record):
+    role: Named
+    user: Reference
+    scope: AssignmentScope
+
+
+class RoleInference(Record):
+    prior_role: Reference
+    implies: list[Reference]
+
+
+class Service(Reference):
+    type: str
+    name: str | None = None
+    enabled: bool
+
+
+class Endpoint(Reference):
+    service_id: str
+    interface: str
+    region_id: str | None
+    url: str
+    enabled: bool
+
+
+class RevocationEvent(Record):
+    issued_before: Timestamp
+    audit_id: str | None = None
+    audit_chain_id: str | None = None
+    user_id: str | None = None
+    project_id: str | None = None
+    domain_id: str | None = None
+    role_id: str | None = None
+    domain_scope_id: str | None = None
+    trust_id: str | None = Field(None, alias="OS-TRUST:trust_id")
+    consumer_id: str | None = Field(None, alias="OS-OAUTH1:consumer_id")
+    access_token_id: str | None = Field(None, alias="OS-OAUTH1:access_token_id")
+
+
+class InDomain(Named):
+    domain: Named
+
+
+class TokenCredential(Reference):
+    restricted: StrictBool
+    access_rules: list[Any] | None = None
+
+
+class KeystoneToken(Record):
+    user: InDomain
+    methods: list[str]
+    audit_ids: Annotated[list[str], Field(min_length=1)]
+    issued_at: Timestamp
+    expires_at: Timestamp
+    roles: tuple[Named, ...] = ()
+    project: InDomain | None = None
+    is_domain: bool = False
+    domain: Named | None = None
+    system: dict[str, bool] | None = None
+    application_credential: TokenCredential | None = None
+    trust: Any = Field(None, alias="OS-TRUST:trust")
+    oauth1: Any = Field(None, alias="OS-OAUTH1")
+    oauth2_credential: Any = None
+
+
+@dataclass(frozen=True, slots=True)
+class UserOnProject:
+    """Whose authority is delegated, and where."""
+
+    user_id: str
+    user_domain_id: str
+    project_id: str
+    project_domain_id: str
+
+
+@dataclass(frozen=True, slots=True)
+class Access:
+    """A user's current access to a project. None means that Keystone says the object does not exist."""
+
+    user: User | None
+    user_domain: Domain | None
+    project: Project | None
+    project_domain: Domain | None
+    roles: Roles
+
+    @property
+    def enabled(self) -> bool:
+        return all(item and item.enabled for item in (self.user, self.user_domain, self.project, self.project_domain))

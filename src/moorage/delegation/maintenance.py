@@ -1,0 +1,53 @@
+"""Periodic housekeeping. Each step is transactional, so every node runs it and no leader is needed."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from typing import Final
+
+from .api.application import report_failure
+from .context import Context
+from .ec2.credentials import purge_orphans
+from .grants.lifecycle import disable_client_grants, disable_expired, purge_disabled
+from .store.base import delete_expired
+from .tokens.rotation import rotate_old_keys
+
+_INTERVAL: Final = 45
+"""Shorter than the lifetime of the cached role inference rules, so that redemptions do not have to read them."""
+
+
+async def maintain(ctx: Context) -> None:
+    """Run every step once. A failed step does not stop the others."""
+    for step in (
+        _refresh_implied_roles,
+        _delete_expired_keys,
+        _finish_client_deletions,
+        disable_expired,
+        purge_disabled,
+        purge_orphans,
+        rotate_old_keys,
+    ):
+        try:
+            await step(ctx)
+        except Exception as error:  # noqa: BLE001  it is retried in the next round
+            report_failure(error, step.__name__.lstrip("_"))
+
+
+async def maintain_periodically(ctx: Context) -> None:
+    while True:
+        await asyncio.sleep(_INTERVAL)
+        await maintain(ctx)
+
+
+async def _refresh_implied_roles(ctx: Context) -> None:
+    await ctx.keystone.implied_roles.refresh()
+
+
+async def _delete_expired_keys(ctx: Context) -> None:
+    await delete_expired(ctx.store, time.time())
+
+
+async def _finish_client_deletions(ctx: Context) -> None:
+    for client_id in await ctx.grants.pending_client_cleanups():
+        await disable_client_grants(ctx, client_id)

@@ -1,0 +1,36 @@
+"""Prometheus metrics of the delegation service. Labels never contain caller input."""
+
+from typing import Final
+
+from prometheus_client import CollectorRegistry, Counter, Histogram, ProcessCollector
+
+REGISTRY: Final = CollectorRegistry()
+ProcessCollector(registry=REGISTRY)
+
+REQUESTS: Final = Histogram(
+    "moorage_delegation_request_duration_seconds",
+    "API requests by operation and result (`ok` or the error code).",
+    ["operation", "result"],
+    registry=REGISTRY,
+)
+KEYSTONE_REQUESTS: Final = Counter(
+    "moorage_delegation_keystone_requests_total",
+    "Requests to Keystone, by method or `login`.",
+    ["method"],
+    registry=REGISTRY,
+)
+DEPENDENCY_FAILURES: Final = Counter(
+    "moorage_delegation_dependency_failures_total",
+    "Operations that failed because a dependency was unavailable.",
+    ["dependency"],
+    registry=REGISTRY,
+)
+AUDIT_EVENTS_LOST: Final = Counter(
+    "moorage_delegation_audit_events_lost_total", "Audit events that could not be written.", registry=REGISTRY
+)
+GRANTS_DISABLED: Final = Counter(
+    "moorage_delegation_grants_disabled_total", "Grants disabled, by reason.", ["reason"], registry=REGISTRY
+)
+ASSERTION_REPLAYS: Final = Counter(
+    "moorage_delegation_assertion_replays_total", "JWT-SVIDs refused because they had been used.", registry=REGISTRY
+)

@@ -1,0 +1,46 @@
+"""Role arithmetic. Every path that issues or validates a token computes its roles here."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable
+
+from .errors import ApiError, invalid_request
+from .identity.models import ImpliedRoles, Roles
+from .models import RoleReference
+
+
+def expand(role_ids: Iterable[str], implied: ImpliedRoles) -> set[str]:
+    """Add the roles that these imply, transitively."""
+    found = set(role_ids)
+    pending = list(found)
+    while pending:
+        added = implied.get(pending.pop(), frozenset()) - found
+        found |= added
+        pending += added
+    return found
+
+
+def effective_roles(delegated: Collection[str], live: Roles, ceiling: Collection[str]) -> Roles:
+    """Intersect the delegated role IDs with the live roles and the client's ceiling, if it has one."""
+    return {id: name for id, name in live.items() if id in delegated and (not ceiling or id in ceiling)}
+
+
+def narrow_roles(roles: Roles, scope: str) -> Roles:
+    """Keep the roles that an OAuth `scope` names, or all of them if it is empty."""
+    names = set(scope.split(" ")) if scope else set(roles.values())
+    if not names <= set(roles.values()):
+        raise ApiError(400, "invalid_scope", f"scope: choose from {' '.join(sorted(roles.values()))}")
+    if any("," in name or not name.isprintable() for name in names):
+        # Services receive roles as one comma-separated header, in which "a,admin" would become admin.
+        raise ApiError(400, "invalid_scope", "scope: a role name contains a comma or control character; leave it out")
+    return {id: name for id, name in roles.items() if name in names}
+
+
+def resolve_role(reference: RoleReference, roles: Roles, field: str) -> str | None:
+    """Return the ID of the referenced role, or None if it is not among `roles`."""
+    if reference.id:
+        return reference.id if reference.id in roles else None
+    candidates = sorted(id for id, name in roles.items() if name == reference.name)
+    if len(candidates) > 1:
+        raise invalid_request(f"{field}: {reference.name!r} is ambiguous; use one of the IDs {', '.join(candidates)}")
+    return candidates[0] if candidates else None

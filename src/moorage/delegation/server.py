@@ -1,0 +1,127 @@
+"""Start the listeners and background tasks, or check that they could start."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import signal
+import ssl
+from collections.abc import AsyncIterator, Callable
+from contextlib import AsyncExitStack, asynccontextmanager
+from functools import partial
+from typing import Final
+
+import structlog
+from aiohttp import web
+
+from moorage.core.errors import EnvironmentError_
+
+from .api.application import create_api, create_monitoring, report_failure
+from .api.requests import Listener
+from .config import Address, Config
+from .context import Context, open_context
+from .errors import Unavailable
+from .grants.lifecycle import recheck
+from .identity import notifications
+from .identity.account import check_account
+from .identity.caller import AuthType, Caller
+from .maintenance import maintain_periodically
+from .spiffe.tls import ServerTls
+
+_MAX_HEADER_BYTES: Final = 16 * 1024
+_log = structlog.get_logger(__name__)
+
+# aiohttp quotes malformed header lines in its log, and those may contain tokens.
+_protocol_log = logging.getLogger(f"{__name__}.protocol")
+_protocol_log.disabled = True
+
+
+async def run(config: Config) -> None:
+    """Serve until SIGTERM or SIGINT."""
+    stop = asyncio.Event()
+    async with open_context(config) as ctx:
+        try:
+            await check_account(ctx.keystone.client)
+            await ctx.keystone.implied_roles.refresh()
+        except Unavailable as error:
+            report_failure(error, "start")  # start anyway: offline validators need the JWKS during an outage
+        for number in (signal.SIGTERM, signal.SIGINT):
+            asyncio.get_running_loop().add_signal_handler(number, stop.set)
+        async with serve(ctx) as background:
+            _log.info("serving", public=config.oauth2.public_endpoint, internal=config.oauth2.internal_endpoint)
+            for task in background:
+                task.add_done_callback(lambda _: stop.set())
+            await stop.wait()
+            for task in background:
+                if task.done():
+                    task.result()
+
+
+@asynccontextmanager
+async def serve(ctx: Context) -> AsyncIterator[list[asyncio.Task[None]]]:
+    """Listen on all interfaces. Yield the background tasks, which finish only if they fail."""
+    config = ctx.config
+    public_tls, internal_tls = _load_tls(ctx)
+    if config.notifications.transport_url_file:
+        notifications.validate(config.notifications)
+    async with AsyncExitStack() as stack:
+        internal = create_api(ctx, Listener(config.oauth2.internal_endpoint, internal_tls))
+        await _listen(
+            stack, internal, "interface_internal", config.interface_internal.tcp_address, internal_tls.context
+        )
+        public = create_api(ctx, Listener(config.oauth2.public_endpoint))
+        await _listen(stack, public, "interface_public", config.interface_public.tcp_address, public_tls)
+        if config.interface_metrics.tcp_address:
+            await _listen(
+                stack, create_monitoring(ctx), "interface_metrics", config.interface_metrics.tcp_address, None
+            )
+        tasks = [asyncio.create_task(maintain_periodically(ctx)), asyncio.create_task(ctx.bundles.watch())]
+        if config.notifications.transport_url_file:
+            tasks.append(asyncio.create_task(notifications.consume(config.notifications, partial(recheck, ctx))))
+        try:
+            yield tasks
+        finally:
+            for task in tasks:
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
+
+
+async def check(config: Config, passed: Callable[[str], None]) -> None:
+    """Test every dependency without listening, and raise at the first failure."""
+    async with open_context(config) as ctx:
+        passed("store, master key, audit directory and trust bundle")
+        _load_tls(ctx)
+        passed("server certificates")
+        await check_account(ctx.keystone.client)
+        passed("Keystone account")
+        await ctx.policy.allows("delegatable_service:list", Caller(AuthType.PLAIN), {})
+        passed("policy")
+        if config.notifications.transport_url_file:
+            await notifications.check(config.notifications)
+            passed("notifications")
+
+
+def _load_tls(ctx: Context) -> tuple[ssl.SSLContext | None, ServerTls]:
+    public = ctx.config.interface_public
+    public_tls = ServerTls(public, None).context if public.cert_file else None
+    return public_tls, ServerTls(ctx.config.interface_internal, ctx.bundles)
+
+
+async def _listen(
+    stack: AsyncExitStack, app: web.Application, section: str, address: Address, tls: ssl.SSLContext | None
+) -> None:
+    runner = web.AppRunner(
+        app,
+        access_log=None,
+        logger=_protocol_log,
+        auto_decompress=False,
+        max_field_size=_MAX_HEADER_BYTES,
+        keepalive_timeout=75,
+        shutdown_timeout=10,
+    )
+    await runner.setup()
+    stack.push_async_callback(runner.cleanup)
+    try:
+        await web.TCPSite(runner, address.host, address.port, ssl_context=tls, backlog=1024).start()
+    except OSError as error:
+        raise EnvironmentError_(f"{section}.tcp_address", str(error.strerror), "Choose a free local address") from None

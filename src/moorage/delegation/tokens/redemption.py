@@ -1,0 +1,99 @@
+"""Redeem a grant for an access token."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final
+
+from moorage.delegation.clients.authentication import AuthenticatedClient, reload_client
+from moorage.delegation.clients.models import SERVICE_GRANT
+from moorage.delegation.context import Context
+from moorage.delegation.errors import ApiError, Unavailable, invalid_grant
+from moorage.delegation.grants import rules
+from moorage.delegation.grants.lifecycle import granted_access
+from moorage.delegation.grants.models import Grant
+from moorage.delegation.identity.caller import Caller
+from moorage.delegation.models import utcnow
+from moorage.delegation.roles import narrow_roles
+
+from .audience import narrow_audience
+from .claims import Actor, GrantContext
+from .request import RedemptionRequest
+from .signing import Authorization, IssuedToken, issue
+
+_USAGE_PRECISION: Final = 300
+
+
+async def redeem_as_service(
+    ctx: Context, service: AuthenticatedClient, domain_id: str, request: RedemptionRequest
+) -> IssuedToken:
+    client = service.client
+    grant = await ctx.grants.get(request.grant_id)
+    if grant is None or grant.domain_id != domain_id or not rules.is_held_by(grant, client):
+        raise _unknown_grant()
+    actor = Actor(client_id=client.client_id, sub_type="spiffe", sub=str(service.spiffe_id))
+    authorization = await authorize_grant(ctx, grant, actor, client.policy.max_role_ids, request)
+    current = await reload_client(ctx, service, domain_id, SERVICE_GRANT)
+    if current.policy.max_role_ids != client.policy.max_role_ids:
+        return await redeem_as_service(ctx, replace(service, client=current), domain_id, request)
+    return await issue_for_grant(ctx, grant.id, authorization, service.caller)
+
+
+async def redeem_as_user(ctx: Context, caller: Caller, domain_id: str, request: RedemptionRequest) -> IssuedToken:
+    options = ctx.config.delegation
+    rules.check_not_delegated(caller, options)
+    grant = await ctx.grants.get(request.grant_id)
+    may_reach_domain = caller.user_domain_id == domain_id or options.cross_domain_human_grantees
+    if grant is None or (grant.domain_id, grant.grantee_user_id) != (domain_id, caller.user_id) or not may_reach_domain:
+        raise _unknown_grant()
+    authorization = await authorize_grant(ctx, grant, Actor(sub_type="user_id", sub=caller.user_id), (), request)
+    authorization = replace(authorization, deadlines=[*authorization.deadlines, caller.expires_at])
+    return await issue_for_grant(ctx, grant.id, authorization, caller)
+
+
+async def authorize_grant(
+    ctx: Context, grant: Grant, actor: Actor, ceiling: Collection[str], request: RedemptionRequest
+) -> Authorization:
+    """Check a grant against Keystone and apply the requested narrowing."""
+    access = await granted_access(ctx, grant, ceiling)
+    if isinstance(access, rules.Refusal):
+        raise access.error()
+    return Authorization(
+        access=replace(access, roles=narrow_roles(access.roles, request.scope)),
+        actor=actor,
+        delegation=GrantContext(grant_id=grant.id, delegated_project_id=grant.target.project_id),
+        methods=(),
+        audience=await resolve_audience(ctx, request.audience),
+        deadlines=[grant.expires_at.timestamp()] if grant.expires_at else [],
+        grant_version=grant.version,
+    )
+
+
+async def issue_for_grant(
+    ctx: Context, grant_id: str, authorization: Authorization, caller: Caller, event_name: str = "service_grant.redeem"
+) -> IssuedToken:
+    # Read the grant again: it may have been deleted or disabled during the Keystone reads.
+    grant, now = await ctx.grants.get(grant_id), time.time()
+    if grant is None:
+        raise _unknown_grant()
+    if refusal := rules.check_record(grant, now):
+        raise refusal.error()
+    token = await issue(ctx, authorization, event_name, caller, grant_id)
+    if grant.last_redeemed_at is None or now - grant.last_redeemed_at.timestamp() >= _USAGE_PRECISION:
+        with suppress(Unavailable):
+            await ctx.grants.record_redemption(grant_id, utcnow())
+    return token
+
+
+async def resolve_audience(ctx: Context, requested: Sequence[str], current: Sequence[str] = ()) -> Sequence[str]:
+    if not requested:
+        return current
+    catalog = {service.type for service in await ctx.keystone.services.get() if service.enabled}
+    return narrow_audience(requested, catalog, current)
+
+
+def _unknown_grant() -> ApiError:
+    return invalid_grant("grant_id: no such grant for this caller in this domain; use the grant's domain_id in the URL")

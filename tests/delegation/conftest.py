@@ -1,0 +1,56 @@
+"""One real Keystone per test process, and a fresh delegation service per test."""
+
+import time
+from contextlib import AsyncExitStack
+
+import aiohttp
+import pytest
+from aiohttp.test_utils import RawTestServer
+from tests.delegation.cloud import running_cloud
+from tests.delegation.harness import KeystoneProxy, running_service
+
+
+@pytest.fixture(scope="session")
+def cloud(tmp_path_factory):
+    with running_cloud(tmp_path_factory.mktemp("keystone")) as running:
+        yield running
+
+
+@pytest.fixture
+def alice(cloud):
+    return cloud.alice
+
+
+@pytest.fixture
+async def proxy(cloud):
+    async with aiohttp.ClientSession() as session:
+        proxy = KeystoneProxy(cloud.url, session)
+        async with RawTestServer(proxy.handle) as server:
+            proxy.url = str(server.make_url("/v3"))
+            yield proxy
+
+
+@pytest.fixture
+async def start(cloud, proxy, tmp_path):
+    """Start a service behind `proxy`, with these configuration sections and the client `heat`."""
+    async with AsyncExitStack() as stack:
+
+        async def start(**sections):
+            sections["keystone"] = {"auth_url": proxy.url, **sections.get("keystone", {})}
+            service = await stack.enter_async_context(running_service(cloud, tmp_path / "service", **sections))
+            if not await service.ctx.clients.all():
+                assert (await service.register())["oauth2_client"]
+            return service
+
+        yield start
+
+
+@pytest.fixture
+async def service(start):
+    return await start()
+
+
+@pytest.fixture
+def advance(time_machine):
+    """Move the service's clock forward. Keystone's stays where it is."""
+    return lambda seconds: time_machine.move_to(time.time() + seconds, tick=True)
