@@ -91,8 +91,7 @@ class OpenStackClient:
 
     def run(self, *arguments: str, **variables: str) -> subprocess.CompletedProcess[str]:
         env = {"PATH": os.defpath, "HOME": str(self.folder), **self.variables, **variables}
-        # `image create` reads image data from any standard input that is not a terminal.
-        argv = ["sh", "-c", 'exec "$@" <&-', "sh", self.program, *arguments]
+        argv = [self.program, *arguments]
         return subprocess.run(argv, env=env, cwd=self.folder, capture_output=True, text=True, check=False)
 
 

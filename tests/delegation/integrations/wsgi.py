@@ -18,4 +18,5 @@ def protect(filter_factory, **options):
         sent = {"X-Auth-Token": token, "Authorization": f"Bearer {token}"} if token else {}
         return webob.Request.blank("/", headers=sent | dict(headers)).get_response(app)
 
+    call.close = app._session.session.close
     return call

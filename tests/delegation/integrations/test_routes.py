@@ -1,0 +1,133 @@
+"""Tokens from the real service, obtained by the plugins and validated by each real middleware."""
+
+import configparser
+import re
+from asyncio import to_thread
+
+import pytest
+from keystoneauth1.session import Session
+from keystonemiddleware import auth_token, external_oauth2_token
+from tests.delegation.harness import HEAT, spiffe_id
+from tests.delegation.integrations.wsgi import protect
+from tests.real.glance import ROOT
+from tests.real.keystone import PASSWORD
+
+from moorage_auth import middleware
+from moorage_auth.exceptions import OperationExpired
+from moorage_auth.plugins import OnBehalfOf, ServiceGrant
+
+pytestmark = pytest.mark.e2e
+ROUTES = ("offline", "resolve_grants", "resolve_tokens", "facade", "introspection")
+
+
+def documented_introspection_options():
+    guide = (ROOT / "docs/delegation/integrate-a-service.md").read_text()
+    parser = configparser.ConfigParser()
+    parser.read_string(re.search(r"\[ext_oauth2_auth\][^`]*", guide)[0])
+    return dict(parser["ext_oauth2_auth"])
+
+
+@pytest.fixture
+async def service(start):
+    return await start(delegation={"resolver_spiffe_ids": spiffe_id("glance"), "human_grantees": True})
+
+
+@pytest.fixture
+async def routes(service, cloud):
+    """An image service behind each route, with caching of validation results turned off."""
+    await service.register("glance", service_types=["image"])
+    dev = service.directory / "dev"
+    tls = {"cafile": f"{dev}/ca.pem", "certfile": f"{dev}/glance.pem", "keyfile": f"{dev}/glance.key"}
+    account = {"auth_type": "password", "user_id": cloud.account.id, "password": PASSWORD}
+    account |= {"project_id": cloud.account.project_id, "www_authenticate_uri": cloud.url}
+    own = {"public_endpoint": service.public, "endpoint": service.internal, "resolver_cache_time": 0, **tls}
+    offline = account | {"auth_url": cloud.url, "interface": "public", "service_type": "image"}
+    offline |= {f"delegation_{name}": value for name, value in own.items()}
+    introspection = documented_introspection_options() | tls | {"client_id": service.client_ids["glance"]}
+    introspection |= {"introspect_endpoint": f"{service.internal}/v4/oauth2/default/introspect", "token_cache_time": -1}
+    routes = {
+        "offline": protect(middleware.filter_factory, **offline),
+        "resolve_grants": protect(middleware.filter_factory, **offline, delegation_resolve_grants=True),
+        "resolve_tokens": protect(middleware.filter_factory, **offline, delegation_resolve_tokens=True),
+        "facade": protect(auth_token.filter_factory, **account, auth_url=f"{service.public}/services/image/v3"),
+        "introspection": protect(external_oauth2_token.filter_factory, **introspection),
+    }
+    yield routes
+    for route in routes.values():
+        await to_thread(route.close)
+
+
+def connect(service, plugin, domain_id="default", **options):
+    dev = service.directory / "dev"
+    svid = {"svid_cert": f"{dev}/heat.pem", "svid_key": f"{dev}/heat.key", "bundle": f"{dev}/ca.pem"}
+    return Session(plugin(service.internal, domain_id=domain_id, **svid, **options))
+
+
+async def accepting(routes, token):
+    """The headers that the application saw, for each route that accepts the token. The others must return 401."""
+    responses = {name: await to_thread(call, token) for name, call in routes.items()}
+    assert {name: r.status_code for name, r in responses.items() if r.status_code not in (200, 401)} == {}
+    return {name: response.json for name, response in responses.items() if response.status_code == 200}
+
+
+async def test_a_grant_from_another_domain_works_until_it_is_deleted(service, routes, cloud):
+    user = cloud.user("member", "operator", domain_id=cloud.create("domain"))
+    grant = await service.grant(user)
+    token = await to_thread(connect(service, ServiceGrant, user.domain_id, grant_id=grant["id"]).get_token)
+    seen = await accepting(routes, token)
+    expected = {"X-User-Id": user.id, "X-User-Name": user.name, "X-User-Domain-Id": user.domain_id}
+    expected |= {"X-Project-Id": user.project_id, "X-Roles": "member,operator,reader"}
+    for name in ROUTES:
+        assert expected.items() <= seen[name].items()
+    assert seen["offline"]["X-Actor-Id"] == HEAT
+    assert cloud.url in seen["resolve_tokens"]["X-Service-Catalog"]
+
+    user.unassign("operator")
+    seen = await accepting(routes, token)
+    assert {seen[name]["X-Roles"] for name in ("resolve_tokens", "facade", "introspection")} == {"member,reader"}
+
+    assert (await service.delete(grant, svid=HEAT)).status == 204
+    assert set(await accepting(routes, token)) == {"offline"}
+
+
+@pytest.mark.case("T66")
+async def test_every_route_checks_the_audience(service, routes, alice):
+    grant = await service.grant(alice)
+    for audience, expected in [("image,compute", ROUTES), ("compute", ())]:
+        token = await to_thread(connect(service, ServiceGrant, grant_id=grant["id"], audience=audience).get_token)
+        assert tuple(await accepting(routes, token)) == expected
+
+
+async def test_a_renewed_token_works_until_its_root_is_revoked(service, routes, cloud, alice):
+    root = alice.login(alice.scope)
+    assert set(await accepting(routes, root)) == set(ROUTES) - {"introspection"}
+    session = connect(service, OnBehalfOf, token=root)
+    first = await to_thread(session.get_token)
+    session.invalidate()
+    renewed = await to_thread(session.get_token)
+    assert renewed != first
+    assert tuple(await accepting(routes, renewed)) == ROUTES
+    cloud.revoke(root)
+    assert set(await accepting(routes, renewed)) == {"offline", "resolve_grants"}
+
+
+async def test_every_route_accepts_a_human_grantee(service, routes, cloud, alice):
+    grant = await service.grant(alice, grantee_user_id=cloud.bob.id)
+    token = (await service.redeem(grant, svid=None, headers={"X-Auth-Token": cloud.bob.token})).token
+    assert tuple(await accepting(routes, token)) == ROUTES
+
+
+async def test_the_plugin_reports_the_operation_ceiling(service, alice, advance):
+    await service.set_policy(max_operation_lifetime=900)
+    session = connect(service, OnBehalfOf, token=alice.login(alice.scope))
+    advance(901)
+    with pytest.raises(OperationExpired):
+        await to_thread(session.get_token)
+
+
+async def test_the_plugin_redeems_by_jwt_svid_on_the_public_listener(service, alice, tmp_path):
+    await service.register("magnum", jwt=True)
+    grant, source = await service.grant(alice, "magnum"), tmp_path / "svid.jwt"
+    source.write_text(service.assertion("magnum"))
+    plugin = ServiceGrant(service.public, grant_id=grant["id"], domain_id="default", assertion_source=str(source))
+    assert await to_thread(Session(plugin).get_user_id) == alice.id
