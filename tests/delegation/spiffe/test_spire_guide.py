@@ -57,6 +57,9 @@ def write_credentials(folder, cloud):
 def test_curl_redeems_with_both_kinds_of_svid(cloud, tmp_path):
     (examples, _), *steps = re.findall(r"```sh\n(.*?)```\n(?:\n```text\n(.*?)\n```)?", GUIDE.read_text(), re.DOTALL)
     write_credentials(tmp_path, cloud)
+    account = cloud.user()
+    for role in ("reader", "service"):
+        account.assign(role, on="system")
     with spire(tmp_path / "spire", TRUST_DOMAIN) as real, ExitStack() as stack:
         variables = {
             "TRUST_DOMAIN": TRUST_DOMAIN,
@@ -68,6 +71,7 @@ def test_curl_redeems_with_both_kinds_of_svid(cloud, tmp_path):
             "HEAT_SELECTOR": f"unix:path:{BIN.resolve()}/spire-agent",
             "MAGNUM_SELECTOR": f"unix:path:{BIN.resolve()}/spire-agent",
             "KEYSTONE_URL": cloud.url,
+            "KEYSTONE_USER": account.name,
             "PUBLIC_PORT": str(free_port()),
             "INTERNAL_PORT": str(free_port()),
         }
