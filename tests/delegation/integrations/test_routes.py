@@ -45,16 +45,13 @@ async def routes(service, cloud):
     offline |= {f"delegation_{name}": value for name, value in own.items()}
     introspection = documented_introspection_options() | tls | {"client_id": service.client_ids["glance"]}
     introspection |= {"introspect_endpoint": f"{service.internal}/v4/oauth2/default/introspect", "token_cache_time": -1}
-    routes = {
+    return {
         "offline": protect(middleware.filter_factory, **offline),
         "resolve_grants": protect(middleware.filter_factory, **offline, delegation_resolve_grants=True),
         "resolve_tokens": protect(middleware.filter_factory, **offline, delegation_resolve_tokens=True),
         "facade": protect(auth_token.filter_factory, **account, auth_url=f"{service.public}/services/image/v3"),
         "introspection": protect(external_oauth2_token.filter_factory, **introspection),
     }
-    yield routes
-    for route in routes.values():
-        await to_thread(route.close)
 
 
 def connect(service, plugin, domain_id="default", **options):

@@ -13,10 +13,11 @@ def protect(filter_factory, **options):
     conf = cfg.ConfigOpts()
     conf([], project="test", default_config_files=[], default_config_dirs=[])
     app = filter_factory({}, **{"oslo_config_config": conf, "token_cache_time": -1, **options})(echo)
+    # The middleware has no way to close its pooled connections, which would outlive the server under test.
+    app._session.additional_headers["Connection"] = "close"
 
     def call(token=None, headers=()):
         sent = {"X-Auth-Token": token, "Authorization": f"Bearer {token}"} if token else {}
         return webob.Request.blank("/", headers=sent | dict(headers)).get_response(app)
 
-    call.close = app._session.session.close
     return call
