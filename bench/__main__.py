@@ -29,9 +29,11 @@ QUESTIONS = {
     "startup": "moorage --help and moorage lint",
     "render": "CPU of the sidecar's files for 50 backends",
     "federation": "protected requests through the sidecar, against open ones",
+    "delegation": "redemptions against trusts and application credentials; validation; 100,000 grants",
 }
 """Question -> what it asks; each is a module of this package with a function `measure`."""
 DOCUMENT = Path(__file__).parents[1] / "docs" / "benchmarks.md"
+DELEGATION_DOCUMENT = DOCUMENT.with_name("benchmarks-delegation.md")
 
 
 def main() -> None:
@@ -41,20 +43,22 @@ def main() -> None:
     plan = Plan(
         Path(), given.seconds, given.repetitions, given.scale, given.peer_url, given.peer_token, given.peer_command
     )
-    rows: list[Row] = []
+    rows: dict[str, list[Row]] = {}
     failed: list[str] = []
     for name in given.questions or QUESTIONS:
         try:
-            rows += _asked(name, plan, given.scratch)
+            rows[name] = _asked(name, plan, given.scratch)
         except Exception:  # noqa: BLE001  the other questions are answered all the same
             traceback.print_exc()
             failed.append(name)
-    sys.stdout.write(f"\n{plain(rows)}\n")
+    sys.stdout.write(f"\n{plain([row for found in rows.values() for row in found])}\n")
     if failed:
         sys.exit(f"no answer to: {', '.join(failed)}; docs/benchmarks.md is left as it was")
     if given.write or (not given.questions and given.scale == 1):
-        DOCUMENT.write_text(document(rows, given.questions or QUESTIONS))
-        sys.stdout.write(f"\nwritten to {DOCUMENT}\n")
+        for path in (DOCUMENT, DELEGATION_DOCUMENT):
+            if names := [name for name in rows if (name == "delegation") == (path == DELEGATION_DOCUMENT)]:
+                path.write_text(document([row for name in names for row in rows[name]], names))
+                sys.stdout.write(f"\nwritten to {path}\n")
 
 
 def _asked(name: str, plan: Plan, scratch: str) -> list[Row]:

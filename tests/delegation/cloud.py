@@ -50,7 +50,7 @@ class User:
 
     def trust(self, trustee, **fields):
         trust = {"trustor_user_id": self.id, "trustee_user_id": trustee.id, "project_id": self.project_id}
-        trust |= {"impersonation": True, "roles": [{"name": "member"}], **fields}
+        trust |= {"impersonation": True, "roles": [{"id": self.cloud.roles["member"]}], **fields}
         return self.cloud.call("POST", "/OS-TRUST/trusts", {"trust": trust}, self.token)["trust"]["id"]
 
 

@@ -5,7 +5,7 @@ import json
 import ssl
 import uuid
 from contextlib import asynccontextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import aiohttp
@@ -170,12 +170,14 @@ def configure(directory, keystone_url, **sections):
 
 
 @asynccontextmanager
-async def running_service(cloud, directory, **sections):
-    """Services started in the same directory share their store, master key and CA."""
+async def running_service(cloud, directory, *, facts=None, **sections):
+    """Services started in the same directory share their store, master key and CA. `facts` replaces Keystone."""
     config = configure(directory, cloud.url, **sections)
     await create_store(config)
-    async with open_context(config) as ctx, serve(ctx), aiohttp.ClientSession() as session:
-        yield Service(ctx, cloud, directory, session)
+    async with open_context(config) as opened:
+        ctx = replace(opened, keystone=facts or opened.keystone)
+        async with serve(ctx), aiohttp.ClientSession() as session:
+            yield Service(ctx, cloud, directory, session)
 
 
 class KeystoneProxy:

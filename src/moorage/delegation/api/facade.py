@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Final
 
 import aiohttp
@@ -11,7 +12,7 @@ from aiohttp import web
 
 from moorage.core.meta import JsonObject
 from moorage.delegation.context import Context
-from moorage.delegation.errors import Unavailable, invalid_request, not_found
+from moorage.delegation.errors import ApiError, Unavailable, invalid_request, not_found
 from moorage.delegation.identity.keystone import TOKEN_SYNTAX
 from moorage.delegation.tokens.claims import Claims
 from moorage.delegation.tokens.signing import InvalidToken, is_delegated_token
@@ -59,7 +60,11 @@ async def validate_token(ctx: Context, request: web.Request) -> web.Response:
 
 async def log_in(ctx: Context, request: web.Request) -> web.Response:
     """Log in at Keystone. The catalog's identity endpoints are rewritten, because the middleware validates there."""
-    response = await forward(ctx, request, "/auth/tokens", await read_body(request, "application/json"))
+    content = await read_body(request, "application/json")
+    with suppress(LookupError, TypeError, ValueError):  # Keystone reports a malformed body
+        if is_delegated_token(ctx, orjson.loads(content)["auth"]["identity"]["token"]["id"]):
+            raise ApiError(401, "delegated_chain", "a delegated token cannot be rescoped")
+    response = await forward(ctx, request, "/auth/tokens", content)
     if response.status == 201 and isinstance(response.body, bytes):
         body, url = orjson.loads(response.body), _base_url(request)
         for service in body["token"].get("catalog", ()):

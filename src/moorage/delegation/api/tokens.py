@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager, suppress
 
 import structlog
 from aiohttp import web
@@ -16,7 +16,7 @@ from moorage.delegation.clients.authentication import (
     check_grant_type,
 )
 from moorage.delegation.context import Context
-from moorage.delegation.errors import ApiError, invalid_client, invalid_request
+from moorage.delegation.errors import ApiError, Unavailable, invalid_client, invalid_request
 from moorage.delegation.identity.caller import Caller
 from moorage.delegation.ratelimit import Limit
 from moorage.delegation.tokens.exchange import exchange
@@ -35,6 +35,7 @@ from moorage.delegation.tokens.views import introspection_body
 from .requests import bearer_token, peer_svid, read_form, user
 from .responses import json_response
 
+_REFUSALS_OF_OWN_GRANT = ("grant_disabled", "invalid_scope", "invalid_target")
 _log = structlog.get_logger(__name__)
 
 
@@ -49,7 +50,7 @@ async def issue_token(ctx: Context, request: web.Request) -> web.Response:
         return _token_response(await _redeem_as_user(ctx, request, parsed))
     limit = service.client.policy.token_rate_limit
     ctx.limiter.charge(("client", service.client.client_id), Limit(limit.burst, limit.per_minute))
-    with _audit_refusal(ctx, service.caller, parsed):
+    async with _audit_refusal(ctx, service.caller, parsed):
         check_grant_type(service.client, form.required("grant_type"))
         if isinstance(parsed, RedemptionRequest):
             return _token_response(await redeem_as_service(ctx, service, domain_id, parsed))
@@ -92,12 +93,14 @@ async def _redeem_as_user(
     except ApiError as error:
         raise (invalid_client() if error.status == 401 else error) from None
     ctx.limiter.charge(("user", caller.user_id), ctx.default_limit)
-    with _audit_refusal(ctx, caller, parsed):
+    async with _audit_refusal(ctx, caller, parsed):
         return await redeem_as_user(ctx, caller, request.match_info["domain_id"], parsed)
 
 
-@contextmanager
-def _audit_refusal(ctx: Context, caller: Caller, parsed: RedemptionRequest | ExchangeRequest) -> Iterator[None]:
+@asynccontextmanager
+async def _audit_refusal(
+    ctx: Context, caller: Caller, parsed: RedemptionRequest | ExchangeRequest
+) -> AsyncIterator[None]:
     try:
         yield
     except ApiError as error:
@@ -105,6 +108,10 @@ def _audit_refusal(ctx: Context, caller: Caller, parsed: RedemptionRequest | Exc
         actor = {name: getattr(caller, name) or None for name in ("client_id", "spiffe_id", "user_id")}
         name = "service_grant.redeem" if grant_id else "on_behalf_of.exchange"
         details = {"grant_id": grant_id, "actor": actor, "message": str(error)}
+        with suppress(Unavailable):
+            # These codes mean that the grant is the caller's own, so the extra read reveals nothing by its timing.
+            if grant_id and error.code in _REFUSALS_OF_OWN_GRANT and (grant := await ctx.grants.get(grant_id)):
+                details = grant.audit_details() | details
         ctx.audit.enqueue(Event(name, caller, grant_id or "unknown", details), "failure", error.code)
         raise
 

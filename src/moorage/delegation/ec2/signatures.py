@@ -15,7 +15,8 @@ _MAX_AGE: Final = 900
 
 def verify_ec2(request: JsonObject, secret: str, now: float) -> bool:
     """Check an EC2 signature of version 2 or 4. Earlier versions do not sign the parameters unambiguously."""
-    from keystoneclient.contrib.ec2.utils import Ec2Signer  # slow to import, and the feature is optional
+    # Slow to import, and the feature is optional.
+    from keystoneclient.contrib.ec2.utils import Ec2Signer  # type: ignore[import-untyped]
 
     try:
         params = request["params"]

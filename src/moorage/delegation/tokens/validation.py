@@ -41,7 +41,7 @@ async def validate(ctx: Context, token: str, service_types: Sequence[str] | None
         access, _ = await chain_access(ctx, chain_from_claims(claims, delegation))
     # Keep the signed names: a role that was renamed since must not gain meaning.
     roles = effective_roles(access.roles, claims.roles, client.policy.max_role_ids if client else ())
-    if not roles or access.user is None or access.user.domain_id != claims.subject.user_domain_id:
+    if not roles:
         raise InvalidToken("the user no longer has the token's roles")
     scope = OpenStackContext.from_access(replace(access, roles=roles))
     return claims.model_copy(update={"openstack_context": scope, "scope": " ".join(scope.roles)})

@@ -1,0 +1,191 @@
+"""The service runs as its own process on SQLite, with mutual TLS over kept connections and durable audit.
+
+Keystone 30 has one uWSGI worker, an in-memory cache and its default bcrypt cost; the service uses a project-scoped
+account, and Keystone's tokens are requested without a catalog. With facts in process, rates are per CPU-second of the
+service, and the ES256 baseline is `cryptography` without JOSE. Offline validation runs the whole WSGI filter, uncached.
+"""
+
+import asyncio
+import itertools
+import random
+import sys
+import time
+import uuid
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import aiohttp
+import psutil
+import uvloop
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.hashes import SHA256
+from tests.delegation.cloud import Cloud, running_cloud
+from tests.delegation.harness import Service, configure
+from tests.delegation.integrations.wsgi import protect
+from tests.delegation.static_keystone import STATIC_CLOUD, static_user
+from tests.real.keystone import PASSWORD
+from tests.real.ports import free_port
+from tests.real.process import Command, running
+
+from bench.plan import Plan
+from bench.table import Row, paired, short, spread
+from moorage.delegation.bootstrap import create_store
+from moorage.delegation.context import open_context
+from moorage.delegation.grants.models import Target
+from moorage.delegation.models import utcnow
+from moorage.delegation.store.base import Transaction
+from moorage_auth.middleware import filter_factory
+
+Call = Callable[[], Awaitable[Any]]
+Measurement = Callable[[], Awaitable[float]]
+GRANTORS = 4
+
+
+def measure(plan: Plan) -> list[Row]:
+    with running_cloud(plan.folder / "keystone", "[identity]\npassword_hash_rounds = 12\n") as cloud:
+        rows = uvloop.run(_against_keystone(plan, cloud))
+    return rows + uvloop.run(_in_isolation(plan))
+
+
+@asynccontextmanager
+async def _service(cloud: Any, directory: Path, *command: str) -> AsyncIterator[tuple[Service, psutil.Process]]:
+    port = free_port()
+    config = configure(directory, cloud.url, interface_metrics={"tcp_address": f"127.0.0.1:{port}"})
+    await create_store(config)
+    argv = [sys.executable, "-m", *command, str(directory / "delegation.conf")]
+    environment = {"PYTHONPATH": str(Path(__file__).parents[1])}
+    with running(Command("delegation", argv, directory, environment), port=port) as process:
+        async with open_context(config) as ctx, aiohttp.ClientSession() as session:
+            service = Service(ctx, cloud, directory, session)
+            await service.register(delegation={"token_rate_limit": {"burst": 10**7, "per_minute": 10**7}})
+            yield service, psutil.Process(process.pid)
+
+
+async def _rate(plan: Plan, workers: Sequence[Call], clock: Callable[[], float] = time.perf_counter) -> float:
+    """Let each worker repeat its call, and return the successful calls per second of `clock`."""
+
+    async def repeat(call: Call) -> int:
+        for count in itertools.count(1):
+            assert (await call()).status < 300
+            if time.monotonic() >= deadline:
+                return count
+
+    await asyncio.gather(*(call() for call in workers))  # connect, and fill Keystone's cache
+    deadline, started = time.monotonic() + plan.seconds, clock()
+    return sum(await asyncio.gather(*map(repeat, workers))) / (clock() - started)
+
+
+async def _local_rate(plan: Plan, work: Callable[[], None], clock: Callable[[], float] = time.perf_counter) -> float:
+    work()
+    count, started = 0, clock()
+    while clock() - started < plan.seconds / 2:
+        work()
+        count += 1
+    return count / (clock() - started)
+
+
+async def _compare(plan: Plan, title: str, ours: Measurement, peer: Measurement, aim: float | None) -> Row:
+    mine, theirs = zip(*[(await ours(), await peer()) for _ in range(plan.repetitions)], strict=True)
+    ratio, raw = paired(mine, theirs), {"ours": spread(mine, "/s"), "peer": spread(theirs, "/s")}
+    goal, met = (f">= {short(aim)} x", ratio.median >= aim) if aim else ("-", None)
+    return Row(title, str(raw["ours"]), str(raw["peer"]), str(ratio), goal, met, raw)
+
+
+async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
+    async def keystone(method: str, **options: Any) -> aiohttp.ClientResponse:
+        async with service.session.request(method, f"{cloud.url}/auth/tokens?nocatalog", **options) as response:
+            await response.read()
+            return response
+
+    def login(method: str, credentials: dict[str, str], **scope: Any) -> Call:
+        return partial(
+            keystone, "POST", json={"auth": {"identity": {"methods": [method], method: credentials}, **scope}}
+        )
+
+    async def reads() -> float:
+        port = service.ctx.config.interface_metrics.tcp_address.port
+        async with service.session.get(f"http://127.0.0.1:{port}/metrics") as response:
+            return float((await response.text()).split('keystone_requests_total{method="GET"} ')[1].split()[0])
+
+    def validate_offline() -> None:
+        assert protected(token).status_code == 200
+
+    users, trustee = [cloud.user("member") for _ in range(GRANTORS)], cloud.user("member")
+    trusts = [
+        login("token", {"id": trustee.token}, scope={"OS-TRUST:trust": {"id": user.trust(trustee)}}) for user in users
+    ]
+    secrets = [
+        login("application_credential", {"id": user.application_credential()[0], "secret": PASSWORD}) for user in users
+    ]
+    async with _service(cloud, plan.folder / "real", "moorage.cli", "delegation", "serve", "--config") as (service, _):
+        grants = [partial(service.redeem, await service.grant(user)) for user in users]
+        before, token = await reads(), (await grants[0]()).token
+        count = await reads() - before
+        rows = [Row("Keystone reads per redemption, one domain", short(count), "-", short(count), "<= 5", count <= 5)]
+        for title, ours, peer, aim in (
+            (f"redemptions against application-credential logins, {GRANTORS} distinct grantors", grants, secrets, 5),
+            ("redemptions against trust tokens, 64 at once for one grantor", grants[:1] * 64, trusts[:1] * 64, 3),
+            (f"redemptions against trust tokens, {GRANTORS} distinct grantors", grants, trusts, None),
+        ):
+            rows.append(await _compare(plan, title, partial(_rate, plan, ours), partial(_rate, plan, peer), aim))
+        protected = protect(filter_factory, delegation_public_endpoint=service.public, www_authenticate_uri=cloud.url)
+        online = partial(
+            keystone, "GET", headers={"X-Auth-Token": cloud.account.token, "X-Subject-Token": users[0].token}
+        )
+        offline, title = partial(_local_rate, plan, validate_offline), "offline validation against Keystone's over HTTP"
+        return [*rows, await _compare(plan, title, offline, partial(_rate, plan, [online] * 2), 15)]
+
+
+async def _fill(service: Service, count: int) -> list[dict[str, str]]:
+    """Store `count` recently used grants, 200 per user and project."""
+    ctx = service.ctx
+    template = await ctx.grants.get((await service.grant(static_user("template")))["id"])
+
+    async def store(number: int) -> dict[str, str]:
+        name, transaction = f"user{number}", Transaction()
+        changes = {"id": uuid.uuid4().hex, "grantor_user_id": name, "target": Target(project_id=name)}
+        grant = template.model_copy(update=changes | {"last_redeemed_at": utcnow()})
+        await ctx.grants.replace(transaction, None, grant)
+        assert await ctx.store.commit(transaction)
+        return {"id": grant.id, "domain_id": grant.domain_id, "user": name}
+
+    return [grant for _ in range(200) for grant in await asyncio.gather(*map(store, range(max(1, count // 200))))]
+
+
+async def _in_isolation(plan: Plan) -> list[Row]:
+    key, algorithm, message = ec.generate_private_key(ec.SECP256R1()), ec.ECDSA(SHA256()), bytes(1200)
+    public_key = key.public_key()
+
+    def sign_and_verify() -> None:
+        public_key.verify(key.sign(message, algorithm), message, algorithm)
+
+    async def start(name: str, count: int) -> tuple[Measurement, Measurement, psutil.Process]:
+        service, process = await stack.enter_async_context(
+            _service(STATIC_CLOUD, plan.folder / name, "bench.delegation_server")
+        )
+        pick = partial(random.choice, await _fill(service, count))
+        rate = partial(_rate, plan, clock=lambda: sum(process.cpu_times()[:2]))
+        redeem = partial(rate, [lambda: service.redeem(pick())] * 64)
+        return (
+            redeem,
+            partial(rate, [lambda: service.request("GET", "/v4/service-grants", token=pick()["user"])] * 2),
+            process,
+        )
+
+    few, many = int(10_000 * plan.scale), int(100_000 * plan.scale)
+    async with AsyncExitStack() as stack:
+        redeem_many, list_many, process = await start("many", many)
+        redeem_few, list_few, _ = await start("few", few)
+        baseline = partial(_local_rate, plan, sign_and_verify, time.process_time)
+        rows = [
+            await _compare(
+                plan, "redemptions, facts in process, against ES256 sign and verify", redeem_few, baseline, 0.25
+            ),
+            await _compare(plan, f"redemptions with {many} grants against {few}", redeem_many, redeem_few, 1 / 1.2),
+            await _compare(plan, f"list pages with {many} grants against {few}", list_many, list_few, 1 / 1.2),
+        ]
+        size = process.memory_info().rss / 2**20
+    return [*rows, Row(f"RSS with {many} grants", f"{size:.0f} MiB", "-", f"{size:.0f} MiB", "< 200 MiB", size < 200)]

@@ -1,0 +1,132 @@
+"""`moorage delegation` against a running service and a real Keystone."""
+
+import asyncio
+import json
+import os
+import shlex
+import sys
+
+import pytest
+import requests
+from click.testing import CliRunner
+from tests.delegation.harness import configure, spiffe_id
+from tests.real.keystone import PASSWORD
+from tests.real.ports import free_port
+from tests.real.process import Command, running
+
+from moorage.cli.delegation import command
+from moorage.core.errors import InputError, RefusedError
+from moorage.delegation import server
+from moorage.delegation.bootstrap import create_store
+
+# openstacksdk warns about its own InfluxDB defaults whenever it reads a cloud.
+pytestmark = [pytest.mark.e2e, pytest.mark.filterwarnings("ignore:.*[Ii]nflux")]
+
+
+def invoke(line, **env):
+    unset = dict.fromkeys(name for name in os.environ if name.startswith("OS_"))
+    result = CliRunner(env=unset | env).invoke(command, shlex.split(line), catch_exceptions=False)
+    assert result.exit_code == 0, result.output
+    return json.loads(result.stdout) if "-o json" in line else result.stdout
+
+
+@pytest.fixture
+def run(service, cloud, tmp_path):
+    """Run a command as the system administrator from clouds.yaml, or as a user from the OS_* variables."""
+    auth = {"auth_url": cloud.url, "username": "admin", "password": PASSWORD, "user_domain_id": "default"}
+    (tmp_path / "clouds.yaml").write_text(json.dumps({"clouds": {"system": {"auth": auth | {"system_scope": "all"}}}}))
+
+    def run(line, user=None):
+        env = {"OS_CLOUD": "system", "OS_CLIENT_CONFIG_FILE": str(tmp_path / "clouds.yaml")}
+        if user:
+            env = {
+                "OS_AUTH_URL": cloud.url,
+                "OS_USER_ID": user.id,
+                "OS_PASSWORD": PASSWORD,
+                "OS_PROJECT_ID": user.project_id,
+            }
+        return asyncio.to_thread(invoke, line, OS_DELEGATION_ENDPOINT=service.public, **env)
+
+    return run
+
+
+async def test_clients_grants_keys_and_audit(service, alice, run):
+    svid, config = spiffe_id("aodh"), f"--config {service.directory}/delegation.conf"
+    await run(f"client create aodh --jwt --spiffe-id {svid} --service-grants --max-role reader --max-grant-lifetime 1h")
+    policy = (await run("client update aodh --unset max-grant-lifetime --rate-burst 5 -o json"))["delegation"]
+    assert (policy["max_grant_lifetime"], policy["token_rate_limit"]["burst"]) == (None, 5)
+    assert svid in await run("client list")
+    assert svid in await run("client show aodh")
+    grant = await run("grant create aodh --expires-in 2h -o json", alice)
+    assertion = invoke(f"dev-svid {svid} {config} --audience {service.public}/v4/oauth2/default/token").strip()
+    assert (await service.redeem(grant, assertion=assertion))["scope"] == "reader"
+    assert grant["id"] in await run("grant list --enabled", alice)
+    with pytest.raises(RefusedError, match="system-scoped"):
+        await run("key rotate", alice)
+    assert (await run("key rotate -o json"))["kid"] in await run("key list")
+    staged = (await run("key rotate --emergency -o json"))["emergency"]
+    with pytest.raises(RefusedError, match="another administrator"):
+        await run(f"key confirm {staged['rotation_id']}")
+    await run("client delete aodh --yes")
+    assert "grantee_removed" in await run(f"grant show {grant['id']}", alice)
+    await run(f"grant delete {grant['id']}", alice)
+    (line,) = [line for line in invoke(f"audit {config} --grant {grant['id']}").splitlines() if "redeem" in line]
+    assert {alice.id, svid} <= set(line.split())
+
+
+async def test_the_trust_report_proposes_grants_that_work(service, cloud, alice, run):
+    trustee = cloud.user()
+    plain, counted = alice.trust(trustee), alice.trust(trustee, remaining_uses=3, roles=[{"name": "operator"}])
+    await service.set_policy(max_role_ids=["member", "reader"])
+    rows = {row["trust_id"]: row for row in await run(f"trusts --map {trustee.name}=heat -o json")}
+    assert (rows[counted]["service_grant"], len(rows[counted]["notes"])) == (None, 2)
+    assert await service.ctx.store.scan("grant/", limit=1) == []
+    assert (await service.redeem(await service.grant(alice, **rows[plain]["service_grant"])))[
+        "scope"
+    ] == "member reader"
+
+
+def test_the_policy_override_stops_new_trusts_only(cloud, alice):
+    existing, path = alice.trust(cloud.bob), cloud.server.folder / "etc" / "policy.yaml"
+    original = path.read_text()
+    path.write_text(original + invoke("policy keystone-no-trusts"))
+    try:
+        with pytest.raises(AssertionError, match="identity:create_trust"):
+            alice.trust(cloud.bob)
+        assert cloud.bob.login({"OS-TRUST:trust": {"id": existing}})
+    finally:
+        path.write_text(original)
+
+
+async def test_check_accepts_a_system_reader_and_names_what_others_lack(cloud, tmp_path):
+    account, passed = cloud.user(), []
+    config = configure(tmp_path, cloud.url, keystone={"username": account.name, "project_name": None})
+    await create_store(config)
+    for role, problem in (("reader", "refused the login"), ("service", "denied identity:list_revoke_events")):
+        with pytest.raises(InputError, match=problem):
+            await server.check(config, passed.append)
+        account.assign(role, on="system")
+    await server.check(config, passed.append)
+    assert passed.count("Keystone account") == 1
+
+
+def test_init_and_serve_start_a_service_even_while_keystone_is_down(tmp_path):
+    (tmp_path / "password").write_text("secret\n")
+    public, internal, monitoring, keystone = (f"127.0.0.{number}:{free_port()}" for number in range(1, 5))
+    init = f"init {tmp_path} --dev --auth-url http://{keystone} --password-file {tmp_path}/password"
+    invoke(f"{init} --public-address {public} --internal-address {internal}")
+    key = (tmp_path / "master.key").read_bytes()
+    with pytest.raises(InputError, match="already exists"):
+        invoke(init)
+    invoke(f"init {tmp_path}")
+    assert (tmp_path / "master.key").read_bytes() == key
+    with (tmp_path / "delegation.conf").open("a") as file:
+        file.write(f"[interface_metrics]\ntcp_address = {monitoring}\n")
+    serve = Command("serve", [sys.executable, "-m", "moorage.cli", "delegation", "serve"], tmp_path)
+    with running(serve, port=int(monitoring.partition(":")[2])) as process:
+        assert requests.get(f"http://{public}/readyz").status_code == 200
+        assert requests.get(f"http://{public}/v4/service-grants", headers={"X-Auth-Token": "x"}).status_code == 503
+        assert "/v4/service-grants" in requests.get(f"http://{public}/v4/openapi.json").json()["paths"]
+        assert requests.get(f"http://{public}/metrics").status_code == 404
+        assert 'dependency="Keystone"' in requests.get(f"http://{monitoring}/metrics").text
+        assert process.stop() == 0

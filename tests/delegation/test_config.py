@@ -1,0 +1,60 @@
+"""A bad configuration stops start-up and names the option."""
+
+import pytest
+from tests.delegation.harness import configure
+
+from moorage.core.errors import InputError
+from moorage.delegation.bootstrap import create_store
+from moorage.delegation.config import load_config
+from moorage.delegation.master_key import generate_master_key
+
+KEYSTONE = "http://keystone.test"
+
+
+@pytest.mark.parametrize(
+    ("section", "option", "value"),
+    [
+        ("oauth2", "public_endpoint", None),
+        ("oauth2", "public_endpoint", "cloud.test"),
+        ("oauth2", "signing_algorithm", "HS256"),
+        ("keystone", "auth_url", "https://user:hunter2@keystone.test"),
+        ("keystone", "password", "hunter2"),
+        ("keystone", "password_file", "missing"),
+        ("keystone", "domain_name", "Default"),
+        ("delegation", "service_token_lifetime", 3601),
+        ("delegation", "resolver_spiffe_ids", "*"),
+        ("spiffe", "bundle_endpoint", "https://second-source.test"),
+        ("storage", "backend", "etcd"),
+        ("interface_public", "tcp_address", "8443"),
+        ("rate_limit_global_ip", "burst_size", 0),
+    ],
+)
+def test_an_invalid_option_is_named(tmp_path, section, option, value):
+    with pytest.raises(InputError) as error:
+        configure(tmp_path, KEYSTONE, **{section: {option: value}})
+    assert error.value.why.startswith(section)
+    assert option in error.value.why
+    assert "hunter2" not in str(error.value)
+
+
+@pytest.mark.parametrize("text", ["\nhunter2", "[keystone]\nhunter2", "[keystone]\n[keystone]"])
+def test_a_syntax_error_gives_the_line_but_not_its_content(tmp_path, text):
+    (tmp_path / "bad.conf").write_text(text)
+    with pytest.raises(InputError, match=r"bad\.conf:2") as error:
+        load_config(tmp_path / "bad.conf")
+    assert "hunter2" not in str(error.value)
+
+
+def test_a_file_saved_on_windows_reads_the_same(tmp_path):
+    config, path = configure(tmp_path, KEYSTONE), tmp_path / "delegation.conf"
+    path.write_text(path.read_text(), encoding="utf-8-sig", newline="\r\n")
+    assert load_config(path) == config
+
+
+@pytest.mark.parametrize("key", [generate_master_key, lambda: b"short", bytes])
+async def test_a_store_refuses_another_master_key(tmp_path, key):
+    config = configure(tmp_path, KEYSTONE)
+    await create_store(config)
+    (tmp_path / "master.key").write_bytes(key())
+    with pytest.raises(InputError, match="master_key_file"):
+        await create_store(config)
