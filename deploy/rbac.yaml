@@ -163,6 +163,27 @@ rules:
   verbs:
   - update
 - apiGroups:
+  - delegation.moorage.internal
+  resources:
+  - delegatableservices
+  verbs:
+  - get
+  - list
+  - watch
+  - patch
+- apiGroups:
+  - delegation.moorage.internal
+  resources:
+  - delegatableservices/status
+  verbs:
+  - patch
+- apiGroups:
+  - delegation.moorage.internal
+  resources:
+  - delegatableservices/finalizers
+  verbs:
+  - update
+- apiGroups:
   - ''
   resources:
   - secrets
@@ -310,6 +331,13 @@ rules:
 - apiGroups:
   - ''
   resources:
+  - secrets
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - ''
+  resources:
   - events
   verbs:
   - get
@@ -368,6 +396,14 @@ rules:
   - get
   - list
   - watch
+- apiGroups:
+  - delegation.moorage.internal
+  resources:
+  - delegatableservices
+  verbs:
+  - get
+  - list
+  - watch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -399,6 +435,19 @@ rules:
   - pocketidusergroups
   - pocketidapis
   - pocketidoidcclients
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - update
+  - patch
+  - delete
+  - deletecollection
+- apiGroups:
+  - delegation.moorage.internal
+  resources:
+  - delegatableservices
   verbs:
   - get
   - list

@@ -179,6 +179,31 @@ webhooks:
     - pocketidoidcclients
     scope: Namespaced
   reinvocationPolicy: IfNeeded
+- name: mutate.delegatableservices.delegation.moorage.internal
+  admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: moorage-webhook
+      namespace: moorage-system
+      path: /mutate-delegation-moorage-internal-v1alpha1-delegatableservice
+      port: 443
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 10
+  rules:
+  - apiGroups:
+    - delegation.moorage.internal
+    apiVersions:
+    - v1alpha1
+    operations:
+    - CREATE
+    - UPDATE
+    resources:
+    - delegatableservices
+    scope: Namespaced
+  reinvocationPolicy: IfNeeded
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -352,4 +377,28 @@ webhooks:
     - UPDATE
     resources:
     - pocketidoidcclients
+    scope: Namespaced
+- name: validate.delegatableservices.delegation.moorage.internal
+  admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: moorage-webhook
+      namespace: moorage-system
+      path: /validate-delegation-moorage-internal-v1alpha1-delegatableservice
+      port: 443
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 10
+  rules:
+  - apiGroups:
+    - delegation.moorage.internal
+    apiVersions:
+    - v1alpha1
+    operations:
+    - CREATE
+    - UPDATE
+    resources:
+    - delegatableservices
     scope: Namespaced

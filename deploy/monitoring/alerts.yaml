@@ -256,3 +256,33 @@ groups:
         annotations:
           summary: Client {{ $labels.namespace }}/{{ $labels.name }} uses PKCE, and nothing requires it.
           description: Set spec.pkceEnabled, so that a request without it is refused.
+  - name: moorage-delegation
+    rules:
+      - alert: MoorageDelegationDependencyDown
+        expr: sum by (dependency) (rate(moorage_delegation_dependency_failures_total[2m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The delegation service cannot use {{ $labels.dependency }}.
+          description: Run `moorage delegation check` on the node.
+      - alert: MoorageDelegationAuditEventsLost
+        expr: increase(moorage_delegation_audit_events_lost_total[15m]) > 0
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: The delegation service could not write audit events.
+          description: Check the free space and permissions of the audit directory.
+      - alert: MoorageDelegationAssertionReplayed
+        expr: increase(moorage_delegation_assertion_replays_total[15m]) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: A JWT-SVID was presented more than once.
+          description: Check `moorage delegation audit` for a service that reuses its SVIDs, or for a stolen one.
+      - alert: MoorageDelegationSlow
+        expr: histogram_quantile(0.95, sum by (le) (rate(moorage_delegation_request_duration_seconds_bucket{operation="issue_token"}[5m]))) > 2
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: More than 5% of token requests take over two seconds.
+          description: Check the latency of Keystone, the store and the audit disk.

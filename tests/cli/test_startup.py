@@ -43,7 +43,7 @@ def _loaded(*arguments: str) -> set[str]:
     return set(json.loads(done.stdout.splitlines()[-1]))
 
 
-@pytest.mark.parametrize("file", ["20-keystone.yaml", "30-backend.yaml"])
+@pytest.mark.parametrize("file", ["20-keystone.yaml", "30-backend.yaml", "../delegation/heat.yaml"])
 def test_lint_loads_neither_a_network_nor_a_cryptography_stack(file: str) -> None:
     """Checking a manifest needs the schema engine and the rules of its kind, no more."""
     assert not _loaded("lint", str(EXAMPLES / file)).intersection(HEAVY)

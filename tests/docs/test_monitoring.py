@@ -11,8 +11,10 @@ from typing import Any
 
 import pytest
 import yaml
+from prometheus_client import generate_latest
 
 from moorage.cli.systems import KINDS
+from moorage.delegation import metrics as delegation
 from moorage.keystone.backend import metrics as backends
 from moorage.keystone.service import metrics as keystones
 from moorage.pocketid import metrics as pocketids
@@ -48,7 +50,7 @@ EXPRESSIONS = list(expressions())
 
 def registered() -> dict[str, set[str]]:
     """Series as Prometheus names them -> their labels; by the exposition and the reference, which another test holds against it."""
-    shown = Metrics().text().decode()
+    shown = (Metrics().text() + generate_latest(delegation.REGISTRY)).decode()
     types = dict(line.split()[2:4] for line in shown.splitlines() if line.startswith("# TYPE"))
     rows = re.findall(
         r"^\| `(\w+)` \| \w+ \| ([^|]*) \|", (ROOT / "docs/reference/metrics.md").read_text(), re.MULTILINE

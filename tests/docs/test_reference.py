@@ -10,7 +10,7 @@ from typing import Any
 import click
 import pytest
 
-from moorage.cli import COMMANDS, build
+from moorage.cli import build
 from moorage.cli.systems import KINDS
 from moorage.runtime.metrics import Metrics
 
@@ -122,10 +122,12 @@ def test_every_command_and_option_is_described() -> None:
 
 def _commands(tree: click.Group) -> Iterator[tuple[str, Any]]:
     """Every command with the words that call it; a group is its commands."""
-    for name in COMMANDS:
+    for name in tree.list_commands(click.Context(tree)):
         command = tree.get_command(click.Context(tree), name)
-        inner = getattr(command, "commands", None)
-        yield from ((f"{name} {word}", item) for word, item in inner.items()) if inner else [(name, command)]
+        if isinstance(command, click.Group):
+            yield from ((f"{name} {words}", item) for words, item in _commands(command))
+        else:
+            yield name, command
 
 
 def _section(text: str, command: str) -> str:

@@ -11,6 +11,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any, Final
 
 from moorage import keystone, pocketid
+from moorage.delegation import controller as delegation
 from moorage.runtime.system import CONSTANTS, System
 
 if TYPE_CHECKING:
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
     ROOMS: tuple[Room[Any, Any], ...]
     RULES: tuple[Access, ...]
 
-SYSTEMS: Final[tuple[System, ...]] = (keystone.SYSTEM, pocketid.SYSTEM)
+SYSTEMS: Final[tuple[System, ...]] = (keystone.SYSTEM, pocketid.SYSTEM, delegation.SYSTEM)
 __all__ = ["ADMISSIONS", "KINDS", "ROOMS", "RULES", "SYSTEMS", "admissions_of", "reasons_of"]
 
 

@@ -198,8 +198,8 @@ RARE = {
     ("keystone.openstack.c5c3.io", "keystoneidentitybackends/finalizers", "update"): "the same",
 }
 """Right -> what it is for."""
-ABSENT = "pocketid.internal"
-"""Group of a system that has no object here."""
+ABSENT = ("pocketid.internal", "delegation.moorage.internal")
+"""Groups of the systems that have no object here."""
 
 
 async def test_the_service_account_is_refused_nothing_and_may_little_more(attached: Cloud, running: Cluster) -> None:
@@ -208,6 +208,6 @@ async def test_the_service_account_is_refused_nothing_and_may_little_more(attach
     assert [(entry["verb"], entry["requestURI"]) for entry in entries if entry["responseStatus"]["code"] == 403] == []
     assert {entry["user"]["username"] for entry in entries} == {ACCOUNT}
     asked = used(entries)
-    needed = [right for right in granted() if right[0] != ABSENT]
+    needed = [right for right in granted() if right[0] not in ABSENT]
     unused = [right for right in needed if right not in asked and right[2] not in IDLE and right not in RARE]
     assert unused == []

@@ -6,7 +6,7 @@ from . import audit, backup, clients, grants, keys, policy, service, trusts
 
 command = click.Group(
     "delegation",
-    help="Run and administer the service delegation API.",
+    help="Run and administer the service delegation API.\n\nExample:  moorage delegation client list",
     commands=[
         service.init,
         service.serve,

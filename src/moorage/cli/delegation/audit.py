@@ -31,6 +31,9 @@ def audit(config_path: Path, directories: tuple[Path, ...], limit: int, output: 
     """Verify the audit log and show its events.
 
     Exits with status 1 if an event was altered, or removed from the middle of a file.
+
+    \b
+    Example:  moorage delegation audit --grant GRANT_ID --config delegation.conf
     """
     from moorage.delegation.audit.reader import details, involved_ids, read_events
     from moorage.delegation.config import load_config

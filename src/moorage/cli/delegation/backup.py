@@ -16,6 +16,8 @@ def backup(file: Path, config_path: Path) -> None:
     """Write a snapshot of the store to a new file.
 
     The service can keep running. The master key and the audit log are not included.
+
+    Example:  moorage delegation backup store.backup --config delegation.conf
     """
     from moorage.delegation.backup import create_backup
     from moorage.delegation.config import load_config
@@ -42,6 +44,8 @@ def restore(file: Path, config_path: Path, directories: tuple[Path, ...], accept
     """Restore a backup into an empty store.
 
     Stop every node first. Signing keys are replaced, so services must redeem their grants again.
+
+    Example:  moorage delegation restore store.backup --config delegation.conf
     """
     from moorage.delegation.backup import restore_backup
     from moorage.delegation.config import load_config

@@ -66,7 +66,11 @@ def client() -> None:
 @output_option
 @with_cloud
 def create(cloud: Cloud, name: str, jwt: bool, domain: str, output: str, **settings: Any) -> None:
-    """Register a service."""
+    """Register a service.
+
+    \b
+    Example:  moorage delegation client create heat --service-grants --spiffe-id spiffe://cloud.example/heat
+    """
     body = _body(settings)
     body.update(provider_id=name, token_endpoint_auth_method="private_key_jwt" if jwt else "tls_client_auth")
     body.get("delegation", {}).setdefault("display_name", name)
@@ -82,7 +86,10 @@ def create(cloud: Cloud, name: str, jwt: bool, domain: str, output: str, **setti
 @output_option
 @with_cloud
 def update(cloud: Cloud, name: str, unset: tuple[str, ...], domain: str, output: str, **settings: Any) -> None:
-    """Change a service. A repeatable option replaces its list."""
+    """Change a service. A repeatable option replaces its list.
+
+    Example:  moorage delegation client update heat --disable
+    """
     body = _body(settings)
     for limit in unset:
         body["delegation"] = _UNSET[limit] | body.get("delegation", {})
@@ -95,7 +102,10 @@ def update(cloud: Cloud, name: str, unset: tuple[str, ...], domain: str, output:
 @output_option
 @with_cloud
 def list_clients(cloud: Cloud, domain: str, output: str) -> None:
-    """List a domain's services."""
+    """List a domain's services.
+
+    Example:  moorage delegation client list
+    """
     fields = {"NAME": "provider_id", "CLIENT ID": "client_id", "ENABLED": "enabled", "SPIFFE IDS": "spiffe_ids"}
     clients = cloud.collect("oauth2_clients", "oauth2", domain, "clients")
     print_records(clients, output, {title: itemgetter(field) for title, field in fields.items()})
@@ -107,7 +117,10 @@ def list_clients(cloud: Cloud, domain: str, output: str) -> None:
 @output_option
 @with_cloud
 def show(cloud: Cloud, name: str, domain: str, output: str) -> None:
-    """Show a service."""
+    """Show a service.
+
+    Example:  moorage delegation client show heat
+    """
     print_record(cloud.request("GET", "oauth2", domain, "clients", name)["oauth2_client"], output)
 
 
@@ -117,7 +130,10 @@ def show(cloud: Cloud, name: str, domain: str, output: str) -> None:
 @domain_option
 @with_cloud
 def delete(cloud: Cloud, name: str, yes: bool, domain: str) -> None:
-    """Delete a service and disable its grants."""
+    """Delete a service and disable its grants.
+
+    Example:  moorage delegation client delete heat --yes
+    """
     if not yes:
         raise click.UsageError("this disables its grants permanently; add --yes, or use `update --disable` to pause it")
     cloud.request("DELETE", "oauth2", domain, "clients", name)

@@ -39,6 +39,8 @@ def create(
     """Grant roles on your current project.
 
     GRANTEE is the client ID or display name of a service.
+
+    Example:  moorage delegation grant create heat --role member
     """
     body = {
         "project_id": cloud.project_id(),
@@ -60,7 +62,10 @@ def create(
 @output_option
 @with_cloud
 def list_grants(cloud: Cloud, received: bool, output: str, **filters: Any) -> None:
-    """List your grants and those that you administer."""
+    """List your grants and those that you administer.
+
+    Example:  moorage delegation grant list --disabled
+    """
     query = given(filters | {"role": "grantee" if received else None})
     print_records(
         cloud.collect("service_grants", "service-grants", query=query),
@@ -82,7 +87,10 @@ def list_grants(cloud: Cloud, received: bool, output: str, **filters: Any) -> No
 @output_option
 @with_cloud
 def show(cloud: Cloud, grant_id: str, output: str) -> None:
-    """Show a grant."""
+    """Show a grant.
+
+    Example:  moorage delegation grant show GRANT_ID
+    """
     print_record(cloud.request("GET", "service-grants", grant_id)["service_grant"], output)
 
 
@@ -90,5 +98,8 @@ def show(cloud: Cloud, grant_id: str, output: str) -> None:
 @click.argument("grant_id")
 @with_cloud
 def delete(cloud: Cloud, grant_id: str) -> None:
-    """Revoke a grant."""
+    """Revoke a grant.
+
+    Example:  moorage delegation grant delete GRANT_ID
+    """
     cloud.request("DELETE", "service-grants", grant_id)

@@ -23,7 +23,10 @@ def key() -> None:
 @output_option
 @with_cloud
 def list_keys(cloud: Cloud, domain: str, output: str) -> None:
-    """List the published keys: current, next and retiring."""
+    """List the published keys: current, next and retiring.
+
+    Example:  moorage delegation key list
+    """
     keys = cloud.request("GET", "oauth2", domain, "jwks")["keys"]
     print_records(keys, output, {"KEY ID": itemgetter("kid"), "ALGORITHM": itemgetter("alg")})
 
@@ -33,7 +36,10 @@ def list_keys(cloud: Cloud, domain: str, output: str) -> None:
 @output_option
 @with_cloud
 def ensure(cloud: Cloud, domain: str, output: str) -> None:
-    """Create a domain's key if it has none, and show its state."""
+    """Create a domain's key if it has none, and show its state.
+
+    Example:  moorage delegation key ensure --domain DOMAIN_ID
+    """
     print_record(cloud.request("POST", "oauth2", domain, "ensure-signing-key")["signing_key"], output)
 
 
@@ -45,7 +51,10 @@ def ensure(cloud: Cloud, domain: str, output: str) -> None:
 @output_option
 @with_cloud
 def rotate(cloud: Cloud, domain: str, output: str, **body: Any) -> None:
-    """Switch to the next key, or stage an emergency rotation."""
+    """Switch to the next key, or stage an emergency rotation.
+
+    Example:  moorage delegation key rotate
+    """
     status = cloud.request("POST", "oauth2", domain, "rotate-signing-key", body=body)["signing_key"]
     print_record(status, output)
     if body["emergency"]:
@@ -59,6 +68,9 @@ def rotate(cloud: Cloud, domain: str, output: str, **body: Any) -> None:
 @output_option
 @with_cloud
 def confirm(cloud: Cloud, rotation_id: str, domain: str, output: str) -> None:
-    """Confirm another administrator's emergency rotation."""
+    """Confirm another administrator's emergency rotation.
+
+    Example:  moorage delegation key confirm ROTATION_ID
+    """
     response = cloud.request("POST", "oauth2", domain, "confirm-rotate-signing-key", body={"rotation_id": rotation_id})
     print_record(response["signing_key"], output)

@@ -12,6 +12,8 @@ def policy(name: str) -> None:
 
     `defaults` and `rego` are this service's rules for oslo.policy and OPA. `keystone-reader` lets a project-scoped
     service account read Keystone, and `keystone-no-trusts` stops Keystone from creating trusts.
+
+    Example:  moorage delegation policy defaults
     """
     if name == "defaults":
         from moorage.delegation.policy.rules import ACTIONS, BUILDING_BLOCKS

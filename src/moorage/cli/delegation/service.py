@@ -31,6 +31,8 @@ def init(context: click.Context, /, directory: Path, dev: bool, **flags: Any) ->
     """Create a configuration, master key and store.
 
     If DIRECTORY already has a delegation.conf, only the store that it names is created. Nothing is overwritten.
+
+    Example:  moorage delegation init trial --dev --password-file password
     """
     from moorage.delegation import bootstrap
     from moorage.delegation.config import load_config
@@ -78,7 +80,10 @@ def _config_options(flags: dict[str, Any], *, dev: bool) -> dict[str, dict[str, 
 @config_option
 @click.option("--log-level", default="info", help="debug, info, warning or error.")
 def serve(config_path: Path, log_level: str) -> None:
-    """Run the delegation service."""
+    """Run the delegation service.
+
+    Example:  moorage delegation serve --config delegation.conf
+    """
     from moorage.delegation import server
     from moorage.delegation.config import load_config
     from moorage.runtime import logs
@@ -90,7 +95,10 @@ def serve(config_path: Path, log_level: str) -> None:
 @click.command()
 @config_option
 def check(config_path: Path) -> None:
-    """Test the configuration and every dependency."""
+    """Test the configuration and every dependency.
+
+    Example:  moorage delegation check --config delegation.conf
+    """
     from moorage.delegation import server
     from moorage.delegation.config import load_config
     from moorage.runtime import logs
@@ -105,7 +113,10 @@ def check(config_path: Path) -> None:
 @click.option("--out", type=click.Path(path_type=Path), help="Write an X.509-SVID to OUT.pem and OUT.key.")
 @click.option("--audience", help="Print a JWT-SVID for this token endpoint URL.")
 def dev_svid(spiffe_id: str, config_path: Path, out: Path | None, audience: str | None) -> None:
-    """Issue an SVID from the CA of `init --dev`."""
+    """Issue an SVID from the CA of `init --dev`.
+
+    Example:  moorage delegation dev-svid spiffe://dev.example/heat --out heat
+    """
     from moorage.delegation.bootstrap import DEV_DIRECTORY
     from moorage.delegation.spiffe.dev import DevAuthority
     from moorage.delegation.spiffe.ids import parse_id

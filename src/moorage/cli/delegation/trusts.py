@@ -27,6 +27,8 @@ def trusts(cloud: Cloud, mappings: tuple[str, ...], output: str) -> None:
     """Report trusts and the grants that would replace them.
 
     Changes nothing. Needs an account that may list all trusts, such as a system reader.
+
+    Example:  moorage delegation trusts -o json
     """
     from moorage.delegation.admin.trusts import report
 

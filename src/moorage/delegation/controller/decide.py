@@ -1,0 +1,81 @@
+"""Choose the next write. Only deleting the resource ever deletes a client."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from moorage.core.meta import JsonObject
+from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.delegation.clients.models import SERVICE_GRANT, TOKEN_EXCHANGE, Client
+from moorage.runtime.room import Released
+
+from .state import Observed, Write, marker
+from .types import ADOPT, TokenRateLimit
+
+_AUTH_METHODS: Final = {"X509SVID": "tls_client_auth", "JWTSVID": "private_key_jwt"}
+
+
+def decide(state: Observed) -> Write | Outcome | Released:
+    spec = state.service.spec
+    if state.failure:
+        return state.failure
+    if state.deleting:
+        return Write("Deleted") if state.owned and spec.deletion_policy == "Delete" else Released(state.events)
+    if state.client and not state.owned and (refusal := _check_adoption(state, state.client)):
+        return refusal
+    if state.client and state.owned and state.client.enabled and not spec.enabled:
+        return Write("Updated", {"enabled": False})  # sent alone, so that no other field can block it
+    return _converge(state)
+
+
+def _check_adoption(state: Observed, client: Client) -> Outcome | None:
+    name = f"client {client.domain_id}/{client.provider_id}"
+    if state.marked_by:
+        fix = "to move it, first delete that resource with deletionPolicy Retain"
+        return Waiting("ClientNotOwned", f"{name} belongs to DelegatableService {state.marked_by}; {fix}", after=60)
+    if client.token_endpoint_auth_method != _AUTH_METHODS[state.service.spec.auth_method]:
+        fix = "recreate this resource with the other method or another name"
+        return Stalled("AuthMethodMismatch", f"spec.authMethod: {name} uses {client.token_endpoint_auth_method}; {fix}")
+    if state.service.metadata.annotations.get(ADOPT) != client.client_id:
+        fix = f"to take it over, annotate this resource with {ADOPT}={client.client_id}"
+        return Stalled("ClientNotOwned", f"{name} already exists; {fix}")
+    return None
+
+
+def _converge(state: Observed) -> Write | Outcome:
+    spec = state.service.spec
+    if missing := [name for name in spec.max_roles or () if name not in state.role_ids]:
+        return Failed("RoleNotFound", f"spec.maxRoles: no global role {missing[0]!r}; see `openstack role list`")
+    desired = _desired(state)
+    if state.client is None:
+        identity = {"provider_id": spec.name, "token_endpoint_auth_method": _AUTH_METHODS[spec.auth_method]}
+        return Write("Created", desired | identity)
+    current = state.client.model_dump(mode="json")
+    if changed := {name: value for name, value in desired.items() if current[name] != value}:
+        return Write("Updated" if state.owned else "Adopted", changed)
+    return Done()
+
+
+def _desired(state: Observed) -> JsonObject:
+    """Every mutable field. PUT merges, so unset limits are explicit nulls."""
+    spec = state.service.spec
+    rate = spec.token_rate_limit or TokenRateLimit()
+    grant_types = {SERVICE_GRANT: spec.service_grants, TOKEN_EXCHANGE: spec.on_behalf_of}
+    return {
+        "enabled": spec.enabled,
+        "description": marker(state.service.metadata.uid),
+        "grant_types": sorted(name for name, allowed in grant_types.items() if allowed),
+        "spiffe_ids": sorted(spec.spiffe_ids),
+        "service_types": sorted(spec.service_types or ()),
+        "delegation": {
+            "display_name": spec.display_name or spec.name,
+            "service_grants": spec.service_grants,
+            "on_behalf_of": spec.on_behalf_of,
+            "cross_domain": spec.cross_domain,
+            "max_role_ids": sorted(state.role_ids[name] for name in spec.max_roles or ()),
+            "max_grant_lifetime": spec.max_grant_lifetime_seconds,
+            "max_operation_lifetime": spec.max_operation_lifetime_seconds,
+            "max_grants_per_project": spec.max_grants_per_project,
+            "token_rate_limit": {"burst": rate.burst, "per_minute": rate.per_minute},
+        },
+    }

@@ -1,0 +1,65 @@
+"""The observed state and the planned writes that the reconcile phases exchange."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Final, Literal
+
+from moorage.core.meta import JsonObject
+from moorage.core.outcome import Failed
+from moorage.runtime.room import Event
+
+from .types import DelegatableService
+
+if TYPE_CHECKING:
+    from moorage.delegation.clients.models import Client
+
+    from .registry import Registry
+
+_MARKER: Final = "Managed by DelegatableService "
+
+
+def marker(uid: str) -> str:
+    """The description of an owned client. It is part of the create request, so no crash can orphan a client."""
+    return _MARKER + uid
+
+
+class ReconcileError(Exception):
+    """An expected failure, with the reason and message of the Ready condition."""
+
+    def __init__(self, reason: str, message: str) -> None:
+        super().__init__(message)
+        self.outcome = Failed(reason, message)
+
+
+@dataclass(frozen=True, slots=True)
+class Write:
+    action: Literal["Created", "Updated", "Adopted", "Deleted"]
+    fields: JsonObject = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Observed:
+    service: DelegatableService
+    registry: Registry | None = None
+    """Set once the client was looked up. Until then, a missing `client` means unknown."""
+    client: Client | None = None
+    marked_by: str = ""
+    """The existing resource whose marker the client carries."""
+    role_ids: Mapping[str, str] = field(default_factory=dict)
+    failure: Failed | None = None
+    events: tuple[Event, ...] = ()
+
+    @property
+    def deleting(self) -> bool:
+        return bool(self.service.metadata.deletion_timestamp)
+
+    @property
+    def owned(self) -> bool:
+        """The marker decides. If someone overwrote it, the client ID in the status does."""
+        if self.client is None:
+            return False
+        if self.client.description.startswith(_MARKER):
+            return self.client.description == marker(self.service.metadata.uid)
+        return self.client.client_id == self.service.status.client_id

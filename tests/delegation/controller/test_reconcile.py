@@ -1,0 +1,210 @@
+"""DelegatableService on the embedded API server, with the real delegation service and Keystone."""
+
+import asyncio
+import json
+
+import pytest
+from tests.delegation.harness import HEAT, spiffe_id
+from tests.real.keystone import PASSWORD
+from tests.runtime.conftest import find, until
+
+from moorage.apiserver.server import Server
+from moorage.cli.server import states
+from moorage.cli.systems import ADMISSIONS, KINDS, ROOMS
+from moorage.core.meta import Key
+from moorage.delegation.controller.room import ROOM
+from moorage.delegation.controller.types import ADOPT, KIND
+from moorage.kube.client import Client
+from moorage.kube.config import load_kubeconfig
+from moorage.kube.errors import Invalid
+from moorage.kube.resources import CRDS, NAMESPACES, SECRETS
+from moorage.runtime.operator import Operator, Options
+from moorage.runtime.walk import Walk
+
+pytestmark = pytest.mark.e2e
+KEY = Key("default", "nova")
+
+
+class Cluster:
+    """Reconciles on request, so that a test decides what happens in between."""
+
+    def __init__(self, kube, service):
+        self.kube, self.service, self.events = kube, service, []
+        self.world = Operator([ROOM], kube).world
+
+    async def secret(self, namespace="default", **data):
+        valid = {"endpoint": self.service.public, "authURL": self.service.cloud.url}
+        valid |= {"username": "admin", "password": PASSWORD}
+        secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "admin", "namespace": namespace}}
+        self.world.cache.note(SECRETS, await self.kube.apply(SECRETS, secret | {"stringData": valid | data}))
+
+    async def create(self, key=KEY, **spec):
+        defaults = {"name": "nova", "spiffeIDs": [spiffe_id("nova")], "credentialsSecretRef": {"name": "admin"}}
+        obj = {"apiVersion": KIND.resource.api_version, "kind": KIND.kind, "spec": defaults | spec}
+        await self.world.create(KIND.resource, obj | {"metadata": {"name": key.name, "namespace": key.namespace}})
+
+    async def reconcile(self, key=KEY):
+        """Return the reason of the Ready condition, or None if the resource is gone."""
+        await Walk(ROOM, self.world, lambda _, event: self.events.append(event.reason))(key)
+        obj = await find(self.kube, KIND.resource, key.name, key.namespace)
+        self.status = obj and obj["status"]
+        assert PASSWORD not in json.dumps(obj)
+        return obj and self.status["conditions"][0]["reason"]
+
+    async def edit(self, **spec):
+        await self.world.patch(KIND.resource, KEY, {"spec": spec})
+        return await self.reconcile()
+
+    async def adopt(self, client_id, key=KEY):
+        await self.world.patch(KIND.resource, key, {"metadata": {"annotations": {ADOPT: client_id}}})
+        return await self.reconcile(key)
+
+    async def delete(self, key=KEY):
+        await self.world.delete(KIND.resource, await self.kube.get(KIND.resource, key))
+        return await self.reconcile(key)
+
+    async def client(self, name="nova"):
+        return next((item for item in await self.service.ctx.clients.all() if item.provider_id == name), None)
+
+
+@pytest.fixture
+async def kube(tmp_path):
+    server = Server(tmp_path / "data")
+    await server.start()
+    server.kubeconfig(tmp_path / "kubeconfig")
+    async with Client(load_kubeconfig(str(tmp_path / "kubeconfig"))) as client:
+        yield client
+    await server.stop()
+
+
+@pytest.fixture
+async def cluster(kube, service):
+    await kube.create(CRDS, KIND.crd())
+    cluster = Cluster(kube, service)
+    await cluster.secret()
+    async with cluster.world.http:
+        yield cluster
+
+
+async def test_grants_survive_edits_and_end_with_deletion(cluster, service, alice):
+    limits = {"maxRoles": ["reader", "member"], "maxGrantsPerProject": 5, "tokenRateLimit": {"burst": 7}}
+    await cluster.create(serviceGrants=True, deletionPolicy="Delete", **limits)
+    assert await cluster.reconcile() == "Registered"
+    assert len((await cluster.client()).policy.max_role_ids) == 2
+    service.client_ids["nova"] = cluster.status["clientID"]
+    grant = await service.grant(alice, "nova")
+    for name, value in {"name": "other", "domainID": "other", "authMethod": "JWTSVID"}.items():
+        with pytest.raises(Invalid, match=f"spec.{name}"):
+            await cluster.edit(**{name: value})
+    assert await cluster.edit(enabled=False, maxRoles=["missing"]) == "RoleNotFound"
+    assert not (await cluster.client()).enabled
+    assert await cluster.edit(enabled=True, **dict.fromkeys(limits)) == "Registered"
+    policy = (await cluster.client()).policy
+    assert (policy.max_role_ids, policy.max_grants_per_project, policy.token_rate_limit.burst) == ((), None, 2000)
+    assert (await service.redeem(grant, svid=spiffe_id("nova"))).status == 200
+    assert await cluster.delete() is None
+    assert await cluster.client() is None
+    assert await service.state(grant) != "enabled"
+
+
+async def test_drift_is_repaired_and_then_nothing_is_written(cluster, service):
+    await cluster.create(maxRoles=["reader", "member"], onBehalfOf=True, maxOperationLifetimeSeconds=3600)
+    await cluster.reconcile()
+    before = (await cluster.client()).model_dump(exclude={"updated_at"})
+    drift = {"max_role_ids": [], "service_grants": True, "max_grant_lifetime": 60}
+    assert (await service.update("nova", description="edited", enabled=False, delegation=drift)).status == 200
+    assert await cluster.reconcile() == "Registered"
+    assert (await cluster.client()).model_dump(exclude={"updated_at"}) == before
+    await service.admin("DELETE", "clients/nova")
+    assert await cluster.reconcile() == "Registered"
+    assert cluster.events == ["ClientCreated", "ClientUpdated", "ClientRecreated"]
+
+    cluster.world.http.calls.check = lambda: pytest.fail("wrote to the service")
+    cluster.world.client = cluster.kube.fenced(lambda: pytest.fail("wrote to the API server"))
+    assert await cluster.reconcile() == "Registered"
+
+
+async def test_a_crash_before_the_status_write_keeps_ownership(cluster):
+    await cluster.create()
+    state = await ROOM.observe(cluster.world, KEY)
+    state = await ROOM.apply(cluster.world, state, ROOM.decide(state))
+    assert await cluster.reconcile() == "Registered"
+    assert cluster.status["clientID"] == state.client.client_id
+
+
+async def test_a_foreign_client_needs_adoption_and_has_one_owner(cluster):
+    before, rival = await cluster.client("heat"), Key("default", "rival")
+    for method, reason in {"X509SVID": "ClientNotOwned", "JWTSVID": "AuthMethodMismatch"}.items():
+        await cluster.create(name="heat", authMethod=method, enabled=False, deletionPolicy="Delete")
+        assert await cluster.reconcile() == reason
+        assert await cluster.delete() is None
+    await cluster.create(name="heat")
+    assert await cluster.adopt("another-id") == "ClientNotOwned"
+    assert await cluster.client("heat") == before
+    assert await cluster.adopt(before.client_id) == "Registered"
+    await cluster.create(rival, name="heat", deletionPolicy="Delete")
+    assert await cluster.adopt(before.client_id, rival) == "ClientNotOwned"
+    assert await cluster.delete(rival) is None
+    assert await cluster.delete() is None
+    assert (await cluster.client("heat")).client_id == before.client_id
+
+
+async def test_failures_name_their_cause_and_keep_the_client(cluster, service, proxy):
+    await cluster.create(deletionPolicy="Delete")
+    await cluster.reconcile()
+    before = await cluster.client()
+    assert await cluster.edit(spiffeIDs=[HEAT]) == "ClientConflict"
+    assert await cluster.edit(spiffeIDs=["spiffe://other.test/nova"]) == "SpecRejected"
+    await cluster.create(Key("default", "lost"), domainID="missing")
+    assert await cluster.reconcile(Key("default", "lost")) == "DomainNotFound"
+    proxy.respond("/auth/tokens", 503, {})
+    for data, reason in [
+        ({"password": "wrong"}, "CredentialsRejected"),
+        ({"username": ""}, "SecretInvalid"),
+        ({"authURL": proxy.url}, "KeystoneUnavailable"),
+        ({"endpoint": service.public + "/wrong"}, "ServiceUnavailable"),
+    ]:
+        await cluster.secret(**data)
+        assert await cluster.reconcile() == reason
+        assert cluster.status["clientID"] == before.client_id
+    assert await cluster.delete() == "ServiceUnavailable"
+    assert "spec.deletionPolicy" in cluster.status["conditions"][0]["message"]
+    assert await cluster.edit(deletionPolicy="Retain") is None
+    assert await cluster.client() == before
+
+
+async def test_tls_is_verified_against_the_bundle(cluster, service):
+    await cluster.create()
+    ca = (service.directory / "dev" / "ca.pem").read_text()
+    for data, reason in [
+        ({}, "ServiceUnavailable"),
+        ({"ca.crt": "x"}, "SecretInvalid"),
+        ({"ca.crt": ca}, "Registered"),
+    ]:
+        await cluster.secret(endpoint=service.internal, **data)
+        assert await cluster.reconcile() == reason
+
+
+async def test_the_operator_starts_without_the_crd_and_uses_only_local_secrets(kube, service):
+    async def reports(reason):
+        return [state.reason for state in await states(kube, "")] == [reason]
+
+    for kind in KINDS:
+        if kind is not KIND:
+            await kube.create(CRDS, kind.crd())
+    await kube.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "tenant"}})
+    cluster, stop = Cluster(kube, service), asyncio.Event()
+    await cluster.secret()
+    operator = Operator(ROOMS, kube, Options(admissions=ADMISSIONS))
+    running = asyncio.create_task(operator.run(stop))
+    try:
+        await until(operator.working.is_set)
+        assert await states(kube, "") == []
+        await kube.create(CRDS, KIND.crd())
+        await cluster.create(Key("tenant", "nova"))
+        await until(lambda: reports("SecretNotFound"))
+        await cluster.secret("tenant")
+        await until(lambda: reports("Registered"))
+    finally:
+        stop.set()
+        await running
