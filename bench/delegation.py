@@ -6,7 +6,6 @@ service, and the ES256 baseline is `cryptography` without JOSE. Offline validati
 """
 
 import asyncio
-import itertools
 import random
 import sys
 import time
@@ -68,10 +67,11 @@ async def _rate(plan: Plan, workers: Sequence[Call], clock: Callable[[], float] 
     """Let each worker repeat its call, and return the successful calls per second of `clock`."""
 
     async def repeat(call: Call) -> int:
-        for count in itertools.count(1):
+        count = 0
+        while time.monotonic() < deadline:
             assert (await call()).status < 300
-            if time.monotonic() >= deadline:
-                return count
+            count += 1
+        return count
 
     await asyncio.gather(*(call() for call in workers))  # connect, and fill Keystone's cache
     deadline, started = time.monotonic() + plan.seconds, clock()

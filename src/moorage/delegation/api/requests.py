@@ -44,7 +44,7 @@ async def read_body(request: web.Request, content_type: str, limit: int = MAX_JS
         raise invalid_request(f"Content-Type: must be {content_type}")
     body = b""
     try:
-        async with asyncio.timeout(_BODY_TIMEOUT):
+        async with asyncio.timeout(None if request.content.is_eof() else _BODY_TIMEOUT):
             while max(len(body), request.content_length or 0) <= limit:
                 if request.content.at_eof():
                     return body

@@ -15,6 +15,7 @@ import asyncio
 import time
 from collections.abc import AsyncIterator, Sequence
 from datetime import datetime
+from functools import lru_cache
 from typing import Final, Literal
 from urllib.parse import quote
 from weakref import WeakValueDictionary
@@ -41,6 +42,11 @@ def enabled_counter(grant: Grant) -> str:
     if grant.grantee_client_id:
         return f"grant-count/client/{grant.grantee_client_id}/{grant.target.project_id}"
     return f"grant-count/grantor/{grant.grantor_user_id}"
+
+
+@lru_cache(maxsize=256)  # a redemption reads its grant twice
+def _parse(value: bytes) -> Grant:
+    return Grant.model_validate_json(value)
 
 
 def _counters(grant: Grant | None) -> set[str]:
@@ -77,7 +83,7 @@ class GrantRepository:
         (entry,) = await self._store.get(ALL_GRANTS + grant_id)
         if transaction is not None:
             transaction.expect(ALL_GRANTS + grant_id, entry)
-        return Grant.model_validate_json(entry.value) if entry else None
+        return _parse(entry.value) if entry else None
 
     async def get_many(self, ids: Sequence[str]) -> list[Grant]:
         entries = await self._store.get(*(ALL_GRANTS + id for id in ids))

@@ -62,6 +62,8 @@ class SqliteStore:
             raise StorageError(str(path), "is damaged", _RESTORE) from None
 
     async def get(self, *keys: str) -> list[Entry | None]:
+        if len(keys) == 1:  # the common case, several times per token
+            return [*self._read("WHERE key = ?", (encode_key(keys[0]),))] or [None]
         found: dict[str, Entry] = {}
         for start in range(0, len(keys), _PAGE):
             page = [encode_key(key) for key in keys[start : start + _PAGE]]
