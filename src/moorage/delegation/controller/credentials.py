@@ -24,7 +24,9 @@ class Credentials:
 
 def read_credentials(key: Key, secret: JsonObject | None) -> Credentials:
     if secret is None:
-        raise ReconcileError("SecretNotFound", f"spec.credentialsSecretRef: Secret {key} does not exist; create it")
+        raise ReconcileError(
+            "SecretNotFound", f"spec.credentialsSecretRef: Secret {key} does not exist; create it", retry=False
+        )
     data = secret.get("data") or {}
     try:
         login = Login(
@@ -37,7 +39,7 @@ def read_credentials(key: Key, secret: JsonObject | None) -> Credentials:
         tls = _trust(_text(data, "ca.crt")) if "ca.crt" in data else None
         return Credentials(_url(data, "endpoint").removesuffix("/v4"), login, tls)
     except ValueError as error:
-        raise ReconcileError("SecretInvalid", f"Secret {key}: {error}") from None
+        raise ReconcileError("SecretInvalid", f"Secret {key}: {error}", retry=False) from None
 
 
 def _text(data: JsonObject, name: str) -> str:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Final, Literal
 
 from moorage.core.meta import JsonObject
-from moorage.core.outcome import Failed
+from moorage.core.outcome import Failed, Stalled
 from moorage.runtime.room import Event
 
 from .types import DelegatableService
@@ -28,9 +28,9 @@ def marker(uid: str) -> str:
 class ReconcileError(Exception):
     """An expected failure, with the reason and message of the Ready condition."""
 
-    def __init__(self, reason: str, message: str) -> None:
+    def __init__(self, reason: str, message: str, *, retry: bool = True) -> None:
         super().__init__(message)
-        self.outcome = Failed(reason, message)
+        self.outcome: Failed | Stalled = Failed(reason, message) if retry else Stalled(reason, message)
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ class Observed:
     marked_by: str = ""
     """The existing resource whose marker the client carries."""
     role_ids: Mapping[str, str] = field(default_factory=dict)
-    failure: Failed | None = None
+    failure: Failed | Stalled | None = None
     events: tuple[Event, ...] = ()
 
     @property
