@@ -2,7 +2,13 @@
 
 Keystone 30 has one uWSGI worker, an in-memory cache and its default bcrypt cost; the service uses a project-scoped
 account, and Keystone's tokens are requested without a catalog. With facts in process, rates are per CPU-second of the
-service, and the ES256 baseline is `cryptography` without JOSE. Offline validation runs the whole WSGI filter, uncached.
+service, and the ES256 baseline is `cryptography` without JOSE.
+
+Offline validation is uncached and is measured twice: the step that replaces the request to Keystone, and a whole request
+through the filter and a small application, in which keystonemiddleware and WebOb take about half of the time.
+
+The profile of a redemption is flat: aiohttp, TLS and the event loop take about 20%, six store reads 15%, signing 12%,
+pydantic 10% and the audit log 10%.
 """
 
 import asyncio
@@ -37,6 +43,10 @@ from moorage.delegation.grants.models import Target
 from moorage.delegation.models import utcnow
 from moorage.delegation.store.base import Transaction
 from moorage_auth.middleware import filter_factory
+from moorage_auth.middleware.claims import v3_token
+from moorage_auth.middleware.issuers import Issuers
+from moorage_auth.middleware.validator import Validator
+from moorage_auth.transport import Transport
 
 Call = Callable[[], Awaitable[Any]]
 Measurement = Callable[[], Awaitable[float]]
@@ -111,6 +121,9 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
             return float((await response.text()).split('keystone_requests_total{method="GET"} ')[1].split()[0])
 
     def validate_offline() -> None:
+        assert v3_token(validator.validate(token))
+
+    def send_request() -> None:
         assert protected(token).status_code == 200
 
     users, trustee = [cloud.user("member") for _ in range(GRANTORS)], cloud.user("member")
@@ -135,8 +148,14 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
         online = partial(
             keystone, "GET", headers={"X-Auth-Token": cloud.account.token, "X-Subject-Token": users[0].token}
         )
-        offline, title = partial(_local_rate, plan, validate_offline), "offline validation against Keystone's over HTTP"
-        return [*rows, await _compare(plan, title, offline, partial(_rate, plan, [online] * 2), 15)]
+        validator = Validator(Issuers(Transport(service.public, verify=True, cert=None, timeout=5)), service.public)
+        for title, work, aim in (
+            ("offline validation against Keystone's over HTTP", validate_offline, 15),
+            ("whole requests through the offline filter against the same", send_request, None),
+        ):
+            offline = partial(_local_rate, plan, work)
+            rows.append(await _compare(plan, title, offline, partial(_rate, plan, [online] * 2), aim))
+        return rows
 
 
 async def _fill(service: Service, count: int) -> list[dict[str, str]]:

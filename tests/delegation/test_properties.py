@@ -96,7 +96,7 @@ def test_expansion_is_exactly_reachability_even_with_cycles(start, implied):
 
 
 @pytest.mark.case("T75")
-@pytest.mark.parametrize("name", ["x,admin", "x\nadmin"])
+@pytest.mark.parametrize("name", ["x,admin", "admin ", "x\nadmin"])
 def test_a_role_name_that_would_split_in_a_header_is_never_issued(name):
     with pytest.raises(ApiError, match="scope"):
         narrow_roles({"1": name, "2": "reader"}, "")

@@ -95,6 +95,16 @@ class Cluster:
         await asyncio.gather(*self._links)
 
 
+async def _close_proxy(proxy: asyncio.Server) -> None:
+    """Empty the backlog first: asyncio leaks a connection that it accepts just before its server closes."""
+    reader, writer = await asyncio.open_connection(*proxy.sockets[0].getsockname())
+    writer.write_eof()
+    await reader.read()  # connections are accepted in order, and the stopped members open no more
+    writer.close()
+    await writer.wait_closed()
+    proxy.close()
+
+
 @asynccontextmanager
 async def etcd_cluster(folder: Path) -> AsyncIterator[Cluster]:
     cluster = Cluster()
@@ -102,7 +112,7 @@ async def etcd_cluster(folder: Path) -> AsyncIterator[Cluster]:
         stack.push_async_callback(cluster._close_links)
         for member in cluster.members:
             proxy = await asyncio.start_server(partial(cluster._proxy, member), "127.0.0.1", 0)
-            stack.callback(proxy.close)
+            stack.push_async_callback(_close_proxy, proxy)
             member.proxy_url = f"http://127.0.0.1:{proxy.sockets[0].getsockname()[1]}"
         peers = ",".join(f"{member.name}={member.proxy_url}" for member in cluster.members)
         for member in cluster.members:

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from typing import Final
+
 from pydantic import ValidationError
 
 from moorage.core.errors import MoorageError
+
+UNKNOWN_DOMAIN: Final = "domain not found; use its ID, not its name"
 
 
 class ApiError(MoorageError):
@@ -49,7 +53,11 @@ def describe(error: ValidationError) -> str:
     problems = []
     for item in error.errors(include_input=False)[:5]:
         path = ".".join(str(part)[:64] for part in item["loc"])
-        rule = "unknown or read-only; remove it" if item["type"] == "extra_forbidden" else item["msg"]
+        rule = (
+            "unknown or read-only; check its spelling or remove it"
+            if item["type"] == "extra_forbidden"
+            else item["msg"]
+        )
         rule = rule.removeprefix("Value error, ")
         problems.append(f"{path}: {rule}" if path else rule)
     return "; ".join(problems)

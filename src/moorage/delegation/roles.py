@@ -30,9 +30,11 @@ def narrow_roles(roles: Roles, scope: str) -> Roles:
     names = set(scope.split(" ")) if scope else set(roles.values())
     if not names <= set(roles.values()):
         raise ApiError(400, "invalid_scope", f"scope: choose from {' '.join(sorted(roles.values()))}")
-    if any("," in name or not name.isprintable() for name in names):
+    if any("," in name or name != name.strip() or not name.isprintable() for name in names):
         # Services receive roles as one comma-separated header, in which "a,admin" would become admin.
-        raise ApiError(400, "invalid_scope", "scope: a role name contains a comma or control character; leave it out")
+        raise ApiError(
+            400, "invalid_scope", "scope: a role name has a comma, control character or outer space; leave it out"
+        )
     return {id: name for id, name in roles.items() if name in names}
 
 

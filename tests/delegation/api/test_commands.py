@@ -56,6 +56,9 @@ async def test_clients_grants_keys_and_audit(service, alice, run):
     policy = (await run("client update aodh --unset max-grant-lifetime --rate-burst 5 -o json"))["delegation"]
     assert (policy["max_grant_lifetime"], policy["token_rate_limit"]["burst"]) == (None, 5)
     assert svid in await run("client list")
+    for line in ("client list", "key rotate"):
+        with pytest.raises(RefusedError, match="not its name"):
+            await run(f"{line} --domain Default")
     assert svid in await run("client show aodh")
     grant = await run("grant create aodh --expires-in 2h -o json", alice)
     assertion = invoke(f"dev-svid {svid} {config} --audience {service.public}/v4/oauth2/default/token").strip()

@@ -1,6 +1,6 @@
 """Redeeming grants against live roles on a real Keystone."""
 
-import asyncio
+import socket
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -127,12 +127,11 @@ async def test_keystone_trouble_issues_nothing_and_disables_nothing(service, ali
 
 
 @pytest.mark.case("T36")
-async def test_a_silent_keystone_times_out(service, start, alice, proxy):
-    grant, released = await service.grant(alice), asyncio.get_running_loop().create_future()
-    impatient = await start(keystone={"timeout": 0.05})
-    proxy.hooks["/v3/"] = lambda: asyncio.shield(released)
-    assert (await impatient.redeem(grant)).error == UNAVAILABLE
-    released.set_result(None)
+async def test_a_silent_keystone_times_out(service, start, alice):
+    grant = await service.grant(alice)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        impatient = await start(keystone={"timeout": 0.2, "auth_url": f"http://127.0.0.1:{silent.getsockname()[1]}"})
+        assert (await impatient.redeem(grant)).error == UNAVAILABLE
     assert await service.state(grant) == "enabled"
 
 

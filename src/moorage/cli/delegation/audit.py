@@ -46,8 +46,11 @@ def audit(config_path: Path, directories: tuple[Path, ...], limit: int, output: 
     key = MasterKey(config.storage.master_key_file).audit_key
     required = set(filter(None, ids.values()))
     events = read_events(directories or [config.delegation.audit_directory], key)
+    matching = list(deque((event for event in events if required <= involved_ids(event)), maxlen=limit or None))
+    if required and not matching:
+        click.echo("No events match. The filters take IDs, not names.", err=True)
     print_records(
-        list(deque((event for event in events if required <= involved_ids(event)), maxlen=limit or None)),
+        matching,
         output,
         {
             "TIME": lambda event: f"{event['eventTime'][:19]}Z",

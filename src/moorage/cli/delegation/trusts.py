@@ -44,4 +44,7 @@ def trusts(cloud: Cloud, mappings: tuple[str, ...], output: str) -> None:
         "SERVICE": "service",
     }
     columns = {title: itemgetter(field) for title, field in fields.items()}
-    print_records(report(cloud, services), output, {**columns, "NOTES": lambda row: "; ".join(row["notes"])})
+    rows = report(cloud, services)
+    for name in sorted(services.keys() - {row[field] for row in rows for field in ("trustee", "trustee_user_id")}):
+        click.echo(f"warning: --map: no trust has the trustee {name}", err=True)
+    print_records(rows, output, {**columns, "NOTES": lambda row: "; ".join(row["notes"])})

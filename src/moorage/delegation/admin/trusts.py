@@ -57,6 +57,7 @@ def replacement(trust: JsonObject, service: JsonObject | None, now: datetime) ->
     return {
         "trust_id": trust["id"],
         "grantor_user_id": trust["trustor_user_id"],
+        "trustee_user_id": trust["trustee_user_id"],
         "project_id": trust.get("project_id"),
         "roles": [role["name"] for role in trust["roles"]],
         "service": service["display_name"] if service else None,

@@ -48,7 +48,7 @@ async def authenticate_svid(
     elif claimed_id not in ("", client.client_id):
         reason = "client_id names another client"
     elif not client.serves(domain_id):
-        reason = "the client belongs to another domain and is not cross_domain"
+        reason = f"the URL has the domain ID {domain_id!r}, but the client serves only {client.domain_id!r}"
     else:
         return AuthenticatedClient(client, spiffe_id)
     _log.info("client_authentication_failed", spiffe_id=str(spiffe_id), reason=reason)

@@ -10,6 +10,7 @@ from moorage.delegation.context import Context
 from moorage.delegation.errors import not_found
 from moorage.delegation.grants.lifecycle import disable_client_grants
 from moorage.delegation.identity.caller import Caller
+from moorage.delegation.identity.keystone import require_domain
 from moorage.delegation.models import utcnow
 from moorage.delegation.spiffe.ids import parse_pattern
 from moorage.delegation.store.base import Transaction
@@ -20,8 +21,7 @@ from .models import Client, ClientCreate, ClientUpdate, DelegatableService
 
 async def create_client(ctx: Context, caller: Caller, domain_id: str, request: ClientCreate) -> Client:
     await ctx.policy.enforce("oauth2_client:create", caller, {"domain_id": domain_id})
-    if await ctx.keystone.domain(domain_id) is None:
-        raise not_found("domain")
+    await require_domain(ctx.keystone, domain_id)
     now = utcnow()
     blank = Client(
         client_id=str(uuid.uuid4()),
@@ -89,7 +89,10 @@ async def show_client(ctx: Context, caller: Caller, domain_id: str, name: str) -
 
 async def list_clients(ctx: Context, caller: Caller, domain_id: str) -> list[Client]:
     await ctx.policy.enforce("oauth2_client:list", caller, {"domain_id": domain_id})
-    return [client for client in await ctx.clients.all() if client.domain_id == domain_id]
+    clients = [client for client in await ctx.clients.all() if client.domain_id == domain_id]
+    if not clients:
+        await require_domain(ctx.keystone, domain_id)
+    return clients
 
 
 async def list_delegatable_services(ctx: Context, caller: Caller) -> list[DelegatableService]:

@@ -10,6 +10,7 @@ from moorage.calling import wire
 from moorage.calling.line import Answer, HttpError
 from moorage.core.meta import JsonObject
 from moorage.delegation.clients.models import Client
+from moorage.delegation.errors import UNKNOWN_DOMAIN
 from moorage.net.calls import Call, Calls
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import IdentityError, clean
@@ -83,7 +84,7 @@ def _parse(response: Answer, secrets: Collection[str]) -> Client | None:
     # A 404 from a proxy or a wrong path does not prove that the client is gone.
     if (response.status, message) == (404, "client not found"):
         return None
-    if (response.status, message) == (404, "domain not found"):
+    if (response.status, message) == (404, UNKNOWN_DOMAIN):
         raise ReconcileError("DomainNotFound", "spec.domainID: no domain has this ID; see `openstack domain list`")
     cause = f"HTTP {response.status}: {clean(message, secrets)}"
     if response.status not in _REFUSALS:

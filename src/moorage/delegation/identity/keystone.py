@@ -16,7 +16,7 @@ from typing import Final, TypeVar
 
 from pydantic import ValidationError
 
-from moorage.delegation.errors import Unavailable, describe
+from moorage.delegation.errors import UNKNOWN_DOMAIN, ApiError, Unavailable, describe
 from moorage.delegation.models import Record
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import IdentityError, NotFound
@@ -165,3 +165,10 @@ class Keystone:
             raise Unavailable("Keystone", f"unexpected response: {describe(error)}") from None
         except IdentityError as error:
             raise Unavailable("Keystone", str(error)) from error
+
+
+async def require_domain(keystone: Keystone, domain_id: str) -> None:
+    # MySQL ignores case, so Keystone may find the ID "default" when it is given the name "Default".
+    domain = await keystone.domain(domain_id)
+    if domain is None or domain.id != domain_id:
+        raise ApiError(404, "not_found", UNKNOWN_DOMAIN)

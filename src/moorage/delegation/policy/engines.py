@@ -23,8 +23,9 @@ class Policy(ABC):
 
     async def enforce(self, action: str, caller: Caller, target: JsonObject) -> None:
         if not await self.allows(action, caller, target):
-            hint = "; by default it needs the admin role in a system-scoped token"
-            raise forbidden(f"policy does not allow {action}{hint if ACTIONS[action] == 'rule:system_admin' else ''}")
+            needs_system = ACTIONS[action].startswith("rule:system_")
+            hint = "; use an administrator's system-scoped token" if needs_system else ""
+            raise forbidden(f"policy does not allow {action}{hint}")
 
 
 class OsloPolicy(Policy):

@@ -13,6 +13,7 @@ from moorage.delegation.audit.events import Event
 from moorage.delegation.context import Context
 from moorage.delegation.errors import forbidden, invalid_request, not_found
 from moorage.delegation.identity.caller import Caller
+from moorage.delegation.identity.keystone import require_domain
 from moorage.delegation.models import Id, Name, Record, RequestBody
 from moorage.delegation.store.base import Transaction
 
@@ -65,8 +66,7 @@ def key_status(keyring: Keyring) -> KeyStatus:
 
 async def ensure_key(ctx: Context, caller: Caller, domain_id: str) -> Keyring:
     await ctx.policy.enforce("signing_key:ensure", caller, {"domain_id": domain_id})
-    if await ctx.keystone.domain(domain_id) is None:
-        raise not_found("domain")
+    await require_domain(ctx.keystone, domain_id)
     return await ctx.keys.ensure(domain_id)
 
 
@@ -125,6 +125,7 @@ async def _change(
     async def prepare(transaction: Transaction) -> Event | None:
         old = await ctx.keys.get(domain_id, transaction)
         if old is None:
+            await require_domain(ctx.keystone, domain_id)
             raise not_found("signing key")
         new = update(old)
         if new is old:
