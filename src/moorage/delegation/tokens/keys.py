@@ -117,7 +117,9 @@ class KeyRepository:
                 self.save(transaction, keyring)
             return keyring
 
-        return await self.get(domain_id) or await transact(self._store, prepare)
+        if existing := await self.get(domain_id):
+            return existing
+        return await transact(self._store, prepare)
 
     def save(self, transaction: Transaction, keyring: Keyring) -> None:
         transaction.put(_PREFIX + keyring.domain_id, keyring.to_bytes())
