@@ -24,8 +24,8 @@ from bench.servers import Served, make_namespace, ours
 from bench.table import Row, Spread, short, spread
 from bench.target import Target
 from moorage.keystone import ADMISSIONS
-from moorage.keystone.backend.types import KIND as BACKEND
-from moorage.keystone.service.types import KIND as KEYSTONE
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 

@@ -20,10 +20,10 @@ from bench.plan import Plan
 from bench.servers import ours
 from bench.table import Row
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.backend.materials import Materials
 from moorage.keystone.backend.render import Projected, project
-from moorage.keystone.backend.types import KIND as BACKEND
-from moorage.keystone.service.types import KIND as KEYSTONE
+from moorage.keystone.backend.render_inputs import Materials
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import DEPLOYMENTS, NAMESPACES, SECRETS, SERVICES
@@ -126,5 +126,5 @@ async def _projected(client: Client, side: str, count: int) -> None:
 
 
 BACKENDS = Contest(
-    BACKEND, "moorage.keystone.backend.room", Path(__file__).with_name("peer_kopf.py"), backend, "backends"
+    BACKEND, "moorage.keystone.backend.controller", Path(__file__).with_name("peer_kopf.py"), backend, "backends"
 )

@@ -15,7 +15,7 @@ from typing import Any
 import uvloop
 
 from bench.serve import slow_sync
-from moorage.apiserver.hub import Hub
+from moorage.apiserver.storage.watch_cache import Hub
 
 
 async def _run(spec: dict[str, Any]) -> dict[str, Any]:

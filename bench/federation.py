@@ -32,7 +32,7 @@ from bench import children
 from bench.machine import cpu_seconds
 from bench.plan import Plan
 from bench.table import Row, paired, short, spread
-from moorage.keystone.service.proxy import SOCKET
+from moorage.keystone.service.federation.proxy import SOCKET
 from moorage.render import apache
 
 AT_ONCE = 8

@@ -34,8 +34,8 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import KINDS
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.types import KIND as CLIENT
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
 
 STEADY = 500
 RESTS = 75.0
@@ -131,7 +131,7 @@ def client_of(side: str, number: str) -> JsonObject:
 
 CLIENTS = Contest(
     CLIENT,
-    "moorage.pocketid.instance.room moorage.pocketid.oidcclient.room",
+    "moorage.pocketid.instance.controller moorage.pocketid.oidcclient.controller",
     Path(__file__).with_name("peer_kopf_pocketid.py"),
     client_of,
     "OIDC clients",

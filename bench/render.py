@@ -8,7 +8,7 @@ from tests.keystone.service.test_federation import GROUND, ITEMS
 
 from bench.plan import Plan
 from bench.table import Row, spread
-from moorage.keystone.service.federation import project_all
+from moorage.keystone.service.federation.projection import project_all
 
 AIM = 50
 

@@ -12,9 +12,9 @@ from bench.plan import Plan
 from bench.table import Row, Spread, spread
 from moorage.core.meta import Key
 from moorage.core.outcome import Done
-from moorage.keystone.backend import ROOM
-from moorage.runtime.walk import Walk
-from moorage.runtime.world import World
+from moorage.keystone.backend import CONTROLLER
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.reconciler import Reconciler
 
 CHILDREN = 0
 """Objects that a KeystoneIdentityBackend owns on the API server: its files belong to the Keystone."""
@@ -37,9 +37,9 @@ async def _measure(plan: Plan) -> list[Row]:
             return [_attach(first, names), *await _steady(made, world, names)]
 
 
-async def _converged(made: Scene, world: World, names: list[str]) -> Counter[str]:
+async def _converged(made: Scene, world: ReconcileContext, names: list[str]) -> Counter[str]:
     """Every request to the API server that is no watch and no list of the cache, until all are Ready."""
-    walk = Walk(ROOM, world)
+    walk = Reconciler(CONTROLLER, world)
     made.client.calls.clear()
     for name in names:
         await walk(Key(NAMESPACE, name))
@@ -72,9 +72,9 @@ def _attach(first: Mapping[str, int], names: list[str]) -> Row:
     )
 
 
-async def _steady(made: Scene, world: World, names: list[str]) -> list[Row]:
+async def _steady(made: Scene, world: ReconcileContext, names: list[str]) -> list[Row]:
     """A process that just started: its first pass over all, then the steady pass that is counted."""
-    walk = Walk(ROOM, world)
+    walk = Reconciler(CONTROLLER, world)
     for name in names:
         await walk(Key(NAMESPACE, name))
     logins = made.stub.count()["login"]

@@ -20,7 +20,8 @@ from typing import Any
 import uvloop
 
 from bench.children import told
-from moorage.apiserver import Server, store
+from moorage.apiserver import Server
+from moorage.apiserver.storage import store
 
 
 def slow_sync(milliseconds: float) -> None:

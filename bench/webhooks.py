@@ -18,12 +18,12 @@ import uvloop
 
 from bench.children import told
 from moorage.keystone import ADMISSIONS
-from moorage.keystone.backend.types import KIND
+from moorage.keystone.types.backend import KIND
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.runtime import logs
-from moorage.runtime.admission_server import Files
 from moorage.runtime.operator import Operator, Options, WebhookServing
+from moorage.runtime.webhook.server import Files
 
 
 async def _run(spec: dict[str, Any]) -> None:

@@ -23,12 +23,12 @@ from aiohttp.abc import AbstractResolver
 
 from moorage.core.meta import Key
 from moorage.core.outcome import Outcome
+from moorage.http.sessions import Sessions
 from moorage.kube.client import Client
-from moorage.net.sessions import Sessions
+from moorage.runtime.context import Caches, ReconcileContext
+from moorage.runtime.reconciler import Reconciler
 from moorage.runtime.reflector import Reflector
-from moorage.runtime.room import Event, Room
-from moorage.runtime.walk import Walk
-from moorage.runtime.world import Caches, World
+from moorage.runtime.spec import ControllerSpec, Event
 
 Env = TypeVar("Env")
 
@@ -89,11 +89,11 @@ async def _one_life(drive: Callable[[Env, Fence], Awaitable[None]], env: Env, fe
 @contextlib.asynccontextmanager
 async def cached_world(
     client: Client,
-    rooms: Sequence[Room[Any, Any]],
+    rooms: Sequence[ControllerSpec[Any, Any]],
     fence: Callable[[], None] = lambda: None,
     *,
     resolver: AbstractResolver | None = None,
-) -> AsyncIterator[World]:
+) -> AsyncIterator[ReconcileContext]:
     """A World with synced reflectors of all that the rooms watch, and no controllers: tests call walks themselves."""
     types = {room.kind.resource for room in rooms}
     types |= {watch.resource for room in rooms for watch in room.watches}
@@ -107,7 +107,7 @@ async def cached_world(
         for item in reflectors.values():
             await item.synced.wait()
         async with Sessions(fence=fence, resolver=resolver) as http:
-            yield World(client.fenced(fence), Caches(reflectors), http, leading=fence)
+            yield ReconcileContext(client.fenced(fence), Caches(reflectors), http, leading=fence)
     finally:
         for task in tasks:
             task.cancel()
@@ -115,10 +115,15 @@ async def cached_world(
 
 
 async def passes(
-    room: Room[Any, Any], world: World, key: Key, *, most: int = 20, told: list[Event] | None = None
+    room: ControllerSpec[Any, Any],
+    world: ReconcileContext,
+    key: Key,
+    *,
+    most: int = 20,
+    told: list[Event] | None = None,
 ) -> Outcome:
     """Walk one object again and again until a pass makes no request that writes; the last outcome."""
-    walk = Walk(room, world, lambda _ref, event: None if told is None else told.append(event))
+    walk = Reconciler(room, world, lambda _ref, event: None if told is None else told.append(event))
     for _ in range(most):
         before = world.client.writes
         outcome = await walk(key)

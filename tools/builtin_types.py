@@ -110,7 +110,7 @@ def main(records: Path) -> None:
     tables = json.loads((records / "tables.json").read_text())
     kept = {version: [row for row in resources[version] if row["name"] in names] for version, names in SERVED.items()}
     write("resources.json", kept)
-    write("schemas.json", open_ended(closure(schemas, roots_of(schemas, kept))))
+    write("../../schema/patch/schemas.json", open_ended(closure(schemas, roots_of(schemas, kept))))
     names = {f"{version}/{name}" for version, found in SERVED.items() for name in found}
     write("tables.json", {name: rows for name, rows in tables.items() if name in names})
 

@@ -21,7 +21,7 @@ import aiohttp
 import yaml
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.service.types import KIND
+from moorage.keystone.types.service import KIND
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig

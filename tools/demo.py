@@ -22,12 +22,12 @@ from typing import Any
 
 import aiohttp
 
-from moorage.cli import manifests
 from moorage.cli.server import kind_named
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
+from moorage.runtime import manifests
 
 ROOT = Path(__file__).resolve().parent.parent
 EXAMPLE = ROOT / "examples/keystone-ldap"
@@ -161,7 +161,7 @@ class Cloud:
 
         Ends the demo with a sentence when nothing has changed for `PATIENCE` seconds.
         """
-        from moorage.cli.waiting import until
+        from moorage.app.waiting import until
 
         known = (resource, key) in self.shown  # one that was followed before may be gone already
         last = "it does not exist"

@@ -19,16 +19,16 @@ from pathlib import Path
 import aiohttp
 from demo import Cloud, condition, machine, say, tell
 
-from moorage.cli import manifests
 from moorage.cli.server import kind_named
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
+from moorage.http.client import Calls
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import NotFound
-from moorage.net.calls import Calls
-from moorage.pocketid.rest import PocketID, Server
+from moorage.pocketid.rest.client import PocketID, Server
+from moorage.runtime import manifests
 
 ROOT = Path(__file__).resolve().parent.parent
 sys.path.insert(0, str(ROOT))

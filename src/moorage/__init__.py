@@ -1,3 +1,7 @@
-"""Moorage attaches identity backends to an OpenStack Keystone and keeps them attached."""
+"""Moorage: a Kubernetes operator and token service for OpenStack and Pocket-ID."""
+
+from . import compat
 
 __version__ = "0.1.0"
+
+compat.install()

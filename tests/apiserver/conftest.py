@@ -16,7 +16,7 @@ import aiohttp
 import pytest
 
 from moorage.apiserver import Server
-from moorage.apiserver.store import Store
+from moorage.apiserver.storage.store import Store
 
 MERGE = "application/merge-patch+json"
 NAMESPACED = "/api/v1/namespaces/default"

@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 from tests.apiserver.conftest import CONFIG_MAPS, Client, config_map, limit_pages
 
-from moorage.apiserver import Server, store
+from moorage.apiserver import Server
 from moorage.apiserver import server as serving
-from moorage.apiserver.hub import Hub
-from moorage.apiserver.reserve import Reserve
+from moorage.apiserver.storage import store
+from moorage.apiserver.storage.reserve import Reserve
+from moorage.apiserver.storage.watch_cache import Hub
 
 
 async def test_a_disk_that_cannot_be_written_answers_503(client: Client) -> None:

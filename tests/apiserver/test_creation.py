@@ -9,7 +9,7 @@ import pytest
 from tests.apiserver.conftest import CONFIG_MAPS, CRDS, NAMESPACED, Client, config_map, crd
 
 from moorage.apiserver.builtin.lifecycle import qos_class
-from moorage.apiserver.creation import Created
+from moorage.apiserver.shape_cache import Created
 
 THINGS = "/apis/example.test/v1/namespaces/default/things"
 SCHEMA = {

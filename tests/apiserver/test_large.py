@@ -12,8 +12,8 @@ from typing import Any
 
 import pytest
 
-from moorage.apiserver.aside import LARGE, Aside
 from moorage.apiserver.errors import StatusError
+from moorage.apiserver.offload import LARGE, Aside
 
 from .conftest import CONFIG_MAPS, MERGE, Answer, Client, config_map
 

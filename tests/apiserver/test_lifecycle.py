@@ -10,7 +10,7 @@ from typing import Any
 from tests.apiserver.conftest import CONFIG_MAPS, CRDS, MERGE, NAMESPACED, Client, config_map, crd
 
 from moorage.apiserver import Server
-from moorage.apiserver.ttl import Expiry
+from moorage.apiserver.controllers.ttl import Expiry
 
 THINGS = "/apis/example.test/v1/namespaces/default/things"
 

@@ -14,8 +14,8 @@ import pytest
 from tests.apiserver.conftest import CONFIG_MAPS, NAMESPACED, Client, config_map
 
 from moorage.apiserver import Server
-from moorage.apiserver.access import refusal
-from moorage.apiserver.auth import impersonated
+from moorage.apiserver.auth.authentication import impersonated
+from moorage.apiserver.auth.authorization import refusal
 from moorage.apiserver.errors import StatusError
 from moorage.apiserver.request import Target, User
 

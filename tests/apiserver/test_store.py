@@ -11,9 +11,9 @@ from typing import Any
 import pytest
 from tests.apiserver.conftest import limit_pages
 
-from moorage.apiserver import store
 from moorage.apiserver.errors import StatusError
-from moorage.apiserver.hub import Hub, Stale
+from moorage.apiserver.storage import store
+from moorage.apiserver.storage.watch_cache import Hub, Stale
 from moorage.core.errors import StorageError
 
 
@@ -100,7 +100,7 @@ async def test_where_a_sync_is_slow_a_record_waits_for_others_only_so_long(
     hub: Hub, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Writers that never end do not keep the first one waiting for ever."""
-    monkeypatch.setattr("moorage.apiserver.store._PATIENCE", 0)
+    monkeypatch.setattr("moorage.apiserver.storage.store._PATIENCE", 0)
     hub.store._took.extend([1.0] * 16)
     hub.store._quickest = 1.0
     first, *others = await a_turn_apart(hub, 2)

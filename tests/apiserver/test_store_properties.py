@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
 from moorage.apiserver.errors import StatusError
-from moorage.apiserver.hub import Hub, Stale
+from moorage.apiserver.storage.watch_cache import Hub, Stale
 
 STORAGE = "things"
 KEYS = st.sampled_from([f"{space}/{name}" for space in ("m", "n") for name in ("a", "b", "c")])

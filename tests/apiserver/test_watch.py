@@ -8,10 +8,10 @@ import json
 import pytest
 from tests.apiserver.conftest import CONFIG_MAPS, CRDS, MERGE, Client, config_map, crd
 
-from moorage.apiserver import watch as watch_module
-from moorage.apiserver.hub import Change, Collection, Entry
+from moorage.apiserver.handlers import watch as watch_module
 from moorage.apiserver.registry import Registry
 from moorage.apiserver.selection import Selection
+from moorage.apiserver.storage.watch_cache import Change, Collection, Entry
 from moorage.core.selectors import LabelSelector
 
 

@@ -24,15 +24,15 @@ from tests.fakes.idp.keys import SigningKey
 from tests.fakes.pocketid import API_KEY, Fake
 from tests.real.process import poll
 
+from moorage.app.waiting import until
 from moorage.cli.server import kind_named, state_of
-from moorage.cli.waiting import until
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.secret import SecretText
+from moorage.http.client import Calls
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.net.calls import Calls
-from moorage.pocketid.rest import Access, Claim, Permission, PocketID, Server
+from moorage.pocketid.rest.client import Access, Claim, Permission, PocketID, Server
 
 NAMESPACE = "pocket-id"
 WIKI_SECRET, SCIM_TOKEN = "wiki-secret-in-use-0123", "scim-token-0123456789"

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from moorage.cli.manifests import read
 from moorage.core.errors import InputError
+from moorage.runtime.manifests import read
 
 OBJECT = "apiVersion: v1\nkind: Secret\nmetadata:\n  name: {}\n"
 

@@ -12,12 +12,12 @@ import yaml
 from tests.cli.conftest import EXAMPLE, Run
 from tests.real.embedded import Embedded
 
-from moorage.cli import manifests
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone import KINDS
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
+from moorage.runtime import manifests
 
 BACKEND = Key("openstack", "planetexpress")
 BACKENDS = KINDS[1].resource

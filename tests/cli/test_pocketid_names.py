@@ -5,8 +5,8 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorage.cli.pocketid_names import LONGEST, names_of, plain
 from moorage.core.names import dns1123_label, dns1123_subdomain
+from moorage.pocketid.export.names import LONGEST, names_of, plain
 
 CALLED = st.dictionaries(st.text(min_size=1, max_size=20), st.text(max_size=300), max_size=12)
 TAKEN = st.sets(st.sampled_from(["client", "a", "wiki", "a-b"]))

@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorage.cli.redaction import redacted, without_secrets
-from moorage.cli.systems import KINDS
+from moorage.app.redaction import redacted, without_secrets
+from moorage.app.systems import KINDS
 
 CANARY = "SECRET0123456789"
 

@@ -52,13 +52,13 @@ def test_lint_loads_neither_a_network_nor_a_cryptography_stack(file: str) -> Non
 def test_lint_loads_only_the_kinds_that_the_files_name() -> None:
     """A backend alone does not load the declaration of a Keystone."""
     loaded = _loaded("lint", str(EXAMPLES / "30-backend.yaml"))
-    assert "moorage.keystone.backend.types" in loaded
-    assert "moorage.keystone.service.types" not in loaded
+    assert "moorage.keystone.types.backend" in loaded
+    assert "moorage.keystone.types.service" not in loaded
 
 
 def test_lint_loads_the_types_of_cel_only_where_a_rule_needs_them() -> None:
     """No rule of a backend reads a time, so nothing is walked for conversions."""
-    assert "moorage.schema.celtypes" not in _loaded("lint", str(EXAMPLES / "30-backend.yaml"))
+    assert "moorage.schema.cel.typecheck" not in _loaded("lint", str(EXAMPLES / "30-backend.yaml"))
 
 
 def test_help_loads_no_declaration() -> None:

@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from moorage.cli import systems
+from moorage.app import systems
 from moorage.runtime.install import rules
 
 
@@ -31,7 +31,7 @@ def test_admissions_are_those_that_were_asked_for() -> None:
     assert len(systems.admissions_of(["PocketIDApi"])) == len(systems.KINDS)
 
 
-@pytest.mark.parametrize("module", ["moorage.cli.systems", "moorage.keystone", "moorage.pocketid"])
+@pytest.mark.parametrize("module", ["moorage.app.systems", "moorage.keystone", "moorage.pocketid"])
 def test_another_name_is_no_attribute(module: str) -> None:
     """As any module says it."""
     with pytest.raises(AttributeError, match=f"module '{module}' has no attribute 'NOTHING'"):
@@ -46,7 +46,7 @@ def test_what_two_systems_need_stands_once_in_the_role() -> None:
 
 def test_the_table_itself_loads_no_declaration() -> None:
     """Which systems there are is known before any of them is loaded."""
-    code = "import sys, moorage.cli.systems; print([name for name in sys.modules if name.endswith('.types')][:9], 'pydantic_core' in sys.modules)"
+    code = "import sys, moorage.app.systems; print([name for name in sys.modules if name.endswith('.types')][:9], 'pydantic_core' in sys.modules)"
     done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True, timeout=60)
     assert "moorage." not in done.stdout
     assert done.stdout.strip().endswith("False")

@@ -12,7 +12,7 @@ from tests.real.embedded import embedded
 from tests.real.ports import free_port
 from tests.real.process import Command, poll, running
 
-from moorage.serving.certificates import issue, make_authority
+from moorage.http.certificates import issue, make_authority
 
 
 def test_webhooks_are_served_with_the_certificate_of_the_folder(tmp_path: Path) -> None:

@@ -1,13 +1,16 @@
 """Every command, flag, CRD field and exported Python name of release b078949 still exists."""
 
 import importlib
+import sys
 from pathlib import Path
 
 import click
 import pytest
 import yaml
+from tests.compatibility.signatures import signatures
 
 from moorage.cli import build
+from moorage.compat import MOVED_MODULES
 
 RELEASED = Path(__file__).with_name("interface-b078949.txt").read_text().splitlines()
 CRDS = Path(__file__).parents[2] / "deploy" / "crds"
@@ -54,3 +57,19 @@ def test_crd_fields_remain():
 def test_python_names_remain():
     names = [line.split()[1:] for line in released("py")]
     assert [(module, name) for module, name in names if not hasattr(importlib.import_module(module), name)] == []
+
+
+@pytest.mark.filterwarnings("ignore::DeprecationWarning")
+def test_members_and_parameters_remain():
+    present = set(signatures(inherited=True))
+    present |= {line.replace("=)", ")") for line in present}  # a required parameter may become optional
+    assert set(Path(__file__).with_name("signatures-b078949.txt").read_text().splitlines()) - present == set()
+
+
+@pytest.mark.parametrize("old", MOVED_MODULES)
+def test_a_moved_module_warns_and_supports_star_imports(old):
+    sys.modules.pop(f"moorage.{old}", None)
+    with pytest.warns(DeprecationWarning, match="has moved"):
+        module = importlib.import_module(f"moorage.{old}")
+    assert all(hasattr(module, name) for name in module.__all__)
+    assert {line.split()[2] for line in released("py") if line.split()[1] == module.__name__} <= set(module.__all__)

@@ -19,7 +19,7 @@ from tests.real.kubectl import Kubectl, programs
 from tests.real.kubernetes import BIN, Kubernetes, built, kubernetes
 
 from moorage import __version__
-from moorage.cli.systems import KINDS
+from moorage.app.systems import KINDS
 
 pytestmark = [pytest.mark.conformance, pytest.mark.timeout(600)]
 ROOT = Path(__file__).parents[2]

@@ -12,7 +12,7 @@ from tests.conformance.verdicts import ROOT, Court
 from tests.keystone.folders import plain
 
 from moorage.keystone import ADMISSIONS
-from moorage.keystone.backend.types import KIND
+from moorage.keystone.types.backend import KIND
 from moorage.runtime.offline import lint
 
 ACCEPTED = {9, 18, 31}

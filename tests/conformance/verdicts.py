@@ -1,7 +1,7 @@
 """Sends the admission corpus to a server on which our kinds and our webhooks are installed.
 
 Enters: a Target, `tests/cases/*/admission/<case>/given.yaml`. Leaves: a `Verdict` a case: admitted or refused, and the field paths.
-The webhooks are the product's own (moorage.runtime.admission), served by the suite's https server, for both servers alike.
+The webhooks are the product's own (moorage.runtime.webhook.review), served by the suite's https server, for both servers alike.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ from tests.conformance.wire import Answer, Request, Wire
 from tests.keystone.folders import plain
 from tests.real.process import poll
 
-from moorage.cli.systems import ADMISSIONS, KINDS
+from moorage.app.systems import ADMISSIONS, KINDS
 from moorage.core.meta import JsonObject, ResourceType
-from moorage.runtime.admission import Webhooks
 from moorage.runtime.install import webhook_configurations
+from moorage.runtime.webhook.review import Webhooks
 
 ROOT = Path(__file__).parents[1] / "cases"
 FOLDERS = sorted(path.parent for path in ROOT.glob("*/admission/*/given.yaml"))

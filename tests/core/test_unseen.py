@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorage.core.unseen import escaped, has_unseen
+from moorage.core.invisible import escaped, has_unseen
 
 
 @pytest.mark.parametrize(

@@ -13,8 +13,8 @@ from tests.e2e.one_machine.pocketid_image import NAME, recipe
 
 from moorage.core.meta import Key
 from moorage.pocketid.instance.report import REASONS
-from moorage.pocketid.instance.types import KIND
-from moorage.pocketid.oidcclient.types import KIND as CLIENT
+from moorage.pocketid.types.instance import KIND
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 SPACE = "identity"

@@ -13,7 +13,7 @@ import pytest
 import yaml
 from prometheus_client import generate_latest
 
-from moorage.cli.systems import KINDS
+from moorage.app.systems import KINDS
 from moorage.delegation import metrics as delegation
 from moorage.keystone.backend import metrics as backends
 from moorage.keystone.service import metrics as keystones

@@ -174,7 +174,7 @@ async def _scoped(stand: Stand, token: str) -> JsonObject:
 async def _rotated(stand: Stand, on: Cloud) -> None:
     """A new client secret, in the Secret and in every replica."""
     before = await on.client.get(resources.SECRETS, on.key("keystone-at-pocket-id"))
-    from moorage.pocketid.oidcclient.types import KIND, REGENERATE
+    from moorage.pocketid.types.oidcclient import KIND, REGENERATE
 
     await on.client.patch(KIND.resource, on.key("keystone"), {"metadata": {"annotations": {REGENERATE: "true"}}})
     await on.until(resources.SECRETS, "keystone-at-pocket-id", lambda obj: obj["data"] != before["data"])

@@ -10,8 +10,8 @@ from typing import Any
 import click
 import pytest
 
+from moorage.app.systems import KINDS
 from moorage.cli import build
-from moorage.cli.systems import KINDS
 from moorage.runtime.metrics import Metrics
 
 ROOT = Path(__file__).parents[2]

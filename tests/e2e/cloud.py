@@ -18,7 +18,7 @@ import aiohttp
 from tests.e2e.example import ADMIN_PASSWORD
 from tests.real.process import TICK
 
-from moorage.cli.waiting import until
+from moorage.app.waiting import until
 from moorage.core.meta import JsonObject, Key, ResourceType, controller_of, is_terminating
 from moorage.keystone import KINDS
 from moorage.kube import resources

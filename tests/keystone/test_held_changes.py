@@ -26,12 +26,13 @@ from moorage.cli import status
 from moorage.cli.options import Output
 from moorage.cli.server import state_of
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.backend import KIND, ROOM, directory
+from moorage.keystone.backend import CONTROLLER, KIND
+from moorage.keystone.backend.ldap import probe as directory
 from moorage.keystone.backend.observe_mount import decoded, mounted_secret
-from moorage.keystone.service.room import room
-from moorage.keystone.service.seen import DEPLOYMENT, NETWORK_POLICY, SECRET
-from moorage.keystone.service.types import KIND as KEYSTONE
-from moorage.runtime.world import World
+from moorage.keystone.service.controller import room
+from moorage.keystone.service.state import DEPLOYMENT, NETWORK_POLICY, SECRET
+from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.runtime.context import ReconcileContext
 
 pytestmark = [pytest.mark.e2e, pytest.mark.case("K20")]
 KEY = Key("held", "corp")
@@ -48,12 +49,14 @@ class Site:
     minutes: int = 0
 
     @asynccontextmanager
-    async def operator(self) -> AsyncIterator[World]:
-        async with cached_world(self.cluster.client, [room(), ROOM], resolver=ToStub(self.cluster.stub.port)) as world:
+    async def operator(self) -> AsyncIterator[ReconcileContext]:
+        async with cached_world(
+            self.cluster.client, [room(), CONTROLLER], resolver=ToStub(self.cluster.stub.port)
+        ) as world:
             world.clock = lambda: datetime.now(UTC) + timedelta(minutes=self.minutes)
             yield world
 
-    async def reconcile(self, world: World | None = None) -> dict[str, str]:
+    async def reconcile(self, world: ReconcileContext | None = None) -> dict[str, str]:
         """Run the Keystone controller first, as in the worst race. Without `world`, the operator has just restarted."""
         if world is None:
             async with self.operator() as restarted:
@@ -61,7 +64,7 @@ class Site:
         await passes(room(), world, self.cluster.key)
         while await self.cluster.node(world):
             await passes(room(), world, self.cluster.key)
-        await passes(ROOM, world, KEY, told=self.cluster.told)
+        await passes(CONTROLLER, world, KEY, told=self.cluster.told)
         return conditions(await self.backend())
 
     async def add(self, name: str) -> None:
@@ -162,7 +165,7 @@ async def test_the_backoff_is_shared_and_survives_restarts(site: Site) -> None:
         assert site.binds.count(WRONG.encode()) == attempts
     await site.annotate("probe-at", "now")
     async with site.operator() as world:
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
     assert site.binds.count(WRONG.encode()) == 5
 
 

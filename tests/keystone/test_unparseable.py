@@ -15,12 +15,12 @@ from tests.keystone.service.test_federated_passes import THREE, data, deployment
 
 from moorage.core.meta import Key
 from moorage.keystone.backend.admission import ADMISSION
-from moorage.keystone.backend.types import KIND, ROLLOVER
 from moorage.keystone.service.admission import ADMISSION as KEYSTONE_ADMISSION
-from moorage.keystone.service.seen import DEPLOYMENT, NETWORK_POLICY, SECRET, mounted
-from moorage.keystone.service.types import KIND as KEYSTONE
+from moorage.keystone.service.state import DEPLOYMENT, NETWORK_POLICY, SECRET, mounted
+from moorage.keystone.types.backend import KIND, ROLLOVER
+from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import CRDS
-from moorage.runtime.admission import validate
+from moorage.runtime.webhook.review import validate
 
 TYPES = ["LDAP", "OIDC", "SAML"]
 MALFORMED = [{"mappings": 7}, {"mappings": [{"local": [7]}, {}]}, {"oidc": {"issuer": 7}}, {"domain": 7}, {"type": 7}]

@@ -17,9 +17,9 @@ import pytest
 import yaml
 
 from moorage.core.errors import InputError, WireError
+from moorage.http.certificates import issue, make_authority
 from moorage.kube.config import in_cluster, load_kubeconfig
 from moorage.kube.credentials import ExecPlugin, ExecSpec, TokenFile
-from moorage.serving.certificates import issue, make_authority
 
 NOW = datetime(2026, 11, 30, tzinfo=UTC)
 

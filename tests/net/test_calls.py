@@ -15,9 +15,9 @@ import pytest
 from aiohttp.abc import AbstractResolver, ResolveResult
 
 from moorage.calling.line import Broken, NotConnected, Stale, TooLarge
-from moorage.net import calls
-from moorage.net.calls import Call, Calls, Server
-from moorage.net.resolver import ServiceResolver
+from moorage.http import client as calls
+from moorage.http.client import Call, Calls, Server
+from moorage.http.resolver import ServiceResolver
 
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 

@@ -21,9 +21,9 @@ from tests.real.ports import free_port
 
 from moorage.core.addresses import parse_networks
 from moorage.core.urls import without_user
-from moorage.net.guard import FetchFailed, Guard, UnusableRoots, unusable
-from moorage.net.resolver import ServiceResolver
-from moorage.net.sessions import Sessions
+from moorage.http.resolver import ServiceResolver
+from moorage.http.sessions import Sessions
+from moorage.http.ssrf import FetchFailed, Guard, UnusableRoots, unusable
 
 LIMIT = 262144
 HERE = parse_networks("127.0.0.0/8,::1/128")

@@ -10,8 +10,8 @@ from aiohttp import web
 from aiohttp.abc import AbstractResolver
 from aiohttp.resolver import ResolveResult
 
-from moorage.net.resolver import ServiceResolver
-from moorage.net.sessions import Sessions
+from moorage.http.resolver import ServiceResolver
+from moorage.http.sessions import Sessions
 
 
 class Nobody(AbstractResolver):

@@ -9,11 +9,11 @@ import struct
 from datetime import UTC, datetime
 from pathlib import Path
 
+from moorage.http.certificates import issue, make_authority
 from moorage.kube.tls import load_pair
-from moorage.node.pods.asking import Asker
 from moorage.node.pods.container import Run
+from moorage.node.pods.probe_actions import Asker
 from moorage.node.pods.probes import Answer
-from moorage.serving.certificates import issue, make_authority
 
 
 def listening() -> ssl.SSLSocket:

@@ -12,7 +12,7 @@ import pytest
 from moorage.core.meta import JsonObject
 from moorage.kube.resources import PODS, PVCS, SECRETS
 from moorage.node.pods import launch, stage
-from moorage.node.pods.folders import give, make_below
+from moorage.node.pods.directories import give, make_below
 from moorage.node.pods.source import Source
 from moorage.node.pods.users import FIRST_OF_NAMESPACES, FIRST_OF_PODS, user_of
 

@@ -14,7 +14,7 @@ from moorage.node.images.rootfs import RootFs
 from moorage.node.pods.environment import expand
 from moorage.node.pods.sandbox import Box, Mount, arguments
 from moorage.node.pods.shim import Log
-from moorage.node.pods.status import Seen, View, phase_of
+from moorage.node.pods.status import ContainerStatus, View, phase_of
 
 
 def lines(path: Path) -> list[tuple[str, str, str]]:
@@ -113,9 +113,9 @@ def test_a_pod_from_a_template_is_owned_and_bound() -> None:
     assert made["spec"]["nodeName"] == "local"
 
 
-def seen(code: int | None = None, *, last: bool = False) -> Seen:
+def seen(code: int | None = None, *, last: bool = False) -> ContainerStatus:
     state = {"running": {}} if code is None else {"terminated": {"exitCode": code}}
-    return Seen(state, {"terminated": {}} if last else {}, ready=True, started=True)
+    return ContainerStatus(state, {"terminated": {}} if last else {}, ready=True, started=True)
 
 
 @pytest.mark.parametrize(

@@ -20,11 +20,11 @@ import moorage
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.addresses import PORT
 from moorage.keystone.service import draining, manifests, pods
-from moorage.keystone.service.federated_pods import PORT as SIDECAR
-from moorage.keystone.service.federated_pods import Sidecar, federated
-from moorage.keystone.service.federation import CONFIG_VOLUME, METADATA_VOLUME, Mount
-from moorage.keystone.service.httpd import httpd_conf
-from moorage.keystone.service.proxy import SOCKET
+from moorage.keystone.service.federation.httpd import httpd_conf
+from moorage.keystone.service.federation.pods import PORT as SIDECAR
+from moorage.keystone.service.federation.pods import Sidecar, federated
+from moorage.keystone.service.federation.projection import CONFIG_VOLUME, METADATA_VOLUME, Mount
+from moorage.keystone.service.federation.proxy import SOCKET
 from moorage.kube.resources import DEPLOYMENTS, EVENTS, PODS, SECRETS, SERVICES
 from moorage.node import Recipe
 

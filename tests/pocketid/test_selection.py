@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from moorage.core.meta import Key
-from moorage.pocketid.references import BoundInstance, LabelSelector
-from moorage.pocketid.selection import NotSelected, Selected, bound_instance, is_ready, one_server, select
+from moorage.pocketid.tenancy.selection import NotSelected, Selected, bound_instance, is_ready, one_server, select
+from moorage.pocketid.types.references import BoundInstance, LabelSelector
 
 PROD = LabelSelector(match_labels={"env": "prod"})
 

@@ -14,13 +14,13 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from tempfile import mkdtemp
 
-from moorage.apiserver.auth import AUTHENTICATED, User
+from moorage.apiserver.auth.authentication import AUTHENTICATED, User
 from moorage.apiserver.server import Server
+from moorage.http.server import Listener
 from moorage.kube.client import Client
 from moorage.kube.config import Connection
 from moorage.kube.credentials import Fixed, bearer
 from moorage.serving.connection import Exchange, Response, Shared
-from moorage.serving.listener import Listener
 
 Furnish = Callable[[Client], Awaitable[None]]
 """Writes the same whoever calls it, and returns when its kinds are served."""

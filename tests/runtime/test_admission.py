@@ -24,14 +24,14 @@ from cryptography.hazmat.primitives.serialization import (
 )
 
 from moorage.core.meta import JsonObject, Key, ResourceType
+from moorage.http.certificates import Pair, issue, make_authority
 from moorage.kube.client import Client
 from moorage.kube.errors import ApiError, Invalid
 from moorage.kube.resources import MUTATING_WEBHOOKS, SECRETS, VALIDATING_WEBHOOKS
-from moorage.runtime.admission import Webhooks
-from moorage.runtime.admission_http import MOST, serve
-from moorage.runtime.admission_server import AdmissionServer, Files, OwnAuthority, Place
+from moorage.runtime.webhook.handler import MOST, serve
+from moorage.runtime.webhook.review import Webhooks
+from moorage.runtime.webhook.server import AdmissionServer, Files, OwnAuthority, Place
 from moorage.schema import Admission, FieldError, Review, Verdict, invalid, required, verdict
-from moorage.serving.certificates import Pair, issue, make_authority
 
 from .conftest import until
 from .widget import KIND, widget

@@ -21,6 +21,7 @@ from moorage.core.backoff import Backoff
 from moorage.core.errors import EnvironmentError_
 from moorage.core.meta import JsonObject, Key
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
+from moorage.http.certificates import issue, make_authority
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import Conflict, Invalid
@@ -34,14 +35,13 @@ from moorage.kube.resources import (
     VALIDATING_WEBHOOKS,
 )
 from moorage.kube.transport import Limits
-from moorage.runtime.admission_server import Files
 from moorage.runtime.controller import Pace
 from moorage.runtime.health import app
 from moorage.runtime.lease import NotLeading, Terms
 from moorage.runtime.operator import Leadership, Operator, Options, WebhookServing
-from moorage.runtime.room import Index, Report, Room, Watch, by_index
 from moorage.runtime.serving import Listener
-from moorage.serving.certificates import issue, make_authority
+from moorage.runtime.spec import ControllerSpec, Index, Report, Watch, by_index
+from moorage.runtime.webhook.server import Files
 
 from .conftest import find, served, until
 from .test_admission import ADMISSION, colored, review, trusting, write
@@ -52,7 +52,7 @@ QUICK = Pace(backoff=Backoff(base=0.01, cap=0.05))
 
 @contextlib.asynccontextmanager
 async def operating(
-    client: Client, rooms: Sequence[Room[Any, Any]] = (ROOM,), options: Options | None = None
+    client: Client, rooms: Sequence[ControllerSpec[Any, Any]] = (ROOM,), options: Options | None = None
 ) -> AsyncIterator[Operator]:
     operator, stop = Operator(rooms, client, options or Options(pace=QUICK)), asyncio.Event()
     task = asyncio.create_task(operator.run(stop))
@@ -126,7 +126,7 @@ async def test_a_secondary_watch_wakes_through_an_index(client: Client) -> None:
 
     index = Index(WIDGETS, "by-color", lambda obj: [obj["spec"].get("color", "")])
     watch = Watch(CONFIG_MAPS, by_index(WIDGETS, "by-color", lambda obj: str(obj["metadata"]["name"])))
-    room: Room[str, Any] = replace(
+    room: ControllerSpec[str, Any] = replace(
         ROOM, observe=observe, decide=decide, apply=apply, report=_nothing, watches=(watch,), indices=(index,)
     )
     for name, color in (("a", "red"), ("b", "blue")):

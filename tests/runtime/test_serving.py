@@ -11,11 +11,11 @@ from datetime import UTC, datetime
 import pytest
 from tests.real.ports import free_address
 
+from moorage.http.certificates import issue, make_authority
+from moorage.http.server import Listener
 from moorage.kube.tls import load_pair
 from moorage.node.network.forward import Forwarder
-from moorage.serving.certificates import issue, make_authority
 from moorage.serving.connection import Exchange, Response, Shared
-from moorage.serving.listener import Listener
 
 
 async def never(_: Exchange) -> Response:

@@ -10,9 +10,9 @@ from tests.crashpoints import cached_world
 from moorage.core.meta import Key
 from moorage.core.outcome import Failed, Stalled
 from moorage.kube.client import Client
-from moorage.runtime.room import Event, Index
-from moorage.runtime.walk import Walk
-from moorage.runtime.world import World
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event, Index
 from moorage.schema import Model, Resource, field
 
 from .widget import FINALIZER, KIND, ROOM, WIDGETS, Seen, widget
@@ -31,7 +31,7 @@ class StrictWidget(Resource):
 STRICT = replace(KIND, model=StrictWidget)
 
 
-async def observe(world: World, key: Key) -> Seen | None:
+async def observe(world: ReconcileContext, key: Key) -> Seen | None:
     for obj in world.cache.list(WIDGETS):
         STRICT.parse(obj)
     return await ROOM.observe(world, key)
@@ -40,7 +40,7 @@ async def observe(world: World, key: Key) -> Seen | None:
 async def reconcile(client: Client, events: list[Event]) -> object:
     room = replace(ROOM, kind=STRICT, observe=observe)
     async with cached_world(client, [room]) as world:
-        return await Walk(room, world, lambda _ref, event: events.append(event))(KEY)
+        return await Reconciler(room, world, lambda _ref, event: events.append(event))(KEY)
 
 
 async def test_the_field_is_reported_and_deletion_waits_for_the_repair(client: Client) -> None:

@@ -19,9 +19,9 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CONFIG_MAPS, CRDS, SECRETS
-from moorage.runtime.room import Event, Report
-from moorage.runtime.walk import Walk
-from moorage.runtime.world import ForeignObject, World
+from moorage.runtime.context import ForeignObject, ReconcileContext
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event, Report
 
 from .conftest import find, served, until
 from .widget import FINALIZER, KIND, ROOM, WIDGETS, Seen, widget
@@ -38,7 +38,7 @@ async def test_first_pass_writes_finalizer_child_and_one_status(client: Client) 
     await created(client, widget("w"))
     async with cached_world(client, [ROOM]) as world:
         client.calls.clear()
-        assert await Walk(ROOM, world)(KEY) == Done()
+        assert await Reconciler(ROOM, world)(KEY) == Done()
         writes = {call: count for call, count in client.calls.items() if call[0] not in ("GET", "WATCH")}
         assert writes == {("PATCH", "widgets"): 1, ("PATCH", "configmaps"): 1, ("PATCH", "widgets/status"): 1}
     stored = await client.get(WIDGETS, KEY)
@@ -52,7 +52,7 @@ async def test_second_pass_makes_no_request_at_all(client: Client) -> None:
     """The same process reads its own writes; nothing is asked, nothing is written."""
     await created(client, widget("w"))
     async with cached_world(client, [ROOM]) as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(ROOM, world)
         await walk(KEY)
         before = client.calls.total()
         assert await walk(KEY) == Done()
@@ -63,12 +63,12 @@ async def test_a_room_is_asked_once_more_for_an_object_that_is_gone(client: Clie
     """It drops what it remembers of it; without that, numbers of what was deleted would be shown for ever."""
     asked: list[Key] = []
 
-    async def observe(world: World, key: Key) -> Seen | None:
+    async def observe(world: ReconcileContext, key: Key) -> Seen | None:
         asked.append(key)
         return await ROOM.observe(world, key)
 
     async with cached_world(client, [ROOM]) as world:
-        walk = Walk(replace(ROOM, observe=observe), world)
+        walk = Reconciler(replace(ROOM, observe=observe), world)
         before = client.calls.total()
         assert await walk(Key("default", "nobody")) == Done()
         assert (asked, client.calls.total()) == ([Key("default", "nobody")], before)
@@ -78,10 +78,10 @@ async def test_second_process_makes_no_write(client: Client) -> None:
     """A restart over an unchanged world writes nothing and tells no event again."""
     await created(client, widget("w"))
     async with cached_world(client, [ROOM]) as world:
-        await Walk(ROOM, world)(KEY)
+        await Reconciler(ROOM, world)(KEY)
     before, told = client.writes, list[Event]()
     async with cached_world(client, [ROOM]) as world:
-        await Walk(ROOM, world, lambda _ref, event: told.append(event))(KEY)
+        await Reconciler(ROOM, world, lambda _ref, event: told.append(event))(KEY)
     assert (client.writes, told) == (before, [])
 
 
@@ -90,7 +90,7 @@ async def test_an_event_is_told_once_while_it_stays_so(client: Client) -> None:
     await created(client, widget("w"))
     told: list[Event] = []
     async with cached_world(client, [ROOM]) as world:
-        walk = Walk(ROOM, world, lambda _ref, event: told.append(event))
+        walk = Reconciler(ROOM, world, lambda _ref, event: told.append(event))
         await walk(KEY)
         await walk(KEY)
     assert [event.reason for event in told] == ["Applied"]
@@ -100,7 +100,7 @@ async def test_drift_of_a_child_is_mended(client: Client) -> None:
     """A value that somebody changed is put back; what somebody added stays."""
     await created(client, widget("w"))
     async with cached_world(client, [ROOM]) as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(ROOM, world)
         await walk(KEY)
         await client.patch(CONFIG_MAPS, Key("default", "w-child"), {"data": {"text": "no", "more": "mine"}})
         await until(lambda: "more" in world.cache.get(CONFIG_MAPS, Key("default", "w-child"))["data"])  # type: ignore[index]
@@ -114,7 +114,7 @@ async def test_a_foreign_child_is_never_seized(client: Client) -> None:
     await created(client, widget("w"))
     async with cached_world(client, [ROOM]) as world:
         with pytest.raises(Exception, match="ConfigMap default/w-child: it exists"):
-            await Walk(ROOM, world)(KEY)
+            await Reconciler(ROOM, world)(KEY)
     assert (await client.get(CONFIG_MAPS, Key("default", "w-child")))["data"] == {"text": "x"}
 
 
@@ -123,7 +123,7 @@ async def test_foreign_finalizers_survive_ours(client: Client) -> None:
     """Only our own finalizer goes, though another controller edits the list between our look and our write."""
     await created(client, widget("w", finalizers=["other/one", "other/two"]))
     async with cached_world(client, [ROOM]) as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(ROOM, world)
         await walk(KEY)
         await client.delete(WIDGETS, KEY)
         await until(lambda: world.cache.get(WIDGETS, KEY)["metadata"].get("deletionTimestamp"))  # type: ignore[index]
@@ -147,7 +147,7 @@ async def test_a_terminating_object_still_gets_status_and_no_finalizer_is_added(
     await created(client, widget("w", finalizers=["other/one"]))
     await client.delete(WIDGETS, KEY)
     async with cached_world(client, [waiting]) as world:
-        await Walk(waiting, world)(KEY)
+        await Reconciler(waiting, world)(KEY)
     stored = await client.get(WIDGETS, KEY)
     assert stored["metadata"]["finalizers"] == ["other/one"]
     assert stored["status"]["conditions"][0]["reason"] == "NotYet"
@@ -167,7 +167,7 @@ async def test_an_object_that_vanishes_during_the_pass_is_done(client: Client) -
     room = replace(ROOM, observe=observe)
     await created(client, widget("w"))
     async with cached_world(client, [room]) as world:
-        assert await Walk(room, world)(KEY) == Done()
+        assert await Reconciler(room, world)(KEY) == Done()
     with pytest.raises(NotFound):
         await client.get(WIDGETS, KEY)
 
@@ -187,7 +187,7 @@ async def test_status_goes_only_to_the_object_that_was_looked_at(client: Client)
     await created(client, widget("w"))
     async with cached_world(client, [room]) as world:
         with contextlib.suppress(Exception):
-            await Walk(room, world)(KEY)
+            await Reconciler(room, world)(KEY)
     assert not (await client.get(WIDGETS, KEY)).get("status")
 
 
@@ -196,7 +196,7 @@ async def test_deletion_ends(client: Client) -> None:
     await created(client, widget("w"))
     told: list[Event] = []
     async with cached_world(client, [ROOM]) as world:
-        walk = Walk(ROOM, world, lambda _ref, event: told.append(event))
+        walk = Reconciler(ROOM, world, lambda _ref, event: told.append(event))
         await walk(KEY)
         await client.delete(WIDGETS, KEY)
         await until(lambda: world.cache.get(WIDGETS, KEY)["metadata"].get("deletionTimestamp"))  # type: ignore[index]
@@ -210,7 +210,7 @@ async def test_a_pass_without_end_fails_with_its_step_named(client: Client) -> N
     """Rounds are bounded."""
     await created(client, widget("w", "endless"))
     async with cached_world(client, [ROOM]) as world:
-        outcome = await Walk(ROOM, world)(KEY)
+        outcome = await Reconciler(ROOM, world)(KEY)
     assert isinstance(outcome, Failed)
     assert outcome.reason == "TooManySteps"
 
@@ -300,7 +300,7 @@ def _leaving(obj: JsonObject | None) -> bool:
     return obj is None or bool(obj["metadata"].get("deletionTimestamp"))
 
 
-def deafen(world: World) -> None:
+def deafen(world: ReconcileContext) -> None:
     """The world hears no events any more: a cache that lags behind."""
     for rt in (WIDGETS, CONFIG_MAPS):
         world.cache.reflector(rt)._take = lambda _event: None  # type: ignore[method-assign]
@@ -313,9 +313,9 @@ async def test_a_lagging_cache_keeps_foreign_finalizers_and_loses_no_status(clie
     async with cached_world(client, [ROOM]) as world:
         deafen(world)
         await client.patch(WIDGETS, KEY, {"metadata": {"finalizers": ["other/one"]}})
-        walk = Walk(ROOM, world)
+        walk = Reconciler(ROOM, world)
 
-        async def observe(world: World, key: Key) -> Seen | None:
+        async def observe(world: ReconcileContext, key: Key) -> Seen | None:
             await client.patch(WIDGETS, key, {"metadata": {"labels": {"a": "b"}}})
             return await ROOM.observe(world, key)
 
@@ -334,7 +334,7 @@ async def test_deletion_that_began_behind_our_back_gets_no_finalizer(client: Cli
     async with cached_world(client, [ROOM]) as world:
         deafen(world)
         await client.delete(WIDGETS, KEY)
-        await Walk(ROOM, world)(KEY)
+        await Reconciler(ROOM, world)(KEY)
     assert (await client.get(WIDGETS, KEY))["metadata"]["finalizers"] == ["other/one"]
 
 
@@ -344,7 +344,7 @@ async def test_an_object_that_went_behind_our_back_is_done(client: Client) -> No
     async with cached_world(client, [ROOM]) as world:
         deafen(world)
         await client.delete(WIDGETS, KEY)
-        assert await Walk(ROOM, world)(KEY) == Done()
+        assert await Reconciler(ROOM, world)(KEY) == Done()
     assert await find(client, CONFIG_MAPS, "w-child") is None
 
 
@@ -359,20 +359,20 @@ async def test_a_lagging_cache_seizes_no_stranger_and_finds_its_own_child(client
         other.__dict__.update(world.client.__dict__)
         other.field_manager = "somebody"
         with pytest.raises(ForeignObject):
-            await Walk(ROOM, replace_client(world, other))(KEY)
+            await Reconciler(ROOM, replace_client(world, other))(KEY)
         assert (await client.get(CONFIG_MAPS, Key("default", "w-child")))["data"] == {"text": "theirs"}
         await client.delete(CONFIG_MAPS, Key("default", "w-child"))
         await client.create(CONFIG_MAPS, {**child, "metadata": {**child["metadata"], **_owned(world)}})
-        assert await Walk(ROOM, replace_client(world, other))(KEY) == Done()
+        assert await Reconciler(ROOM, replace_client(world, other))(KEY) == Done()
     assert (await client.get(CONFIG_MAPS, Key("default", "w-child")))["data"] == {"text": "hello"}
 
 
-def replace_client(world: World, client: Client) -> World:
+def replace_client(world: ReconcileContext, client: Client) -> ReconcileContext:
     world.client = client
     return world
 
 
-def _owned(world: World) -> JsonObject:
+def _owned(world: ReconcileContext) -> JsonObject:
     obj = world.cache.get(WIDGETS, KEY)
     assert obj is not None
     return {"ownerReferences": [owner_reference(ref_of(obj))]}
@@ -387,7 +387,7 @@ async def test_a_status_field_that_the_crd_does_not_know_is_told_once(client: Cl
     await created(client, widget("w"))
     told = list[Event]()
     async with cached_world(client, [ROOM]) as world:
-        walk = Walk(replace(ROOM, report=report), world, lambda _ref, event: told.append(event))
+        walk = Reconciler(replace(ROOM, report=report), world, lambda _ref, event: told.append(event))
         await walk(KEY)
         await walk(KEY)
     (warning,) = (event for event in told if event.reason == "CRDOutdated")

@@ -16,16 +16,16 @@ from moorage.kube.client import Client
 from moorage.kube.resources import CONFIG_MAPS, CORE_EVENTS, DEPLOYMENTS, SECRETS
 from moorage.render.bundle import Bundle
 from moorage.runtime import diff
+from moorage.runtime.context import ForeignObject
 from moorage.runtime.drift import contains
 from moorage.runtime.events import Bounds, Recorder
 from moorage.runtime.projection import ensure_bundle, prune, rolled_out
-from moorage.runtime.room import Event, Watch, nobody
-from moorage.runtime.world import ForeignObject
+from moorage.runtime.spec import Event, Watch, no_keys
 
 from .conftest import until
 from .widget import ROOM, WIDGETS, widget
 
-READING = replace(ROOM, watches=(Watch(SECRETS, nobody), Watch(CONFIG_MAPS, nobody), Watch(DEPLOYMENTS, nobody)))
+READING = replace(ROOM, watches=(Watch(SECRETS, no_keys), Watch(CONFIG_MAPS, no_keys), Watch(DEPLOYMENTS, no_keys)))
 
 json_values: st.SearchStrategy[Any] = st.recursive(
     st.none() | st.booleans() | st.integers(0, 3) | st.text("ab~/", max_size=3),

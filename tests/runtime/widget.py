@@ -9,8 +9,8 @@ from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, Ref, is_terminating, owner_reference, ref_of
 from moorage.core.outcome import Done, Outcome, Stalled, Waiting
 from moorage.kube.resources import CONFIG_MAPS
-from moorage.runtime.room import Event, Released, Report, Room, Watch, owned
-from moorage.runtime.world import World
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import ControllerSpec, Event, Finalized, Report, Watch, owned
 from moorage.schema import Kind, Model, Resource, StoredCondition, conditions_field, field
 
 FINALIZER = "test.moorage.internal/widget"
@@ -44,7 +44,7 @@ class Seen:
     applied: bool = False
 
 
-async def observe(world: World, key: Key) -> Seen | None:
+async def observe(world: ReconcileContext, key: Key) -> Seen | None:
     obj = world.cache.get(KIND.resource, key)
     if obj is None:
         return None
@@ -52,9 +52,9 @@ async def observe(world: World, key: Key) -> Seen | None:
     return Seen(ref_of(obj), obj["spec"]["text"], is_terminating(obj), child)
 
 
-def decide(seen: Seen) -> str | Outcome | Released:
+def decide(seen: Seen) -> str | Outcome | Finalized:
     if seen.terminating:
-        return "remove" if seen.child else Released((Event("Normal", "Removed", "the child is gone"),))
+        return "remove" if seen.child else Finalized((Event("Normal", "Removed", "the child is gone"),))
     if seen.text == "wait":
         return Waiting("Asked", "the text says wait", after=0.02)
     if seen.text == "stall":
@@ -66,7 +66,7 @@ def decide(seen: Seen) -> str | Outcome | Released:
     return Done() if seen.applied else "apply"
 
 
-async def apply(world: World, seen: Seen, plan: str) -> Seen:
+async def apply(world: ReconcileContext, seen: Seen, plan: str) -> Seen:
     if plan == "remove":
         assert seen.child is not None
         await world.delete(CONFIG_MAPS, seen.child)
@@ -90,7 +90,7 @@ def report(seen: Seen, outcome: Outcome) -> Report:
     return Report((ready,), {"configMap": name}, events)
 
 
-ROOM: Room[Seen, str] = Room(
+ROOM: ControllerSpec[Seen, str] = ControllerSpec(
     "widget", KIND, FINALIZER, observe, decide, apply, report, (Watch(CONFIG_MAPS, owned(KIND)),)
 )
 

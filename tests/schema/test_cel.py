@@ -11,10 +11,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorage.schema import Structural
-from moorage.schema.cel import Bindings, CelBudgetError, CelError, CelOverloadError, Program
-from moorage.schema.celprogram import names_old
-from moorage.schema.celtypes import check_source
-from moorage.schema.celview import escape
+from moorage.schema.cel.engine import Bindings, CelBudgetError, CelError, CelOverloadError, Program
+from moorage.schema.cel.program import names_old
+from moorage.schema.cel.typecheck import check_source
+from moorage.schema.cel.values import escape
 
 
 def test_the_engine_is_loaded_by_the_first_rule_and_not_before() -> None:

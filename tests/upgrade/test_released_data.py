@@ -16,7 +16,7 @@ from tests.real.process import Command
 
 from moorage.apiserver import Server
 from moorage.core.meta import JsonObject, key_of
-from moorage.keystone.service.types import KIND
+from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import CONFIG_MAPS, PVCS, SECRETS, SERVICES

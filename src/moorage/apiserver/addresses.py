@@ -10,8 +10,8 @@ import random
 from collections.abc import Iterable
 
 from moorage.apiserver.errors import internal, invalid
-from moorage.apiserver.hub import Change, Entry, Hub
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
+from moorage.apiserver.storage.watch_cache import Change, Entry, Hub
 from moorage.core.meta import JsonObject
 from moorage.schema import FieldError
 from moorage.schema import invalid as invalid_value

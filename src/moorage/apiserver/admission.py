@@ -15,13 +15,13 @@ from dataclasses import dataclass
 from typing import Any
 
 from moorage.apiserver import strategy
+from moorage.apiserver.auth.reviews import user_wire
 from moorage.apiserver.errors import StatusError, bad_request, forbidden, internal
-from moorage.apiserver.hub import Change, Hub
 from moorage.apiserver.patch import PatchError, json_patch
 from moorage.apiserver.registry import Registry
 from moorage.apiserver.request import Request
-from moorage.apiserver.reviews import user_wire
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
+from moorage.apiserver.storage.watch_cache import Change, Hub
 from moorage.apiserver.views import ordered
 from moorage.apiserver.webhook import Caller, CallFailed, ConditionFailed, Webhook
 from moorage.core.meta import JsonObject

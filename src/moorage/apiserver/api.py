@@ -13,18 +13,18 @@ from typing import TYPE_CHECKING, Protocol
 
 from moorage.apiserver import views
 from moorage.apiserver.apply import TypeMap
-from moorage.apiserver.aside import Aside
-from moorage.apiserver.creation import Created
-from moorage.apiserver.hub import Entry, Hub
+from moorage.apiserver.auth.tokens import Tokens
+from moorage.apiserver.offload import Aside
 from moorage.apiserver.registry import Registry
 from moorage.apiserver.request import Request
-from moorage.apiserver.served import ServedType
-from moorage.apiserver.tokens import Tokens
+from moorage.apiserver.resource_info import ServedType
+from moorage.apiserver.shape_cache import Created
+from moorage.apiserver.storage.watch_cache import Entry, Hub
 from moorage.core.meta import JsonObject
 
 if TYPE_CHECKING:
-    from moorage.apiserver.reviews import Reviews
-    from moorage.apiserver.watch import Watcher
+    from moorage.apiserver.auth.reviews import Reviews
+    from moorage.apiserver.handlers.watch import Watcher
 
 
 class Admission(Protocol):

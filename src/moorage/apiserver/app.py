@@ -11,11 +11,11 @@ from time import perf_counter
 
 import structlog
 
-from moorage.apiserver import discovery, routes
-from moorage.apiserver.access import Access
+from moorage.apiserver import routes
 from moorage.apiserver.api import Api
 from moorage.apiserver.audit import Audit, Audited
-from moorage.apiserver.auth import Authenticator, impersonated
+from moorage.apiserver.auth.authentication import Authenticator, impersonated
+from moorage.apiserver.auth.authorization import Access
 from moorage.apiserver.codec import quoted_warnings
 from moorage.apiserver.errors import (
     NoSuchPage,
@@ -26,9 +26,10 @@ from moorage.apiserver.errors import (
     too_large,
     too_many,
 )
-from moorage.apiserver.hub import encode
-from moorage.apiserver.pages import Pages
+from moorage.apiserver.handlers import discovery
+from moorage.apiserver.handlers.nonresource import Pages
 from moorage.apiserver.request import ANONYMOUS, Request, Response, parse_query, parse_target
+from moorage.apiserver.storage.watch_cache import encode
 from moorage.serving.connection import BODY_LIMIT, Exchange
 
 _OPEN_PATHS = frozenset({"/healthz", "/livez", "/readyz", "/version", "/version/"})

@@ -14,7 +14,7 @@ from typing import Any, Literal
 
 from moorage.apiserver import protobuf
 from moorage.apiserver.errors import bad_request, no_such_form, not_acceptable, unsupported_media_type
-from moorage.apiserver.hub import encode
+from moorage.apiserver.storage.watch_cache import encode
 from moorage.core.meta import JsonObject
 
 MEDIA_TYPES = ("application/json", "application/yaml", "application/vnd.kubernetes.protobuf")

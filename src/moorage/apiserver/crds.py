@@ -13,12 +13,12 @@ import structlog
 
 from moorage.apiserver.api import Api
 from moorage.apiserver.apply import track_update
-from moorage.apiserver.delete import CRD_CLEANUP, collect, let_go
+from moorage.apiserver.controllers.worker import settle
 from moorage.apiserver.errors import StatusError
-from moorage.apiserver.hub import Change, Entry
+from moorage.apiserver.handlers.delete import CRD_CLEANUP, collect, let_go
 from moorage.apiserver.registry import CRDS
-from moorage.apiserver.served import ServedType
-from moorage.apiserver.settling import settle
+from moorage.apiserver.resource_info import ServedType
+from moorage.apiserver.storage.watch_cache import Change, Entry
 from moorage.apiserver.write import type_map
 from moorage.core.conditions import Condition, from_wire, merge
 from moorage.core.meta import JsonObject, ResourceType

@@ -8,10 +8,10 @@ from __future__ import annotations
 import json
 import ssl
 
-from moorage.apiserver.auth import certificate_user
+from moorage.apiserver.auth.authentication import certificate_user
 from moorage.apiserver.errors import method_not_allowed
+from moorage.http.server import Listener as _Listener
 from moorage.serving.connection import Application, Shared
-from moorage.serving.listener import Listener as _Listener
 
 
 class Listener(_Listener):

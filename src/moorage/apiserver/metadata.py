@@ -12,7 +12,7 @@ from collections.abc import Callable
 from moorage.apiserver.builtin import fields
 from moorage.apiserver.errors import StatusError, bad_request
 from moorage.apiserver.gotypes import is_integer
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
 from moorage.core import names
 from moorage.core.meta import JsonObject, Key
 from moorage.schema import FieldError, forbidden, invalid, required, too_long

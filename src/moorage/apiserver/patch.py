@@ -10,9 +10,9 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from moorage.apiserver.patcherror import PatchError
-from moorage.apiserver.strategic import strategic_merge
 from moorage.core.jsoncopy import copied
+from moorage.schema.patch.errors import PatchError
+from moorage.schema.patch.strategic import strategic_merge
 
 __all__ = ["PatchError", "json_patch", "merge_patch", "strategic_merge"]
 

@@ -14,10 +14,11 @@ from typing import Any
 
 from moorage.apiserver.errors import NoSuchPage, bad_request, invalid, no_such_resource, not_found
 from moorage.apiserver.request import Target
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.schema import Compiler, Structural
 from moorage.schema import invalid as invalid_value
+from moorage.schema.patch.types import builtin_definitions
 
 OBJECT_META = "io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta"
 _SHARED_STORAGE = {("events.k8s.io", "events"): "events"}
@@ -54,7 +55,7 @@ class _BuiltIns:
 @cache
 def _built_ins() -> _BuiltIns:
     """Read once a process."""
-    definitions: dict[str, JsonObject] = _load("schemas.json")
+    definitions: dict[str, JsonObject] = builtin_definitions()
     resources: dict[str, list[JsonObject]] = _load("resources.json")
     compiler = Compiler(definitions)
     kinds = {(version, row["name"]): row for version, rows in resources.items() for row in rows if "/" in row["name"]}

@@ -5,21 +5,21 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Mapping
 
 from moorage.apiserver.api import Api
-from moorage.apiserver.binding import bind
-from moorage.apiserver.create import create
-from moorage.apiserver.delete import delete
-from moorage.apiserver.deletecollection import delete_collection
+from moorage.apiserver.auth.tokenrequest import create_token
 from moorage.apiserver.errors import method_not_allowed, no_such_resource, not_supported
-from moorage.apiserver.get import get
-from moorage.apiserver.list import list_objects
-from moorage.apiserver.logs import read_log
-from moorage.apiserver.patching import patch
+from moorage.apiserver.handlers.binding import bind
+from moorage.apiserver.handlers.create import create
+from moorage.apiserver.handlers.delete import delete
+from moorage.apiserver.handlers.deletecollection import delete_collection
+from moorage.apiserver.handlers.get import get
+from moorage.apiserver.handlers.list import list_objects
+from moorage.apiserver.handlers.logs import read_log
+from moorage.apiserver.handlers.patching import patch
+from moorage.apiserver.handlers.scale import get_scale, patch_scale, put_scale
+from moorage.apiserver.handlers.update import update
+from moorage.apiserver.handlers.watch import watch
 from moorage.apiserver.request import Request, Response
-from moorage.apiserver.scale import get_scale, patch_scale, put_scale
-from moorage.apiserver.served import ServedType
-from moorage.apiserver.tokenrequest import create_token
-from moorage.apiserver.update import update
-from moorage.apiserver.watch import watch
+from moorage.apiserver.resource_info import ServedType
 
 Verb = Callable[[Api, Request, ServedType], Awaitable[Response]]
 

@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from moorage.apiserver.errors import bad_request
-from moorage.apiserver.hub import Entry
 from moorage.apiserver.registry import Registry, key_of_target
 from moorage.apiserver.request import Request
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
+from moorage.apiserver.storage.watch_cache import Entry
 from moorage.apiserver.views import object_of
 from moorage.core.selectors import LabelSelector, parse_fields, parse_labels
 

@@ -16,27 +16,27 @@ from pathlib import Path
 
 import structlog
 
-from moorage.apiserver.access import Access
 from moorage.apiserver.addresses import Addresses
 from moorage.apiserver.admission import Webhooks
-from moorage.apiserver.aggregation import Aggregation
 from moorage.apiserver.api import Api
 from moorage.apiserver.app import App
 from moorage.apiserver.audit import Audit
-from moorage.apiserver.auth import Authenticator
+from moorage.apiserver.auth.authentication import Authenticator
+from moorage.apiserver.auth.authorization import Access
+from moorage.apiserver.auth.reviews import Reviews
+from moorage.apiserver.auth.tokens import Tokens
+from moorage.apiserver.controllers.aggregation import Aggregation
+from moorage.apiserver.controllers.gc import Collector
+from moorage.apiserver.controllers.namespaces import Namespaces
+from moorage.apiserver.controllers.ttl import Expiry
 from moorage.apiserver.crds import Definitions
-from moorage.apiserver.gc import Collector
+from moorage.apiserver.handlers.nonresource import Pages
 from moorage.apiserver.http import Listener
-from moorage.apiserver.hub import Hub
-from moorage.apiserver.namespaces import Namespaces
-from moorage.apiserver.pages import Pages
 from moorage.apiserver.registry import Registry
-from moorage.apiserver.reserve import Reserve
-from moorage.apiserver.reviews import Reviews
-from moorage.apiserver.store import WriteRefused
+from moorage.apiserver.storage.reserve import Reserve
+from moorage.apiserver.storage.store import WriteRefused
+from moorage.apiserver.storage.watch_cache import Hub
 from moorage.apiserver.tls import Pki, ensure_pki, signing_key
-from moorage.apiserver.tokens import Tokens
-from moorage.apiserver.ttl import Expiry
 from moorage.apiserver.webhook import Caller
 from moorage.core.meta import JsonObject
 from moorage.files import create_directory, write_atomic

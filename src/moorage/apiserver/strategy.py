@@ -13,8 +13,8 @@ from moorage.apiserver.errors import bad_request
 from moorage.apiserver.gotypes import first_mismatch
 from moorage.apiserver.registry import OBJECT_META, Registry, check_gvk
 from moorage.apiserver.request import Request
+from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.scalepaths import scale_errors
-from moorage.apiserver.served import ServedType
 from moorage.core.meta import JsonObject
 from moorage.schema import ErrorType, FieldError, Verdict, validate_crd
 from moorage.schema import invalid as invalid_value

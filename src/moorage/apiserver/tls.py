@@ -20,8 +20,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from moorage.core.errors import StorageError
 from moorage.core.secret import SecretText
 from moorage.files import create_directory, write_atomic
-from moorage.serving import certificates
-from moorage.serving.certificates import Pair
+from moorage.http import certificates
+from moorage.http.certificates import Pair
 
 _LEAF_LIFE = timedelta(days=365)
 _DAMAGED = (FileNotFoundError, ValueError, TypeError, UnsupportedAlgorithm, x509.InvalidVersion)

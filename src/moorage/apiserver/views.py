@@ -7,9 +7,9 @@ stored before their schema changed are pruned and defaulted by the present one.
 from __future__ import annotations
 
 from moorage.apiserver import strategy
-from moorage.apiserver.hub import Entry, encode
 from moorage.apiserver.registry import Registry
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
+from moorage.apiserver.storage.watch_cache import Entry, encode
 from moorage.core.meta import JsonObject
 
 _EVENT_WORDS = {

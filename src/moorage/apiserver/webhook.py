@@ -19,12 +19,12 @@ from typing import Any
 import aiohttp
 from aiohttp.abc import AbstractResolver, ResolveResult
 
-from moorage.apiserver.hub import Hub
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
+from moorage.apiserver.storage.watch_cache import Hub
 from moorage.core.errors import EnvironmentError_
 from moorage.core.meta import JsonObject
 from moorage.core.selectors import LabelSelector, from_wire
-from moorage.schema.cel import Bindings, CelError, Program
+from moorage.schema.cel.engine import Bindings, CelError, Program
 
 Handler = Callable[[JsonObject], Awaitable[JsonObject]]
 OWN_SERVICE = ("moorage-system", "moorage-webhook")

@@ -11,12 +11,12 @@ from dataclasses import dataclass
 from moorage.apiserver import metadata, strategy, views
 from moorage.apiserver.api import Api
 from moorage.apiserver.apply import BadValue, TypeMap, settled, track_update
-from moorage.apiserver.creation import LONGEST_BODY, HasObjects, Shape, shape_of
 from moorage.apiserver.errors import StatusError, already_exists, conflict, forbidden, invalid, not_found
-from moorage.apiserver.hub import Entry, Stale, encode
 from moorage.apiserver.registry import NAMESPACES
 from moorage.apiserver.request import Request
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
+from moorage.apiserver.shape_cache import LONGEST_BODY, HasObjects, Shape, shape_of
+from moorage.apiserver.storage.watch_cache import Entry, Stale, encode
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, Key, ResourceType
 

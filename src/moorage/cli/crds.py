@@ -21,7 +21,7 @@ def command(
 
     Example:  moorage crds | kubectl apply -f -
     """
-    from moorage.cli.systems import ADMISSIONS, KINDS, RULES
+    from moorage.app.systems import ADMISSIONS, KINDS, RULES
     from moorage.runtime.install import manifest_files
 
     files = manifest_files(KINDS, ADMISSIONS, RULES)

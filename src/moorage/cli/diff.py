@@ -7,16 +7,16 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import click
 
+from moorage.app.projected import digest
 from moorage.cli.options import ContextOption, KubeconfigOption, NamespaceOption, Output, OutputOption
-from moorage.cli.printable import printable
-from moorage.cli.projected import digest
 from moorage.cli.server import Target, print_json, with_client
 from moorage.cli.signature import Argument
 from moorage.core.meta import JsonObject, ResourceType
+from moorage.core.printable import printable
 
 if TYPE_CHECKING:
-    from moorage.cli.manifests import Manifest
     from moorage.kube.client import Client
+    from moorage.runtime.manifests import Manifest
 
 _QUIET = ("managedFields", "resourceVersion", "generation", "uid", "creationTimestamp", "selfLink", "deletionTimestamp")
 """Metadata that the server writes: a dump of what is there carries it, and it says nothing of what is wanted."""
@@ -39,7 +39,7 @@ def command(
 
     Example:  moorage diff examples/keystone-ldap
     """
-    from moorage.cli import manifests
+    from moorage.runtime import manifests
 
     found = manifests.read(paths)
 
@@ -59,7 +59,7 @@ def command(
 
 async def _compare(client: Client, namespace: str, found: list[Manifest]) -> tuple[list[str], list[str]]:
     """What would change, and which documents the server would not take."""
-    from moorage.cli.projected import rendered
+    from moorage.app.projected import rendered
     from moorage.cli.server import resource_of
     from moorage.kube.errors import BadRequest, Forbidden, Invalid
 

@@ -9,9 +9,9 @@ from typing import TYPE_CHECKING, Annotated
 import click
 
 from moorage.cli.options import Output, OutputOption
-from moorage.cli.printable import printable
 from moorage.cli.signature import Argument, Option
 from moorage.core.errors import InputError
+from moorage.core.printable import printable
 
 if TYPE_CHECKING:
     from moorage.runtime.offline import Finding, LintResult, Placed
@@ -29,8 +29,8 @@ def command(
 
     Example:  moorage lint examples/keystone-ldap
     """
-    from moorage.cli import manifests
-    from moorage.cli.systems import admissions_of
+    from moorage.app.systems import admissions_of
+    from moorage.runtime import manifests
     from moorage.runtime.offline import kinds_in, lint, unreadable
 
     try:
@@ -61,7 +61,7 @@ def _beside(result: LintResult, placed: Iterable[Placed]) -> Iterable[Finding]:
     """Warnings about Secrets of the files, each at the backend that names it."""
     if not any(obj["kind"] == "KeystoneIdentityBackend" for obj in result.admitted):
         return
-    from moorage.keystone.secret_doubts import doubts
+    from moorage.keystone.secret_warnings import doubts
     from moorage.runtime.offline import Finding
 
     for key, why in doubts(result.admitted, result.others):

@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING, Annotated, Any
 import click
 
 from moorage.cli.options import Output, OutputOption
-from moorage.cli.printable import printable
 from moorage.cli.signature import Argument, Option, group_of
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject
+from moorage.core.printable import printable
 
 if TYPE_CHECKING:
-    from moorage.keystone.backend.mapping_engine import Mapped, RuleTrace
-    from moorage.keystone.backend.mapping_trial import Trial
+    from moorage.keystone.backend.federation.mapping_trial import Trial
+    from moorage.keystone.mapping.engine import Mapped, RuleTrace
 
 
 def try_login(
@@ -43,9 +43,9 @@ def try_login(
 
     Example:  moorage mapping test backend.yaml --claim preferred_username=alice --claim 'groups=dev;ops'
     """
-    from moorage.cli.claims import claims_of
-    from moorage.cli.patience import Patience
-    from moorage.keystone.backend.mapping_trial import try_backend, try_rules
+    from moorage.keystone.backend.federation.mapping_trial import try_backend, try_rules
+    from moorage.keystone.mapping.claim_files import claims_of
+    from moorage.keystone.mapping.regex_budget import Patience
 
     if file == "-" == claims:
         raise InputError("-", "rules and claims cannot both come from standard input", "Put one of them into a file")
@@ -63,7 +63,7 @@ def try_login(
 
 def _source(file: str, name: str | None) -> Any:
     """Bare rules, or the declaration of the one backend that is meant."""
-    from moorage.cli import manifests
+    from moorage.runtime import manifests
 
     if file != "-" and Path(file).is_dir():
         given = manifests.read([file])
@@ -100,7 +100,7 @@ def _bare(text: str) -> Any:
 
 
 def _checked_rules(file: str, rules: Any) -> list[JsonObject]:
-    from moorage.keystone.backend.mapping_schema import fault
+    from moorage.keystone.mapping.schema import fault
 
     why = fault(rules)
     if why:
@@ -110,8 +110,8 @@ def _checked_rules(file: str, rules: Any) -> list[JsonObject]:
 
 def _declared(file: str, obj: JsonObject) -> Any:
     """The admitted declaration. What admission refuses would never reach Keystone, so it is the answer."""
-    from moorage.cli.systems import admissions_of
-    from moorage.keystone.backend.types import KIND
+    from moorage.app.systems import admissions_of
+    from moorage.keystone.types.backend import KIND
     from moorage.runtime.offline import lint
 
     result = lint([(file, 1, obj)], (), admissions_of([KIND.kind]))

@@ -8,16 +8,16 @@ from typing import TYPE_CHECKING, Annotated
 import click
 
 from moorage.cli.options import ContextOption, KubeconfigOption, Output, OutputOption
-from moorage.cli.printable import printable
 from moorage.cli.server import Target, kind_named, print_json, print_table, with_client
 from moorage.cli.signature import Option, group_of
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
+from moorage.core.printable import printable
 
 if TYPE_CHECKING:
-    from moorage.cli.pocketid_export import Export
-    from moorage.cli.pocketid_orphans import Orphan
     from moorage.kube.client import Client
+    from moorage.pocketid.export.manifests import Export
+    from moorage.pocketid.export.orphans import Orphan
 
 InstanceOption = Annotated[
     str | None, Option("--instance", help="Name of a PocketIDInstance; default: the only one there is.")
@@ -56,7 +56,7 @@ def export_all(
 
     Example:  moorage pocketid export --url https://id.example.org --api-key-file ./key > pocketid.yaml
     """
-    from moorage.cli.pocketid_work import export_of_instance, export_of_server
+    from moorage.pocketid.export.operations import export_of_instance, export_of_server
 
     if url is not None and instance is not None:
         raise InputError("--url", "cannot stand beside --instance", "Name the one or the other")
@@ -93,8 +93,8 @@ def orphans(
 
     Example:  moorage pocketid orphans --instance main --kind PocketIDOIDCClient
     """
-    from moorage.cli.pocketid_owners import IDS
-    from moorage.cli.pocketid_work import BY_DEFAULT, orphans_of
+    from moorage.pocketid.export.operations import BY_DEFAULT, orphans_of
+    from moorage.pocketid.export.owners import IDS
 
     wanted = frozenset(kind_named(name).kind for name in kinds) if kinds else BY_DEFAULT
     if foreign := sorted(wanted - IDS.keys()):
@@ -115,7 +115,7 @@ def orphans(
 
 def _print_export(found: Export, output: Output) -> None:
     """Manifests on standard output; what to know of them above them, and on standard error, too."""
-    from moorage.cli.pocketid_text import manifests_text, notes
+    from moorage.pocketid.export.formatting import manifests_text, notes
 
     if output is Output.json:
         print_json(_wire(found))

@@ -39,13 +39,13 @@ def command(
     Example:  moorage render examples/keystone-ldap --out /tmp/rendered
     """
     from moorage import keystone
-    from moorage.cli import manifests
-    from moorage.cli.projected import documents
-    from moorage.cli.systems import ADMISSIONS
+    from moorage.app.projected import documents
+    from moorage.app.systems import ADMISSIONS
     from moorage.core.meta import key_of
     from moorage.keystone.offline import render
     from moorage.pocketid import offline
     from moorage.pocketid.settings import settings
+    from moorage.runtime import manifests
     from moorage.runtime.install import to_yaml
     from moorage.runtime.offline import lint
 

@@ -42,7 +42,7 @@ def command(
 
     Example:  moorage run --no-webhooks --kubeconfig ~/.kube/config
     """
-    from moorage.cli.operator import RunOptions, allowed_networks, run_operator
+    from moorage.app.operator import RunOptions, allowed_networks, run_operator
 
     run_operator(
         RunOptions(

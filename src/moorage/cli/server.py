@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 
-from moorage.cli.printable import printable
 from moorage.core import conditions
 from moorage.core.durations import format_age
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, ResourceType, key_of
+from moorage.core.printable import printable
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -55,7 +55,7 @@ def kind_named(name: str) -> Kind[Any]:
     Raises:
         InputError: none of ours is named so.
     """
-    from moorage.cli.systems import KINDS
+    from moorage.app.systems import KINDS
 
     wanted = name.lower()
     for kind in KINDS:
@@ -75,7 +75,7 @@ def condition_named(kind: Kind[Any], name: str) -> str:
     Raises:
         InputError: this kind has none of that name.
     """
-    from moorage.cli.systems import reasons_of
+    from moorage.app.systems import reasons_of
 
     known = tuple(reasons_of(kind.kind))
     for type_ in known:
@@ -169,7 +169,7 @@ async def states(client: Client, namespace: str) -> list[State]:
     Raises:
         Forbidden: no kind may be seen.
     """
-    from moorage.cli.systems import KINDS
+    from moorage.app.systems import KINDS
     from moorage.kube.errors import Forbidden, NotFound
 
     found: list[State] = []

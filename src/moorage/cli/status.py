@@ -41,7 +41,7 @@ def command(
         found = await states(client, where)
         _print(found, output, "" if found else await nothing_declared(client, where))
         if watch:
-            from moorage.cli.waiting import changes
+            from moorage.app.waiting import changes
 
             async for _ in changes(client, where):
                 fresh = await states(client, where)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import click
 
+from moorage.app.redaction import redacted, without_secrets
 from moorage.cli.options import (
     AllNamespacesOption,
     ContextOption,
@@ -20,7 +21,6 @@ from moorage.cli.options import (
     Output,
     OutputOption,
 )
-from moorage.cli.redaction import redacted, without_secrets
 from moorage.cli.server import Target, nothing_declared, print_json, states, with_client
 from moorage.cli.signature import Option
 from moorage.core.errors import InputError
@@ -73,7 +73,7 @@ async def _collect(client: Client, namespace: str) -> tuple[dict[str, str], str]
     import platform
 
     from moorage import __version__
-    from moorage.cli.systems import KINDS
+    from moorage.app.systems import KINDS
     from moorage.kube import resources
     from moorage.kube.errors import ApiError
 

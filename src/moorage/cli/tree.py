@@ -81,7 +81,7 @@ async def _bound(client: Client, resource: Any) -> list[JsonObject]:
 
     if resource.kind != "PocketIDInstance":
         return []
-    from moorage.cli.pocketid_owners import resources_of
+    from moorage.pocketid.export.owners import resources_of
 
     try:
         return list(await resources_of(client))

@@ -31,8 +31,8 @@ def command(
 
     Example:  moorage up --data /var/lib/moorage
     """
-    from moorage.cli.machine import UpOptions, further_images, run_machine
-    from moorage.cli.operator import allowed_networks
+    from moorage.app.machine import UpOptions, further_images, run_machine
+    from moorage.app.operator import allowed_networks
     from moorage.core.durations import parse_duration
     from moorage.core.errors import InputError
 

@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING, Annotated
 import click
 
 from moorage.cli.options import ContextOption, KubeconfigOption, NamespaceOption, Output, OutputOption, span
-from moorage.cli.printable import printable
 from moorage.cli.server import Target, condition_named, kind_named, print_json, state_of, with_client
 from moorage.cli.signature import Argument, Option
 from moorage.core import conditions
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, Key, ResourceType
+from moorage.core.printable import printable
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -71,7 +71,7 @@ class Progress:
 
 
 async def _follow(client: Client, resource: ResourceType, key: Key, condition: str, progress: Progress) -> None:
-    from moorage.cli.waiting import until
+    from moorage.app.waiting import until
 
     async for obj in until(client, resource, key):
         progress.last = obj

@@ -10,7 +10,7 @@ import re
 from typing import Final
 from urllib.parse import urlsplit
 
-from .unseen import has_unseen
+from .invisible import has_unseen
 
 _WHOLE: Final = ("http://", "https://")
 _JOINERS: Final = "\u200c\u200d"

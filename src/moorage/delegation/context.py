@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 
 import aiohttp
 
-from moorage.net.calls import Calls
+from moorage.http.client import Calls
 
 from .audit.log import AuditLog
 from .clients.repository import ClientRepository

@@ -1,6 +1,6 @@
 """Keystone: the kinds, their admissions, their controllers, what they may do.
 
-`KINDS`, `ADMISSIONS` and `RULES` are light; `ROOMS` brings the HTTP stack. Each is made when first asked for, so that `moorage lint`
+`KINDS`, `ADMISSIONS` and `RULES` are light; `CONTROLLERS` brings the HTTP stack. Each is made when first asked for, so that `moorage lint`
 stays quick.
 """
 
@@ -12,14 +12,14 @@ from moorage.runtime.system import System
 
 if TYPE_CHECKING:
     from moorage.runtime.install import Access
-    from moorage.runtime.room import Room
+    from moorage.runtime.spec import ControllerSpec
     from moorage.schema import Admission, Kind
 
     KINDS: tuple[Kind[Any], ...]
     ADMISSIONS: tuple[Admission, ...]
-    ROOMS: tuple[Room[Any, Any], ...]
+    CONTROLLERS: tuple[ControllerSpec[Any, Any], ...]
     RULES: tuple[Access, ...]
 
-SYSTEM: Final = System(__name__, {"Keystone": "service", "KeystoneIdentityBackend": "backend"}, access="service.access")
+SYSTEM: Final = System(__name__, {"Keystone": "service", "KeystoneIdentityBackend": "backend"}, access="service.rbac")
 __getattr__ = SYSTEM.constant
-__all__ = ["ADMISSIONS", "KINDS", "ROOMS", "RULES", "SYSTEM"]
+__all__ = ["ADMISSIONS", "CONTROLLERS", "KINDS", "ROOMS", "RULES", "SYSTEM"]

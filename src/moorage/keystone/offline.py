@@ -15,22 +15,23 @@ from datetime import UTC, datetime
 from moorage.core.conditions import true
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.keystone import placeholders
-from moorage.keystone.backend.document_memory import Source
-from moorage.keystone.backend.documents import source_of
-from moorage.keystone.backend.federation import PAIR_SUFFIX
-from moorage.keystone.backend.materials import Data, Document, Fault, Materials
+from moorage.keystone.backend.federation.metadata import source_of
+from moorage.keystone.backend.federation.metadata_cache import Source
+from moorage.keystone.backend.federation.sidecar import PAIR_SUFFIX
 from moorage.keystone.backend.render import secret_names
-from moorage.keystone.backend.types import KIND as BACKEND
-from moorage.keystone.backend.types import KeystoneIdentityBackend
-from moorage.keystone.service import federated_pods, manifests
+from moorage.keystone.backend.render_inputs import Data, Document, Fault, Materials
+from moorage.keystone.service import manifests
 from moorage.keystone.service.conf import ConfigFault
 from moorage.keystone.service.domains import data_of
-from moorage.keystone.service.federation_secrets import PASSPHRASE_SECRET, STAGED_SECRET
+from moorage.keystone.service.federation import pods
+from moorage.keystone.service.federation.secrets import PASSPHRASE_SECRET, STAGED_SECRET
 from moorage.keystone.service.network import Serving, network_policy
 from moorage.keystone.service.render import Wanted, base_children, bundles, wanted, workload
-from moorage.keystone.service.seen import Attached, Inputs, SecretFault
-from moorage.keystone.service.types import KIND as KEYSTONE
-from moorage.keystone.service.types import Keystone
+from moorage.keystone.service.state import Attached, Inputs, SecretFault
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.backend import KeystoneIdentityBackend
+from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.keystone.types.service import Keystone
 from moorage.render.bundle import Bundle
 
 
@@ -130,7 +131,7 @@ def _children(inputs: Inputs, found: Wanted) -> Iterator[JsonObject]:
     if found.federation.sp is not None:
         yield manifests.sp_metadata(keystone, found.federation.sp)
     yield manifests.db_sync(keystone, found.mounts.config)
-    serving = Serving((federated_pods.PORT,), sidecar.elsewhere) if sidecar else Serving()
+    serving = Serving((pods.PORT,), sidecar.elsewhere) if sidecar else Serving()
     for manifest in (
         network_policy(keystone, inputs.backends, serving),
         manifests.trust_flush(keystone, found.mounts.config),

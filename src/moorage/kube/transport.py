@@ -21,9 +21,9 @@ from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode, urlsplit
 
 from moorage import __version__
-from moorage.calling import wire
 from moorage.calling.line import Answer, Flow, HttpError, NotConnected, Untrusted
 from moorage.calling.pool import Door, Pool
+from moorage.core import json as wire
 from moorage.core.backoff import Backoff, parse_retry_after
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject

@@ -14,8 +14,8 @@ from contextlib import aclosing
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Literal, cast
 
-from moorage.calling import wire
 from moorage.calling.line import Flow
+from moorage.core import json as wire
 from moorage.core.backoff import Backoff
 from moorage.core.meta import JsonObject, ResourceType
 

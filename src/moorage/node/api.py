@@ -28,7 +28,7 @@ from moorage.kube.resources import (
 )
 from moorage.runtime.events import Recorder
 from moorage.runtime.reflector import Reflector
-from moorage.runtime.room import Event
+from moorage.runtime.spec import Event
 
 WATCHED = (PODS, SERVICES, ENDPOINTS, CONFIG_MAPS, SECRETS, PVCS, DEPLOYMENTS, REPLICA_SETS, JOBS, CRON_JOBS, PDBS)
 _BY_OWNER = "owner"

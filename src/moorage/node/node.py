@@ -29,7 +29,7 @@ from moorage.node.network.addresses import PODS as POD_NETWORK
 from moorage.node.network.addresses import claim
 from moorage.node.network.traffic import Traffic
 from moorage.node.options import HOST_IMAGE, NodeOptions
-from moorage.node.pods.folders import remove
+from moorage.node.pods.directories import remove
 from moorage.node.pods.host import Host
 from moorage.node.pods.launch import install
 from moorage.node.pods.orphans import end_orphans

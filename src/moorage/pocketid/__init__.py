@@ -1,6 +1,6 @@
 """Pocket-ID: OIDC clients, their secrets, and what belongs to them.
 
-`KINDS`, `ADMISSIONS` and `RULES` are light; `ROOMS` brings the HTTP stack. Each is made when first asked for, so that `moorage lint`
+`KINDS`, `ADMISSIONS` and `RULES` are light; `CONTROLLERS` brings the HTTP stack. Each is made when first asked for, so that `moorage lint`
 stays quick.
 """
 
@@ -12,12 +12,12 @@ from moorage.runtime.system import System
 
 if TYPE_CHECKING:
     from moorage.runtime.install import Access
-    from moorage.runtime.room import Room
+    from moorage.runtime.spec import ControllerSpec
     from moorage.schema import Admission, Kind
 
     KINDS: tuple[Kind[Any], ...]
     ADMISSIONS: tuple[Admission, ...]
-    ROOMS: tuple[Room[Any, Any], ...]
+    CONTROLLERS: tuple[ControllerSpec[Any, Any], ...]
     RULES: tuple[Access, ...]
 
 SYSTEM: Final = System(
@@ -29,7 +29,7 @@ SYSTEM: Final = System(
         "PocketIDAPI": "api",
         "PocketIDOIDCClient": "oidcclient",
     },
-    access="access",
+    access="rbac",
 )
 __getattr__ = SYSTEM.constant
-__all__ = ["ADMISSIONS", "KINDS", "ROOMS", "RULES", "SYSTEM"]
+__all__ = ["ADMISSIONS", "CONTROLLERS", "KINDS", "ROOMS", "RULES", "SYSTEM"]

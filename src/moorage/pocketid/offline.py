@@ -18,13 +18,13 @@ from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.outcome import Outcome
 from moorage.core.secret import SecretText
 
-from .instance import render
-from .instance.decide_deployed import BESIDE, SERVER
-from .instance.observe_deployed import brought
 from .instance.plan import Ensure, HoldKey, MakeApiKey, MakeEncryptionKey, Plan, Remove, RetainClaim, Step
-from .instance.seen import Deployed, Seen
-from .instance.types import KEY_HASH, KIND, SETTINGS_HASH, PocketIDInstance
-from .reach import data_text
+from .instance.state import Deployed, InstanceState
+from .instance.workload import render
+from .instance.workload.decide import BESIDE, SERVER
+from .instance.workload.observe import brought
+from .lifecycle.client_factory import data_text
+from .types.instance import KEY_HASH, KIND, SETTINGS_HASH, PocketIDInstance
 
 PLACEHOLDER: Final = "made-by-the-operator"
 """Stands for a key that the operator would make; no child that holds it leaves."""
@@ -57,8 +57,8 @@ def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: da
     here = Deployed(instance.spec.image or image, {}, sources)
     made: list[JsonObject] = []
     for rule in (*SERVER, *BESIDE):
-        seen = Seen(instance, render.address(instance), "", None, 0.0, now, here)
-        while (answer := rule(seen, here)) is not None:
+        state = InstanceState(instance, render.address(instance), "", None, 0.0, now, here)
+        while (answer := rule(state, here)) is not None:
             if isinstance(answer, Outcome):
                 if _is_progress(answer):
                     break

@@ -21,13 +21,13 @@ from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.kube.errors import Conflict
 
+from .context import ReconcileContext
 from .lease import NotLeading
 from .metrics import Metrics
 from .queue import Queue
+from .reconciler import Reconciler, Tell
 from .reflector import Listener
-from .room import Room, Watch, declared_change
-from .walk import Tell, Walk
-from .world import World
+from .spec import ControllerSpec, Watch, declared_change
 
 _log = structlog.get_logger("moorage.controller")
 
@@ -48,12 +48,20 @@ _PACE = Pace()
 class Controller:
     """Runs one room while this process leads."""
 
-    def __init__(self, room: Room[Any, Any], world: World, metrics: Metrics, *, tell: Tell, pace: Pace = _PACE) -> None:
-        self.room, self.world, self.pace = room, world, pace
+    def __init__(
+        self,
+        room: ControllerSpec[Any, Any],
+        ctx: ReconcileContext,
+        metrics: Metrics,
+        *,
+        tell: Tell,
+        pace: Pace = _PACE,
+    ) -> None:
+        self.room, self.world, self.pace = room, ctx, pace
         self._metrics = metrics.controller(room.name, pace.workers)
         self.queue = Queue(backoff=pace.backoff, watcher=self._metrics)
         metrics.watch_queue(room.name, self.queue)
-        self.walk = Walk(room, world, tell)
+        self.walk = Reconciler(room, ctx, tell)
         self._ends: list[Callable[[], None]] = []
         self._tasks: list[asyncio.Task[None]] = []
 

@@ -24,7 +24,7 @@ from moorage.kube.client import Client
 from moorage.kube.errors import AlreadyExists, NotFound
 from moorage.kube.resources import CORE_EVENTS
 
-from .room import Event
+from .spec import Event
 
 _log = structlog.get_logger("moorage.events")
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import structlog
 
-from moorage.calling import wire
+from moorage.core import json as wire
 from moorage.core.errors import InputError
 
 _SECRET_NAME = re.compile(r"authorization|password|passwd|secret_value|token|private_key", re.IGNORECASE)

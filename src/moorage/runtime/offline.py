@@ -141,14 +141,14 @@ def _admit(admission: Admission, obj: JsonObject, world: _World, now: datetime, 
         known = kind.resource.api_version
         report("error", "apiVersion", "UnsupportedVersion", f"{obj['apiVersion']} is not served. Use {known}")
         return None
-    wanted = _with_defaults(obj)
-    key = _key(wanted)
+    desired = _with_defaults(obj)
+    key = _key(desired)
     errors = _name_errors(key)
-    unknown = kind.structural.unknown(wanted)
+    unknown = kind.structural.unknown(desired)
     for path in unknown:
         report("error", path, "UnknownField", f'unknown field "{path}"{_nearest(path, kind.schema())}')
     stored = world.stored.get((kind.kind, key))
-    whole = _complete(admission, wanted, stored)
+    whole = _complete(admission, desired, stored)
     if stored is not None:
         whole["metadata"] = {**stored["metadata"], **whole["metadata"]}
     structure = kind.structural.validate(whole, stored)

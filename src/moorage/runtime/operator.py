@@ -19,25 +19,25 @@ from typing import Any
 
 from moorage.core.addresses import Network
 from moorage.core.meta import JsonObject, Key, ResourceType
+from moorage.http.resolver import ServiceResolver
+from moorage.http.sessions import Sessions
 from moorage.kube.client import Client
 from moorage.kube.resources import SERVICES
-from moorage.net.resolver import ServiceResolver
-from moorage.net.sessions import Sessions
 from moorage.schema.review import Admission
 
 from . import health
-from .admission import Handler, Webhooks
-from .admission_http import serve
-from .admission_server import AdmissionServer, CertificateSource
+from .context import Caches, ReconcileContext
 from .controller import Controller, Pace
 from .events import Recorder
 from .lease import Election, Terms
 from .metrics import Metrics
 from .reflector import Reflector
-from .room import Room
 from .serving import Listener
+from .spec import ControllerSpec
 from .tasks import background, first_of
-from .world import Caches, World
+from .webhook.handler import serve
+from .webhook.review import Handler, Webhooks
+from .webhook.server import AdmissionServer, CertificateSource
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,12 +99,12 @@ def _meeting(meets: Callable[[JsonObject], Iterable[str]], obj: JsonObject) -> I
 class Operator:
     """Runs rooms against one API server. `client` must be open; it is not closed here."""
 
-    rooms: Sequence[Room[Any, Any]]
+    rooms: Sequence[ControllerSpec[Any, Any]]
     client: Client
     options: Options = _OPTIONS
     metrics: Metrics = field(default_factory=Metrics)
     cache: Caches = field(init=False)
-    world: World = field(init=False)
+    world: ReconcileContext = field(init=False)
     controllers: dict[str, Controller] = field(default_factory=dict, init=False)
     working: asyncio.Event = field(default_factory=asyncio.Event, init=False)
     _reflectors: dict[ResourceType, Reflector] = field(default_factory=dict, init=False)
@@ -126,7 +126,7 @@ class Operator:
         resolver = ServiceResolver(self._cluster_ip) if self.options.local else None
         http = Sessions(resolver=resolver, fence=self._may_write, allowed=self.options.allowed)
         client = self.client.fenced(self._leads, self._left)
-        self.world = World(client, self.cache, http, local=self.options.local, leading=self._may_write)
+        self.world = ReconcileContext(client, self.cache, http, local=self.options.local, leading=self._may_write)
         self.client.observe(self.metrics.client_observer(self.client.connection.server.partition("//")[2]))
 
     def _cached_types(self) -> Iterable[ResourceType]:

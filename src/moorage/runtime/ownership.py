@@ -17,13 +17,13 @@ class ForeignObject(WireError):
         self.resource, self.key, self.owner = rt, key, owner
 
 
-def refuse_foreign(rt: ResourceType, live: JsonObject, wanted: JsonObject) -> None:
+def refuse_foreign(rt: ResourceType, live: JsonObject, desired: JsonObject) -> None:
     """Refuse to write over a live object that the controller named by `wanted` does not control.
 
     Raises:
         ForeignObject: somebody else, or nobody, controls it. A `wanted` that names no controller is never refused.
     """
-    ours = controller_of(wanted)
+    ours = controller_of(desired)
     if ours is None:
         return
     theirs = controller_of(live)

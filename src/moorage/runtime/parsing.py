@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pydantic_core import ValidationError
+from pydantic import ValidationError
 
 
 def field_problems(error: ValidationError) -> list[tuple[str, str]]:

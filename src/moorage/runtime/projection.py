@@ -16,7 +16,7 @@ from moorage.kube.resources import CONFIG_MAPS, SECRETS
 from .ownership import ForeignObject
 
 if TYPE_CHECKING:
-    from .world import World
+    from .context import ReconcileContext
 
 KEEP = 3
 """Old generations that are kept for a roll back; 0 when nothing of the type is projected any more."""
@@ -24,20 +24,20 @@ KEEP = 3
 _TYPES = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS}
 
 
-async def ensure_bundle(world: World, manifest: JsonObject) -> JsonObject:
+async def ensure_bundle(ctx: ReconcileContext, manifest: JsonObject) -> JsonObject:
     """The live object of an immutable manifest, created when absent; its name says its content.
 
     Raises:
         ForeignObject: the name is taken by an object that our owner does not control.
     """
     rt, key = _TYPES[manifest["kind"]], key_of(manifest)
-    live = world.cache.get(rt, key) if world.cache.holds(rt) else None
+    live = ctx.cache.get(rt, key) if ctx.cache.holds(rt) else None
     if live is None:
         try:
-            return await world.create(rt, manifest)
+            return await ctx.create(rt, manifest)
         except AlreadyExists:
-            live = await world.client.get(rt, key)
-            world.cache.note(rt, live)
+            live = await ctx.client.get(rt, key)
+            ctx.cache.note(rt, live)
     owner = controller_of(manifest)
     if owner is None or not controlled_by(live, owner.uid):
         raise ForeignObject(rt, key, controller_of(live))
@@ -45,7 +45,7 @@ async def ensure_bundle(world: World, manifest: JsonObject) -> JsonObject:
 
 
 async def prune(
-    world: World,
+    ctx: ReconcileContext,
     rt: ResourceType,
     base: str,
     current: str | None,
@@ -62,14 +62,14 @@ async def prune(
     Args:
         confidential: ends of data keys. A generation that holds something else there than `current` is not worth a roll back: it goes.
     """
-    found = [obj for obj in world.cache.list(rt, owner.key.namespace) if _is_generation(obj, base, owner)]
+    found = [obj for obj in ctx.cache.list(rt, owner.key.namespace) if _is_generation(obj, base, owner)]
     present = next((obj.get("data") or {} for obj in found if obj["metadata"]["name"] == current), {})
     old = [obj for obj in found if obj["metadata"]["name"] != current]
     old.sort(key=lambda obj: (obj["metadata"].get("creationTimestamp", ""), obj["metadata"]["name"]), reverse=True)
     kept = [obj for obj in old if _agrees(obj.get("data") or {}, present, confidential)][:keep]
     gone = [obj for obj in old if obj not in kept]
     for obj in gone:
-        await world.delete(rt, obj)
+        await ctx.delete(rt, obj)
     return tuple(obj["metadata"]["name"] for obj in gone)
 
 

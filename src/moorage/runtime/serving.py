@@ -10,7 +10,7 @@ import socket
 import ssl
 
 from moorage.core.errors import EnvironmentError_, InputError
-from moorage.serving import listener
+from moorage.http import server as listener
 from moorage.serving.connection import BODY_LIMIT, Application, Shared
 
 _GRACE = 5.0

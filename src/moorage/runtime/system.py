@@ -1,8 +1,4 @@
-"""One system of kinds, such as Keystone: which folder holds which kind, and what the command line and the operator take from it.
-
-Enters: the package and its folders. Leaves: kinds, admissions, rooms and access, each loaded when first asked for, so that
-`moorage lint` never loads the HTTP stack that rooms bring. It knows no kind by name.
-"""
+"""A group of related kinds, such as Keystone's. Modules load on first use, so `moorage lint` never imports controllers."""
 
 from __future__ import annotations
 
@@ -10,78 +6,79 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from functools import cached_property
 from importlib import import_module
-from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, Final
+
+from moorage.compat import current_name
 
 if TYPE_CHECKING:
     from moorage.runtime.install import Access
-    from moorage.runtime.room import Room
+    from moorage.runtime.spec import ControllerSpec
     from moorage.schema import Admission, Kind
 
-CONSTANTS: Final = ("ADMISSIONS", "KINDS", "ROOMS", "RULES")
+CONSTANTS: Final = ("ADMISSIONS", "KINDS", "CONTROLLERS", "RULES")
 
 
 @dataclass(frozen=True)
 class System:
-    """A package with one folder a kind.
+    """A package with one folder per kind. Each folder has `admission`, `controller` and `report` modules.
 
     Args:
-        package: dotted name.
-        folders: kind to folder, in the order in which kinds are listed and installed.
-        access: module of the package whose ACCESS says what the rooms need of other people's resources.
+        folders: the folder of each kind, in the order in which kinds are listed and installed.
+        access: the module whose ACCESS lists the controllers' RBAC rules.
+        types: the module that defines a folder's KIND.
     """
 
     package: str
     folders: Mapping[str, str]
     access: str
+    types: str = "types.{folder}"
 
     @cached_property
     def kinds(self) -> tuple[Kind[Any], ...]:
-        """The declarations; light."""
-        return tuple(self._door(folder, "types").KIND for folder in self.folders.values())
+        return tuple(self._import(self.types.format(folder=folder)).KIND for folder in self.folders.values())
 
     @cached_property
     def admissions(self) -> tuple[Admission, ...]:
-        """How objects are completed and judged."""
         return self.admissions_of(self.folders)
 
     @cached_property
-    def rooms(self) -> tuple[Room[Any, Any], ...]:
-        """The controllers."""
-        return tuple(self._door(folder, "room").ROOM for folder in self.folders.values() if self._has(folder, "room"))
+    def controllers(self) -> tuple[ControllerSpec[Any, Any], ...]:
+        return tuple(self.module(kind, "controller").CONTROLLER for kind in self.folders)
+
+    @property
+    def rooms(self) -> tuple[ControllerSpec[Any, Any], ...]:
+        """Deprecated name of `controllers`."""
+        return self.controllers
 
     @cached_property
     def rules(self) -> tuple[Access, ...]:
-        """RBAC of the controllers."""
-        found: tuple[Access, ...] = import_module(f"{self.package}.{self.access}").ACCESS
-        return found
+        return tuple(self._import(self.access).ACCESS)
 
     def admissions_of(self, kinds: Collection[str]) -> tuple[Admission, ...]:
-        """The admissions of these kinds only, so that the others are not loaded; names that are not ours count for nothing."""
-        return tuple(
-            self._door(folder, "admission").ADMISSION for kind, folder in self.folders.items() if kind in kinds
-        )
+        """Load only the admission rules of these kinds. Kinds of other systems are ignored."""
+        return tuple(self.module(kind, "admission").ADMISSION for kind in self.folders if kind in kinds)
 
     def reasons(self, kind: str) -> Mapping[str, Collection[str]]:
-        """Conditions of a kind and the reasons that each may have, as its report declares them."""
-        folder = self.folders[kind]
-        found: Mapping[str, Collection[str]] = (
-            self._door(folder, "report").REASONS if self._has(folder, "report") else {}
-        )
-        return found
+        """The possible reasons of each of a kind's conditions."""
+        return dict(self.module(kind, "report").REASONS)
+
+    def module(self, kind: str, name: str) -> Any:
+        return self._import(f"{self.folders[kind]}.{name}")
 
     def constant(self, name: str) -> Any:
-        """KINDS, ADMISSIONS, ROOMS or RULES, for the package's own `__getattr__`.
-
-        Raises:
-            AttributeError: another name, as a module says it.
-        """
-        if name not in CONSTANTS:
+        """Look up one of CONSTANTS. Serves as the package's `__getattr__`."""
+        if current_name(name) not in CONSTANTS:
             raise AttributeError(f"module {self.package!r} has no attribute {name!r}")
-        return getattr(self, name.lower())
+        return getattr(self, current_name(name).lower())
 
-    def _door(self, folder: str, door: str) -> Any:
-        return import_module(f"{self.package}.{folder}.{door}")
+    def kind_constant(self, kind: str, name: str) -> Any:
+        """Look up KIND, ADMISSION or CONTROLLER. Serves as the `__getattr__` of a kind's package."""
+        folder, name = self.folders[kind], current_name(name)
+        if name == "KIND":
+            return self._import(self.types.format(folder=folder)).KIND
+        if name in ("ADMISSION", "CONTROLLER"):
+            return getattr(self.module(kind, name.lower()), name)
+        raise AttributeError(f"module '{self.package}.{folder}' has no attribute {name!r}")
 
-    def _has(self, folder: str, door: str) -> bool:
-        return find_spec(f"{self.package}.{folder}.{door}") is not None
+    def _import(self, module: str) -> Any:
+        return import_module(f"{self.package}.{module}")

@@ -1,6 +1,6 @@
 """Typed declarations, CRDs and the schema engine: one declaration, three uses. See contracts.md for the names."""
 
-from .crdcheck import validate_crd, validate_crd_schema
+from .crd.validation import validate_crd, validate_crd_schema
 from .fielderror import (
     NO_PATH,
     NO_VALUE,

@@ -10,12 +10,12 @@ from collections.abc import Callable
 from decimal import Decimal
 from typing import Any, Final, TypeAlias
 
+from .equality import same
 from .fielderror import FieldError, format_value, invalid, not_supported, too_long, too_many, type_invalid
 from .fieldpath import Path, path_text
 from .formats import FORMATS, INTEGER_RANGES
 from .gopattern import compile_pattern
 from .node import Node
-from .sameness import same
 
 Check: TypeAlias = Callable[[Any, Path, list[FieldError]], None]
 _IN_BODY: Final = "in body"

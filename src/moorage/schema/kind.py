@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Generic, TypeVar
 
 from moorage.core.meta import JsonObject, ResourceType
 
-from .crd import resource_schema
+from .crd.generate import resource_schema
 from .model import Resource
 from .rule import Column
 

@@ -4,11 +4,13 @@ Enters: class bodies of a room's `types.py`. Leaves: frozen structures that read
 which `crd.py` makes the CRD. It validates only what parsing needs; bounds and rules are the schema engine's work.
 """
 
-from typing import Any, ClassVar, Final, Literal, NamedTuple
+from typing import Any, ClassVar, Final, Literal, NamedTuple, Self
+
+from pydantic import BaseModel, ConfigDict, Field
+from pydantic.fields import FieldInfo
 
 from moorage.core.meta import JsonObject, Key, Ref
 
-from .declared import NOTHING, Structure, declare
 from .rule import Rule
 
 ListType = Literal["atomic", "map", "set"]
@@ -32,7 +34,7 @@ _BOUND_NAMES: Final = {
 
 
 def field(
-    default: Any = NOTHING,
+    default: Any = ...,
     *,
     doc: str,
     alias: str | None = None,
@@ -72,13 +74,51 @@ def field(
     }  # fmt: skip
     bounds = tuple((_BOUND_NAMES[name], value) for name, value in given.items() if value is not None)
     marks = Marks(bounds, tuple(rules), default_in_schema, example)
-    return declare(default, alias=alias or "", description=doc, extra=marks)
+    info: FieldInfo = Field(default, alias=alias, description=doc) if alias else Field(default, description=doc)
+    info.metadata.append(marks)
+    return info
 
 
-class Model(Structure):
-    """Base of what kinds declare: camelCase on the wire, unknown wire fields are ignored. `rules` are CEL rules of the whole object."""
+class Model(BaseModel):
+    """Base of resource models: immutable, with camelCase names in JSON.
 
+    Attributes:
+        rules: CEL rules for the whole object.
+        unknown: how undeclared fields are treated.
+    """
+
+    # Input is hidden because it may be a secret. Validators are built on first use to keep start-up fast.
+    model_config = ConfigDict(frozen=True, validate_by_name=True, hide_input_in_errors=True, defer_build=True)
     rules: ClassVar[tuple[Rule, ...]] = ()
+    unknown: ClassVar[Literal["ignore", "allow", "forbid"]] = "ignore"
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        cls.model_config.update({"extra": cls.unknown, "alias_generator": cls.wire_name})
+
+    @classmethod
+    def alias_of(cls, attribute: str) -> str:
+        """A field's name in JSON."""
+        return cls.model_fields[attribute].alias or attribute
+
+    def model_dump(
+        self, *, by_alias: bool | None = False, exclude_unset: bool = False, exclude_none: bool = False, **options: Any
+    ) -> JsonObject:
+        """Like pydantic's, but in JSON mode by default, so that tuples become lists."""
+        options.setdefault("mode", "json")
+        return super().model_dump(by_alias=by_alias, exclude_unset=exclude_unset, exclude_none=exclude_none, **options)
+
+    @classmethod
+    def model_validate(cls, wire: Any, **options: Any) -> Self:  # type: ignore[override]
+        """Like pydantic's, with the parameter name that earlier releases had."""
+        return super().model_validate(wire, **options)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        # pydantic would raise ValidationError, which the reconciler takes for an unparseable stored object.
+        raise AttributeError(f"{type(self).__name__} is frozen: {name} cannot be set")
+
+    def __delattr__(self, name: str) -> None:
+        raise AttributeError(f"{type(self).__name__} is frozen: {name} cannot be deleted")
 
     @staticmethod
     def wire_name(attribute: str) -> str:
@@ -112,8 +152,8 @@ class ObjectMeta(Model):
     uid: str = ""
     resource_version: str = ""
     generation: int = 0
-    labels: dict[str, str] = declare(factory=dict)  # a plain {} would be copied deeply for each object
-    annotations: dict[str, str] = declare(factory=dict)
+    labels: dict[str, str] = Field(default_factory=dict)  # a plain {} would be copied deeply for each object
+    annotations: dict[str, str] = Field(default_factory=dict)
     finalizers: tuple[str, ...] = ()
     owner_references: tuple[OwnerReference, ...] = ()
     creation_timestamp: str | None = None

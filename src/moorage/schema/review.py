@@ -12,7 +12,7 @@ from typing import Any, Literal, NamedTuple
 
 from moorage.core.meta import JsonObject, ResourceType
 
-from .brevity import few
+from .error_limit import few
 from .fielderror import ErrorType, FieldError
 from .kind import Kind
 

@@ -91,7 +91,7 @@ class Structural:
         """Run the CEL rules of the schema; those that name `oldSelf` need `old`."""
         if not self.has_rules:
             return Verdict()
-        from .rules import check_rules
+        from .cel.evaluation import check_rules
 
         return check_rules(self.root, obj, old)
 

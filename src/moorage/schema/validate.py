@@ -10,12 +10,12 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from .bounds import checks_of
+from .equality import same
 from .fielderror import FieldError, invalid, required, type_invalid
 from .fieldpath import Path, path_text
 from .formats import CHECKED_FORMATS, QUANTITY
 from .listtypes import key_of
 from .node import MISSING, Node
-from .sameness import same
 
 _NAMES: Final = {dict: "object", list: "array", str: "string", bool: "boolean", int: "integer", float: "number"}
 

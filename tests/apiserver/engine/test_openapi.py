@@ -9,7 +9,7 @@ import pytest
 
 from moorage.apiserver.openapi import openapi_v2, openapi_v3, openapi_v3_index
 from moorage.apiserver.openapi.components import references
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
 from moorage.core.meta import ResourceType
 
 from .pipeline import builtin_schema, records

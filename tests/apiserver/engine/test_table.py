@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.table import to_table
 from moorage.apiserver.table.jsonpath import find
 

@@ -9,17 +9,17 @@ from tests.real.keystone import PASSWORD
 from tests.runtime.conftest import find, until
 
 from moorage.apiserver.server import Server
+from moorage.app.systems import ADMISSIONS, CONTROLLERS, KINDS
 from moorage.cli.server import states
-from moorage.cli.systems import ADMISSIONS, KINDS, ROOMS
 from moorage.core.meta import Key
-from moorage.delegation.controller.room import ROOM
+from moorage.delegation.controller.controller import CONTROLLER
 from moorage.delegation.controller.types import ADOPT, KIND
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import Invalid
 from moorage.kube.resources import CRDS, NAMESPACES, SECRETS
 from moorage.runtime.operator import Operator, Options
-from moorage.runtime.walk import Walk
+from moorage.runtime.reconciler import Reconciler
 
 pytestmark = pytest.mark.e2e
 KEY = Key("default", "nova")
@@ -30,7 +30,7 @@ class Cluster:
 
     def __init__(self, kube, service):
         self.kube, self.service, self.events = kube, service, []
-        self.world = Operator([ROOM], kube).world
+        self.world = Operator([CONTROLLER], kube).world
 
     async def secret(self, namespace="default", **data):
         valid = {"endpoint": self.service.public, "authURL": self.service.cloud.url}
@@ -45,7 +45,7 @@ class Cluster:
 
     async def reconcile(self, key=KEY):
         """Return the reason of the Ready condition, or None if the resource is gone."""
-        await Walk(ROOM, self.world, lambda _, event: self.events.append(event.reason))(key)
+        await Reconciler(CONTROLLER, self.world, lambda _, event: self.events.append(event.reason))(key)
         obj = await find(self.kube, KIND.resource, key.name, key.namespace)
         self.status = obj and obj["status"]
         assert PASSWORD not in json.dumps(obj)
@@ -126,8 +126,8 @@ async def test_drift_is_repaired_and_then_nothing_is_written(cluster, service):
 
 async def test_a_crash_before_the_status_write_keeps_ownership(cluster):
     await cluster.create()
-    state = await ROOM.observe(cluster.world, KEY)
-    state = await ROOM.apply(cluster.world, state, ROOM.decide(state))
+    state = await CONTROLLER.observe(cluster.world, KEY)
+    state = await CONTROLLER.apply(cluster.world, state, CONTROLLER.decide(state))
     assert await cluster.reconcile() == "Registered"
     assert cluster.status["clientID"] == state.client.client_id
 
@@ -195,7 +195,7 @@ async def test_the_operator_starts_without_the_crd_and_uses_only_local_secrets(k
     await kube.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "tenant"}})
     cluster, stop = Cluster(kube, service), asyncio.Event()
     await cluster.secret()
-    operator = Operator(ROOMS, kube, Options(admissions=ADMISSIONS))
+    operator = Operator(CONTROLLERS, kube, Options(admissions=ADMISSIONS))
     running = asyncio.create_task(operator.run(stop))
     try:
         await until(operator.working.is_set)

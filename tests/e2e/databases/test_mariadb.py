@@ -17,7 +17,7 @@ from tests.e2e.one_machine.machine import Machine
 from tests.real.mariadb import MariaDb, mariadb
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.service.keys import ROTATED_AT
+from moorage.keystone.service.keys.repository import ROTATED_AT
 from moorage.kube import resources
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]

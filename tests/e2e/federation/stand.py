@@ -28,12 +28,13 @@ from tests.real.ports import free_address, free_port
 
 from moorage.core.meta import JsonObject
 from moorage.keystone import KINDS
-from moorage.keystone.backend import metadata_oidc, metadata_saml
-from moorage.keystone.backend.materials import Data, Document, Fault, Materials
+from moorage.keystone.backend.oidc import metadata as metadata_oidc
+from moorage.keystone.backend.render_inputs import Data, Document, Fault, Materials
+from moorage.keystone.backend.saml import metadata as metadata_saml
 from moorage.keystone.key_pair import make_pair
 from moorage.keystone.service import conf
-from moorage.keystone.service.federation import Federation, Ground, project_all
-from moorage.keystone.service.seen import Attached
+from moorage.keystone.service.federation.projection import Federation, Ground, project_all
+from moorage.keystone.service.state import Attached
 from moorage.render.ini import render_ini
 
 GATEWAY = "127.0.0.40"

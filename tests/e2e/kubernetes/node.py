@@ -10,7 +10,7 @@ import signal
 import sys
 from pathlib import Path
 
-from moorage.cli.machine import IMAGES, further_images
+from moorage.app.machine import IMAGES, further_images
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.node.node import Node

@@ -17,9 +17,9 @@ from tests.e2e.kubernetes.cluster import ACCOUNT, Cluster, Replica, cluster, gra
 from tests.real.process import poll
 
 from moorage.core.meta import JsonObject, Key
+from moorage.http.certificates import make_authority
 from moorage.kube import resources
 from moorage.kube.errors import ApiError
-from moorage.serving.certificates import make_authority
 
 pytestmark = [pytest.mark.conformance, pytest.mark.e2e, pytest.mark.timeout(900)]
 LEASE = Key("moorage-system", "moorage")

@@ -17,9 +17,9 @@ from tests.e2e.one_machine.pocketid_image import NAME, ROOT, recipe
 from tests.real.process import poll
 
 from moorage.kube import resources
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.instance.types import PORT
-from moorage.pocketid.oidcclient.types import KIND as CLIENT
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.instance import PORT
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
 
 pytestmark = [pytest.mark.conformance, pytest.mark.e2e, pytest.mark.timeout(900)]
 SPACE = "identity"

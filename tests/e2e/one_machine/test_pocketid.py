@@ -22,9 +22,9 @@ from tests.real.process import TICK
 
 from moorage.core.meta import JsonObject, Key
 from moorage.kube import resources
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.instance.types import PORT
-from moorage.pocketid.oidcclient.types import KIND as CLIENT
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.instance import PORT
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 SPACE = "pocket-id"

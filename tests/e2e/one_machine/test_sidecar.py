@@ -13,7 +13,7 @@ from tests.e2e.databases.site import load
 from tests.e2e.one_machine.machine import Machine
 from tests.e2e.unanswered import AUTH, asked, backend, containers, documents, projected
 
-from moorage.keystone.service.proxy import ABSENT
+from moorage.keystone.service.federation.proxy import ABSENT
 from moorage.kube import resources
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]

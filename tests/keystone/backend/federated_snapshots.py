@@ -11,12 +11,12 @@ from datetime import datetime
 from typing import Any
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.mapping_rules import keystone_rules
-from moorage.keystone.backend.materials import Document
-from moorage.keystone.backend.seen import Aside, domain_id_of
-from moorage.keystone.backend.seen_federation import CreateMapping, ObjectPlan, Objects, OpenProvider
-from moorage.keystone.backend.types import KIND
-from moorage.keystone.backend.wanted import Share, marker, wanted_of
+from moorage.keystone.backend.federation.desired import Share, marker, wanted_of
+from moorage.keystone.backend.federation.state import CreateMapping, ObjectPlan, Objects, OpenProvider
+from moorage.keystone.backend.render_inputs import Document
+from moorage.keystone.backend.state import Aside, domain_id_of
+from moorage.keystone.mapping.rules import keystone_rules
+from moorage.keystone.types.backend import KIND
 from moorage.openstack.identity.access import Grant, Scope
 from moorage.openstack.identity.federation import IdentityProvider, Protocol
 

@@ -19,17 +19,17 @@ from tests.keystone.stub_keystone import StubKeystone, StubResolver
 from tests.real.furnished import furnished
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.backend import KIND, ROOM
-from moorage.keystone.backend.documents import source_of
-from moorage.keystone.backend.materials import Document, Fault, Materials
+from moorage.keystone.backend import CONTROLLER, KIND
+from moorage.keystone.backend.federation.metadata import source_of
 from moorage.keystone.backend.observe_mount import VOLUMES, decoded
 from moorage.keystone.backend.render import Projected, project, secret_names
-from moorage.keystone.service.types import KIND as KEYSTONE
+from moorage.keystone.backend.render_inputs import Document, Fault, Materials
+from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
 from moorage.kube.errors import AlreadyExists, NotFound
 from moorage.kube.resources import CRDS, DEPLOYMENTS, NAMESPACES, SECRETS
 from moorage.render.bundle import Bundle
-from moorage.runtime.world import World
+from moorage.runtime.context import ReconcileContext
 
 NAMESPACE = "openstack"
 BACKENDS = KIND.resource
@@ -46,10 +46,10 @@ class Scene:
     stub: StubKeystone
 
     @contextlib.asynccontextmanager
-    async def world(self, fence: Any = None) -> AsyncIterator[World]:
+    async def world(self, fence: Any = None) -> AsyncIterator[ReconcileContext]:
         """What a process that just started sees."""
         resolver = StubResolver(self.stub)
-        async with cached_world(self.client, [ROOM], fence or (lambda: None), resolver=resolver) as world:
+        async with cached_world(self.client, [CONTROLLER], fence or (lambda: None), resolver=resolver) as world:
             yield world
 
     # --- a person's part

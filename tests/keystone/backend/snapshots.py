@@ -8,20 +8,20 @@ from typing import Any
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.render import Fault, Projected
-from moorage.keystone.backend.seen import (
+from moorage.keystone.backend.state import (
+    BackendState,
     Directory,
     Failure,
     Hold,
     KeystoneFacts,
     Lookup,
     Mount,
-    Seen,
     Unknown,
     UpdateDomain,
 )
-from moorage.keystone.backend.types import FINALIZER, KIND
+from moorage.keystone.types.backend import FINALIZER, KIND
 from moorage.openstack.identity.client import Domain
-from moorage.runtime.room import Event, Released
+from moorage.runtime.spec import Event, Finalized
 
 from . import federated_snapshots
 from .federated_snapshots import FEDERATED_READY, UID, condition, federated_object, objects_of
@@ -60,12 +60,12 @@ def backend_of(case: JsonObject) -> JsonObject:
     return obj
 
 
-def snapshot(case: JsonObject) -> Seen:
+def snapshot(case: JsonObject) -> BackendState:
     """The snapshot of a case."""
     keystone = case.get("keystone", {})
     fault = case.get("fault")
     obj = backend_of(case)
-    return Seen(
+    return BackendState(
         backend=KIND.parse(obj),
         keystone=None if keystone is None else KeystoneFacts(**{**KEYSTONE, **keystone}),
         wanted=Fault(**fault) if fault else Projected({}, "0" * 8),
@@ -103,6 +103,6 @@ def _domain(given: JsonObject | None) -> Domain | None:
 
 def shown(answer: Any) -> JsonObject:
     """A plan or an outcome as a case shows it."""
-    if isinstance(answer, Released):
+    if isinstance(answer, Finalized):
         return {"Released": [asdict(event) for event in answer.events]}
     return {type(answer).__name__: asdict(answer)}

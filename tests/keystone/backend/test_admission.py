@@ -13,12 +13,12 @@ from hypothesis import settings
 from hypothesis import strategies as st
 
 from moorage.keystone.backend.admission import ADMISSION, default
-from moorage.keystone.backend.federated_checks import check_provider_name
-from moorage.keystone.backend.ldap import OPTIONS, OWNED, denial
-from moorage.keystone.backend.ldap_options import KNOWN, WRITABLE
-from moorage.keystone.backend.materials import Materials
+from moorage.keystone.backend.federation.admission import check_provider_name
+from moorage.keystone.backend.ldap.options import KNOWN, WRITABLE
+from moorage.keystone.backend.ldap.variant import OPTIONS, OWNED, denial
 from moorage.keystone.backend.render import Fault, Projected, project
-from moorage.keystone.backend.types import KIND
+from moorage.keystone.backend.render_inputs import Materials
+from moorage.keystone.types.backend import KIND
 from moorage.schema.fielderror import FieldError
 from moorage.schema.review import Review
 

@@ -11,8 +11,8 @@ import pytest
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
 from moorage.keystone.backend.decide import decide
 from moorage.keystone.backend.report import EVENTS, REASONS, report
-from moorage.keystone.backend.seen import Seen, domain_id_of, own_ids
-from moorage.keystone.backend.types import KIND
+from moorage.keystone.backend.state import BackendState, domain_id_of, own_ids
+from moorage.keystone.types.backend import KIND
 
 from . import folders
 from .snapshots import OWN, UID, shown, snapshot
@@ -31,7 +31,7 @@ def test_a_snapshot_leads_to_this_step_and_this_status(folder: Path, update_case
     folders.compare(folder, files, update=update_cases)
 
 
-def _report(seen: Seen, outcome: Outcome) -> dict[str, object]:
+def _report(seen: BackendState, outcome: Outcome) -> dict[str, object]:
     said = report(seen, outcome)
     return {
         "conditions": [{k: v for k, v in asdict(item).items() if v} for item in said.conditions],

@@ -16,11 +16,11 @@ from tests.real.ports import free_port
 
 from moorage.core.meta import Key
 from moorage.core.secret import SecretText
-from moorage.keystone.backend import directory
-from moorage.keystone.backend.directory import Probes, Target, probe, refused, target_of
-from moorage.keystone.backend.ldap import BindCredentials
-from moorage.keystone.backend.seen import Directory as Found
-from moorage.keystone.backend.types import KIND
+from moorage.keystone.backend.ldap import probe as directory
+from moorage.keystone.backend.ldap.probe import Probes, Target, probe, refused, target_of
+from moorage.keystone.backend.ldap.variant import BindCredentials
+from moorage.keystone.backend.state import Directory as Found
+from moorage.keystone.types.backend import KIND
 
 from .test_admission import changed
 

@@ -17,9 +17,9 @@ from tests.real.certificates import Authority
 from tests.real.directory import Directory, corp
 
 from moorage.core.secret import SecretText
-from moorage.keystone.backend.directory import probe
-from moorage.keystone.backend.directory_words import sentence
-from moorage.keystone.backend.seen import Directory as Found
+from moorage.keystone.backend.ldap.probe import probe
+from moorage.keystone.backend.ldap.probe_errors import sentence
+from moorage.keystone.backend.state import Directory as Found
 
 from .test_directory import WHERE, target
 

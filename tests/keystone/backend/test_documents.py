@@ -16,14 +16,14 @@ from tests.net.test_guard import HERE, web, whole
 from tests.real.certificates import Authority
 
 from moorage.core.meta import JsonObject, Key, ResourceType
-from moorage.keystone.backend.document_memory import HINT, RETRY, TTL, Memory, memory_of
-from moorage.keystone.backend.documents import forget, look
-from moorage.keystone.backend.materials import Document, Fault
-from moorage.keystone.backend.types import KIND, KeystoneIdentityBackend
-from moorage.keystone.service.types import KIND as KEYSTONE
-from moorage.net.guard import FetchFailed, UnusableRoots
-from moorage.net.sessions import Sessions
-from moorage.runtime.world import World
+from moorage.http.sessions import Sessions
+from moorage.http.ssrf import FetchFailed, UnusableRoots
+from moorage.keystone.backend.federation.metadata import forget, look
+from moorage.keystone.backend.federation.metadata_cache import HINT, RETRY, TTL, Memory, memory_of
+from moorage.keystone.backend.render_inputs import Document, Fault
+from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
+from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.runtime.context import ReconcileContext
 
 from .descriptors import ENTITY, ISSUER, certificate, descriptor, discovered, key_descriptor, provider, sign_on
 
@@ -68,7 +68,7 @@ class Scene:
     woken: list[tuple[str, str, float]] = field(default_factory=list)
 
     def __post_init__(self) -> None:
-        self.world = World(cast("Any", None), cast("Any", None), self.http, clock=lambda: self.now)
+        self.world = ReconcileContext(cast("Any", None), cast("Any", None), self.http, clock=lambda: self.now)
         for kind in (KIND, KEYSTONE):
             self.world.wakers[kind.resource] = self._waker(kind.resource)
         _steady(self.http)

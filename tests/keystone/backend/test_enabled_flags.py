@@ -2,8 +2,8 @@
 
 import pytest
 
-from moorage.keystone.backend import ldap
-from moorage.keystone.backend.types import Spec
+from moorage.keystone.backend.ldap import variant as ldap
+from moorage.keystone.types.backend import Spec
 
 
 def warnings(options):

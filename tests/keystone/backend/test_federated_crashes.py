@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 from tests.crashpoints import Fence, every_crash_point, passes
 
-from moorage.keystone.backend import ROOM
-from moorage.runtime.world import World
+from moorage.keystone.backend import CONTROLLER
+from moorage.runtime.context import ReconcileContext
 
 from .scene import BACKENDS, KEY, Scene, scene
 from .waiting import fresh, settle
@@ -45,17 +45,17 @@ async def deleted(here: Scene) -> None:
         await here.client.delete(BACKENDS, KEY)
 
 
-async def _until_done(here: Scene, world: World) -> None:
+async def _until_done(here: Scene, world: ReconcileContext) -> None:
     """Both rooms, one after the other, until neither has anything to do."""
     await fresh(here, world)
-    await passes(ROOM, world, KEY)
+    await passes(CONTROLLER, world, KEY)
     obj = await here.stored()
     if obj is None:
         return
     leaving = bool(obj["metadata"].get("deletionTimestamp"))
     await here.attach(*([] if leaving else [KEY.name]))
     await fresh(here, world)
-    await passes(ROOM, world, KEY)
+    await passes(CONTROLLER, world, KEY)
 
 
 @pytest.mark.parametrize("step", [nothing, edited, renamed, deleted], ids=lambda step: step.__name__)

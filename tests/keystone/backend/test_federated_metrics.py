@@ -10,7 +10,7 @@ from prometheus_client import REGISTRY
 
 from moorage.core.meta import Key
 from moorage.keystone.backend import metrics
-from moorage.keystone.backend.materials import Document
+from moorage.keystone.backend.render_inputs import Document
 
 from .scene import BACKENDS, KEY, NAMESPACE, scene
 from .waiting import settle

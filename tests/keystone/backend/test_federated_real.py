@@ -13,8 +13,8 @@ from tests.real.keystone import PASSWORD, keystone
 
 from moorage.core.outcome import Done
 from moorage.core.secret import SecretText
-from moorage.keystone.backend import ROOM
-from moorage.net.calls import Calls
+from moorage.http.client import Calls
+from moorage.keystone.backend import CONTROLLER
 from moorage.openstack.identity.access import Grant, Scope
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.federation import Protocol
@@ -53,7 +53,7 @@ async def test_a_whole_life_at_a_real_keystone(served: tuple[Scene, Identity]) -
     assert await seen.access.grants_of(group) == {Grant(group, role, Scope("domain", domain))}
     async with here.world() as world:
         before = world.client.writes
-        assert await passes(ROOM, world, KEY) == Done()
+        assert await passes(CONTROLLER, world, KEY) == Done()
         assert world.client.writes == before
 
     await here.edit(
@@ -81,7 +81,7 @@ async def test_a_whole_life_at_a_real_keystone(served: tuple[Scene, Identity]) -
     await here.client.delete(BACKENDS, KEY)
     async with here.world() as world:
         await fresh(here, world)
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
     await here.rolled_out()
     await settle(here)
     assert await here.stored() is None

@@ -12,13 +12,13 @@ from tests.crashpoints import passes
 
 from moorage.core.meta import JsonObject, Key, Ref, owner_reference
 from moorage.core.outcome import Done
-from moorage.keystone.backend import ROOM
-from moorage.keystone.backend.seen import domain_id_of
+from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.backend.state import domain_id_of
 from moorage.keystone.key_pair import make_pair
-from moorage.keystone.service.types import KIND as KEYSTONE
+from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
-from moorage.runtime.room import Event
-from moorage.runtime.walk import Walk
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event
 
 from .scene import BACKENDS, ISSUER, KEY, KEYSTONE_KEY, NAMESPACE, RULES, Scene, conditions, oidc, scene
 from .waiting import fresh, settle
@@ -148,10 +148,10 @@ async def test_an_attach_asks_little_of_keystone(here: Scene) -> None:
     async with here.world() as world:
         await here.oidc(groups=groups)
         await fresh(here, world)
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
         await here.attach(KEY.name)
         await fresh(here, world)
-        assert await passes(ROOM, world, KEY) == Done()
+        assert await passes(CONTROLLER, world, KEY) == Done()
     assert conditions(await here.stored())["Ready"] == "True/AllReady"
     assert len(here.stub.requests) <= objects + 8
 
@@ -162,7 +162,7 @@ async def test_a_steady_pass_asks_at_most_eight_times_and_writes_nothing(here: S
     groups = five(here)
     await attached(here, groups=groups)
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await walk(KEY)
         here.stub.requests.clear()
         here.client.calls.clear()
@@ -211,7 +211,7 @@ async def test_five_scopes_are_seen_with_eight_requests(here: Scene, domains: in
     """The projects of one domain are one list, and so is the domain itself; of many domains, what has the role is one list."""
     await attached_in(here, five_places(here, domains), domains)
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await walk(KEY)
         _forget_look(world)
         here.stub.requests.clear()
@@ -233,12 +233,12 @@ async def test_a_role_that_everybody_has_is_asked_for_once(
     """Then the groups are asked one by one, be it that the list was long or that it could not be had; what is missing is seen either way."""
     groups = five_places(here, 4)
     await attached_in(here, groups, 4)
-    monkeypatch.setattr("moorage.keystone.backend.observe_federation.CROWD", 5)
+    monkeypatch.setattr("moorage.keystone.backend.federation.observe.CROWD", 5)
     here.stub.requests.clear()
     if lost == "too long":
         here.stub.fail("GET /v3/role_assignments", 500, body="x")
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await walk(KEY)
         for _ in range(2):
             here.stub.federated.grants.remove(gone := next(iter(here.stub.federated.grants)))
@@ -249,7 +249,7 @@ async def test_a_role_that_everybody_has_is_asked_for_once(
 
 
 def _forget_look(world: Any) -> None:
-    from moorage.keystone.backend.memory import memory_of
+    from moorage.keystone.backend.caches import memory_of
 
     memory_of(world).looks.forget(KEY)
 
@@ -263,7 +263,7 @@ async def test_a_thousand_role_assignments_are_seen_with_forty_requests(here: Sc
     await attached(here, groups=[{"name": f"g{n}", "roleAssignments": roles} for n in range(32)])
     assert len(here.stub.federated.grants) == 1024
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         assert await walk(KEY) == Done()
         assert here.stub.count()["GET"] <= 40
         here.stub.requests.clear()
@@ -545,7 +545,7 @@ async def test_bad_days_open_and_close_nothing(here: Scene, trouble: str) -> Non
         here.stub.fail("GET /v3/OS-FEDERATION/mappings", 500, times=1)
     told: list[Event] = []
     async with here.world() as world:
-        walk = Walk(ROOM, world, lambda _ref, event: told.append(event))
+        walk = Reconciler(CONTROLLER, world, lambda _ref, event: told.append(event))
         await walk(KEY)
     found = conditions(await here.stored())
     assert {item.partition("/")[0] for item in found.values()} == {"True"}
@@ -558,7 +558,7 @@ async def test_a_refused_write_is_told_and_tried_again(here: Scene) -> None:
     here.stub.fail("PUT /v3/OS-FEDERATION/mappings", 500, "client-secret echoed", times=1)
     await here.oidc()
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await walk(KEY)
         await walk(KEY)
         found = conditions(await here.stored())
@@ -704,7 +704,7 @@ async def test_an_issuer_that_keystone_finds_too_long_is_told_in_plain_words(her
     """Keystone 30 takes 64 characters; its own sentence speaks of a schema."""
     await here.oidc(oidc={"issuer": "https://idp.example.org/" + "x" * 60})
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await walk(KEY)
         await walk(KEY)
     stored = await here.stored()
@@ -718,7 +718,7 @@ async def test_rules_that_keystone_refuses_are_no_passing_trouble(here: Scene) -
     here.stub.fail("PATCH /v3/OS-FEDERATION/mappings", 400, "Additional properties are not allowed", times=1)
     await here.edit(mappings=[{**RULES[0], "local": [{"user": {"name": "{0}", "email": "a"}}]}])
     async with here.world() as world:
-        await Walk(ROOM, world)(KEY)
+        await Reconciler(CONTROLLER, world)(KEY)
     stored = await here.stored()
     assert conditions(stored)["MappingsReady"] == "False/RefusedByKeystone"
     assert "Additional properties" in message(stored, "MappingsReady")
@@ -820,7 +820,7 @@ async def test_a_failing_teardown_keeps_the_finalizer_and_says_the_way_out_when_
     await here.attach()
     here.stub.fail("DELETE /v3/OS-FEDERATION/mappings", 500, times=2)
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await walk(KEY)
         stored = await here.stored()
         assert conditions(stored)["Ready"] == "False/FederationTeardownFailed"
@@ -917,7 +917,7 @@ async def test_no_secret_reaches_status_events_or_keystone(here: Scene) -> None:
     here.stub.fail("POST /v3/groups", 500, "admin-password client-secret", times=1)
     await here.oidc()
     async with here.world() as world:
-        walk = Walk(ROOM, world, lambda _ref, event: told.append(event))
+        walk = Reconciler(CONTROLLER, world, lambda _ref, event: told.append(event))
         for _ in range(3):
             await walk(KEY)
     await rolled(here, told)
@@ -929,7 +929,7 @@ async def test_no_secret_reaches_status_events_or_keystone(here: Scene) -> None:
 @pytest.mark.case("P4")
 async def test_a_backend_that_cannot_be_read_harms_no_sibling(here: Scene) -> None:
     """Its Secrets are not looked for; the others go on."""
-    from moorage.keystone.backend.room import _secrets_of
+    from moorage.keystone.backend.controller import _secrets_of
 
     assert list(_secrets_of({**oidc("x"), "spec": {"type": 7}})) == []
     assert "openstack/client" in list(_secrets_of(oidc("x")))
@@ -946,9 +946,9 @@ async def test_a_backend_that_cannot_be_read_harms_no_sibling(here: Scene) -> No
 )
 def test_the_index_names_every_secret_that_the_renderer_reads(type_: str, block: JsonObject) -> None:
     """It reads the object without a parse, so that it must not fall behind the types."""
+    from moorage.keystone.backend.controller import _secrets_of
     from moorage.keystone.backend.render import secret_names
-    from moorage.keystone.backend.room import _secrets_of
-    from moorage.keystone.backend.types import KIND
+    from moorage.keystone.types.backend import KIND
 
     more = {
         "LDAP": {"url": "ldaps://a", "suffix": "dc=a", "users": {"treeDN": "ou=a"}},

@@ -14,10 +14,11 @@ from typing import Any
 
 import pytest
 
-from moorage.keystone.backend import metadata_oidc, metadata_saml
-from moorage.keystone.backend.materials import Document
+from moorage.keystone.backend.oidc import metadata as metadata_oidc
+from moorage.keystone.backend.render_inputs import Document
+from moorage.keystone.backend.saml import metadata as metadata_saml
 from moorage.openstack.identity.errors import SENTENCE_LIMIT
-from moorage.runtime.room import Event
+from moorage.runtime.spec import Event
 
 from .descriptors import ENTITY, ISSUER, descriptor, discovered, key_descriptor, provider, sign_on
 from .scene import KEY, Scene, scene

@@ -9,8 +9,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from tests.real.ruleprocessor import RuleProcessor, rule_processor
 
-from moorage.keystone.backend.ldap_options import KNOWN, WRITABLE, unreadable
-from moorage.keystone.backend.ldap_syntax import is_dn
+from moorage.keystone.backend.ldap.options import KNOWN, WRITABLE, unreadable
+from moorage.keystone.backend.ldap.syntax import is_dn
 from moorage.render.ini import render_ini
 
 VALUES = (

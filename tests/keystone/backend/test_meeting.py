@@ -5,8 +5,8 @@ from __future__ import annotations
 import itertools
 from typing import Any
 
-from moorage.keystone.backend import siblings
-from moorage.keystone.backend.types import KIND
+from moorage.keystone.backend import conflicts
+from moorage.keystone.types.backend import KIND
 
 from . import folders
 from .test_admission import complete
@@ -27,10 +27,10 @@ def declared() -> list[dict[str, Any]]:
 def test_whoever_is_complained_of_is_met() -> None:
     """Every pair of the corpus: what is said of two backends is said of two that share a value."""
     backends = declared()
-    known = [(obj, KIND.parse(obj), frozenset(siblings.meets(obj))) for obj in backends]
+    known = [(obj, KIND.parse(obj), frozenset(conflicts.meets(obj))) for obj in backends]
     spoken = 0
     for (mine, parsed, met), (theirs, _, others_met) in itertools.permutations(known, 2):
-        if list(siblings.check(parsed, siblings.others(mine, [theirs]))):
+        if list(conflicts.check(parsed, conflicts.others(mine, [theirs]))):
             spoken += 1
             assert met & others_met, (mine, theirs)
     assert spoken > len(backends)
@@ -41,7 +41,7 @@ def test_directories_of_other_domains_are_not_looked_at() -> None:
     ldap = complete(folders.given(folders.ROOT / "admission" / "09-immutable-base")["object"])
 
     def named(domain: str) -> frozenset[str]:
-        return frozenset(siblings.meets({**ldap, "spec": {**ldap["spec"], "domain": {"name": domain}}}))
+        return frozenset(conflicts.meets({**ldap, "spec": {**ldap["spec"], "domain": {"name": domain}}}))
 
     assert not named("one") & named("two")
     assert named("One") == named("oNE")

@@ -9,9 +9,9 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from moorage.keystone.backend.materials import DOCUMENT_LIMIT, Document, Fault
-from moorage.keystone.backend.metadata_oidc import declared, is_same, parse
-from moorage.keystone.backend.types_federation import OidcEndpoints
+from moorage.keystone.backend.oidc.metadata import declared, is_same, parse
+from moorage.keystone.backend.render_inputs import DOCUMENT_LIMIT, Document, Fault
+from moorage.keystone.types.federation import OidcEndpoints
 
 from .descriptors import ISSUER, discovered, discovery
 

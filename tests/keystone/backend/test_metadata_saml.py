@@ -10,8 +10,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 from lxml import etree
 
-from moorage.keystone.backend.materials import DOCUMENT_LIMIT, Document, Fault
-from moorage.keystone.backend.metadata_saml import identity_fault, parse
+from moorage.keystone.backend.render_inputs import DOCUMENT_LIMIT, Document, Fault
+from moorage.keystone.backend.saml.metadata import identity_fault, parse
 
 from .descriptors import (
     DS,

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend import ROOM
-from moorage.keystone.service.types import KIND as KEYSTONE
-from moorage.runtime.room import Event
-from moorage.runtime.walk import Walk
+from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event
 
 from .scene import BACKENDS, KEY, KEYSTONE_KEY, PROXY, Scene, conditions, scene
 from .test_federated_walk import attached, message, rolled
@@ -33,7 +33,7 @@ async def one_pass(here: Scene) -> list[Event]:
     told: list[Event] = []
     async with here.world() as world:
         await fresh(here, world)
-        await Walk(ROOM, world, lambda _ref, event: told.append(event))(KEY)
+        await Reconciler(CONTROLLER, world, lambda _ref, event: told.append(event))(KEY)
     return told
 
 
@@ -103,11 +103,11 @@ async def test_a_password_that_was_refused_before_its_bootstrap_is_tried_right_a
     await here.secret("keystone-admin", password="the-next-one")
     await here.oidc()
     async with here.world() as world:
-        await Walk(ROOM, world)(KEY)
+        await Reconciler(CONTROLLER, world)(KEY)
         assert conditions(await here.stored())["DomainReady"] == "False/IdentityAPIError"
         here.stub.password = "the-next-one"
         said = (await here.client.get(KEYSTONE.resource, KEYSTONE_KEY))["status"]["conditions"]
         ended = {"status": {"conditions": [*said, said[0] | {"type": "BootstrapReady"}]}}
         await world.patch(KEYSTONE.resource, KEYSTONE_KEY, ended, subresource="status")
-        await Walk(ROOM, world)(KEY)
+        await Reconciler(CONTROLLER, world)(KEY)
     assert conditions(await here.stored())["DomainReady"].startswith("True/")

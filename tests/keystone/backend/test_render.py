@@ -13,13 +13,13 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from oslo_config import cfg
 
-from moorage.core.unseen import has_unseen
-from moorage.keystone.backend.ldap import ca_key, conf_key
-from moorage.keystone.backend.ldap_options import KNOWN
-from moorage.keystone.backend.materials import Data, Document, Materials
+from moorage.core.invisible import has_unseen
+from moorage.keystone.backend.ldap.options import KNOWN
+from moorage.keystone.backend.ldap.variant import ca_key, conf_key
 from moorage.keystone.backend.render import Fault, Projected, project
-from moorage.keystone.backend.types import KIND
+from moorage.keystone.backend.render_inputs import Data, Document, Materials
 from moorage.keystone.key_pair import make_pair
+from moorage.keystone.types.backend import KIND
 
 from . import folders
 from .test_admission import bound, changed

@@ -9,10 +9,10 @@ import pytest
 from tests.crashpoints import passes
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.backend import ROOM
+from moorage.keystone.backend import CONTROLLER
 from moorage.keystone.backend.precedence import EDITED, NEW, SERVED, standing
-from moorage.keystone.backend.types import KIND
-from moorage.runtime.room import Event
+from moorage.keystone.types.backend import KIND
+from moorage.runtime.spec import Event
 
 from .scene import BACKENDS, KEY, NAMESPACE, Scene, conditions, oidc, scene
 from .waiting import fresh, settle
@@ -31,7 +31,7 @@ async def look(here: Scene, key: Key = SECOND) -> tuple[JsonObject | None, list[
     told: list[Event] = []
     async with here.world() as world:
         await fresh(here, world)
-        await passes(ROOM, world, key, told=told)
+        await passes(CONTROLLER, world, key, told=told)
     return await here.stored(key.name), told
 
 

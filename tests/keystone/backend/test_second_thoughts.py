@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend import ROOM
-from moorage.keystone.backend.seen import DeleteDomain, DisableDomain
-from moorage.runtime.room import Event, Released
+from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.backend.state import DeleteDomain, DisableDomain
+from moorage.runtime.spec import Event, Finalized
 
 from .scene import BACKENDS, KEY, Scene, conditions, scene
 from .test_rivals import look
@@ -32,13 +32,13 @@ async def test_an_edit_while_the_domain_is_being_disabled_saves_it(here: Scene, 
     await deleted(here, deletionPolicy="Delete")
     await here.attach()
     async with here.world() as world:
-        seen = await ROOM.observe(world, KEY)
+        seen = await CONTROLLER.observe(world, KEY)
         assert seen is not None
-        seen = await ROOM.apply(world, seen, DisableDomain(seen.domain_id))
+        seen = await CONTROLLER.apply(world, seen, DisableDomain(seen.domain_id))
         await here.client.patch(BACKENDS, KEY, edit)
-        answer = ROOM.decide(await ROOM.apply(world, seen, DeleteDomain(seen.domain_id)))
+        answer = CONTROLLER.decide(await CONTROLLER.apply(world, seen, DeleteDomain(seen.domain_id)))
     assert seen.domain_id in here.stub.domains
-    assert isinstance(answer, Released)
+    assert isinstance(answer, Finalized)
     assert edit != RETAIN or answer.events[-1].reason == "DomainLeftDisabled"
 
 

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from moorage.keystone.backend.types import ADOPT
-from moorage.runtime.room import Event
+from moorage.keystone.types.backend import ADOPT
+from moorage.runtime.spec import Event
 
 from .scene import BACKENDS, ISSUER, KEY, RULES, Scene, conditions, scene
 from .test_federated_walk import attached, message, paths, rolled

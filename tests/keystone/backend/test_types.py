@@ -7,9 +7,10 @@ from typing import Any
 
 import pytest
 
-from moorage.keystone.backend import KIND, ROOM, types
-from moorage.keystone.backend.ldap import OPTIONS
-from moorage.keystone.backend.types import FINALIZER
+from moorage.keystone.backend import CONTROLLER, KIND
+from moorage.keystone.backend.ldap.variant import OPTIONS
+from moorage.keystone.types import backend
+from moorage.keystone.types.backend import FINALIZER
 from moorage.schema import validate_crd_schema
 
 SPEC: dict[str, Any] = KIND.schema()["properties"]["spec"]
@@ -128,10 +129,10 @@ def test_names_columns_and_finalizer() -> None:
     assert "shortNames" not in crd["names"]
     columns = [column["name"] for column in crd["versions"][0]["additionalPrinterColumns"]]
     assert columns == ["Ready", "Domain", "Keystone", "Type", "Reason", "Age"]
-    assert ROOM.finalizer == FINALIZER == "keystone.openstack.c5c3.io/identitybackend"
+    assert CONTROLLER.finalizer == FINALIZER == "keystone.openstack.c5c3.io/identitybackend"
 
 
 def test_an_ldap_option_is_one_line_in_the_declaration() -> None:
     """The options table is read from the marks, so a new option needs no second place."""
     assert ("spec.ldap.users.idAttribute", "user_id_attribute") in [(option.path, option.name) for option in OPTIONS]
-    assert len({option.name for option in OPTIONS}) == len(OPTIONS) == inspect.getsource(types).count('Option("')
+    assert len({option.name for option in OPTIONS}) == len(OPTIONS) == inspect.getsource(backend).count('Option("')

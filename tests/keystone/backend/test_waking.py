@@ -8,11 +8,11 @@ from collections.abc import Callable
 import pytest
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.room import ROOM
-from moorage.keystone.service.types import KIND as KEYSTONE
+from moorage.keystone.backend.controller import CONTROLLER
+from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import DEPLOYMENTS
 
-RELEVANT = {watch.resource: watch.relevant for watch in ROOM.watches}
+RELEVANT = {watch.resource: watch.relevant for watch in CONTROLLER.watches}
 COUNTS = {"observedGeneration": 2, "replicas": 3, "updatedReplicas": 1, "readyReplicas": 2}
 ROLLING: JsonObject = {
     "metadata": {"name": "keystone", "namespace": "openstack", "generation": 2},

@@ -14,13 +14,13 @@ from tests.crashpoints import Fence, every_crash_point, passes
 
 from moorage.core.meta import JsonObject, Key, Ref, owner_reference
 from moorage.core.outcome import Done, Failed, Waiting
-from moorage.keystone.backend import ROOM
-from moorage.keystone.backend.seen import domain_id_of
-from moorage.keystone.backend.types import FINALIZER
-from moorage.keystone.service.types import KIND as KEYSTONE
+from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.backend.state import domain_id_of
+from moorage.keystone.types.backend import FINALIZER
+from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
-from moorage.runtime.room import Event
-from moorage.runtime.walk import Walk
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event
 
 from .scene import BACKENDS, KEY, KEYSTONE_KEY, NAMESPACE, Scene, conditions, scene
 from .waiting import fresh, settle
@@ -73,7 +73,7 @@ async def test_a_second_pass_asks_once_and_writes_nothing(here: Scene) -> None:
     """Steady: one GET at Keystone, no login while the token lasts, no request to Kubernetes at all."""
     await attached(here)
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await walk(KEY)
         here.stub.requests.clear()
         here.client.calls.clear()
@@ -88,7 +88,7 @@ async def test_a_whole_attach_takes_few_requests(here: Scene) -> None:
     await here.backend()
     async with here.world() as world:
         here.client.calls.clear()
-        await Walk(ROOM, world)(KEY)
+        await Reconciler(CONTROLLER, world)(KEY)
         assert here.stub.count() == {"login": 1, "POST": 1}
         writes = {call: n for call, n in here.client.calls.items() if call[0] not in ("GET", "WATCH")}
         assert writes == {("PATCH", BACKENDS.plural): 1, ("PATCH", f"{BACKENDS.plural}/status"): 1}
@@ -132,7 +132,7 @@ async def test_a_server_that_ignores_a_repair_is_not_asked_for_ever(here: Scene)
     here.stub.fail("PATCH", 200, times=99, body=ignored)
     here.stub.requests.clear()
     async with here.world() as world:
-        outcome = await Walk(ROOM, world)(KEY)
+        outcome = await Reconciler(CONTROLLER, world)(KEY)
     assert isinstance(outcome, Failed)
     assert "did not take over description" in outcome.message
     assert here.stub.count()["PATCH"] == 1
@@ -297,7 +297,7 @@ async def test_a_failing_deletion_tells_once_and_never_enables(here: Scene, stat
     here.stub.fail("DELETE", status, "shadow users", times=3)
     told: list[Event] = []
     async with here.world() as world:
-        walk = Walk(ROOM, world, lambda _ref, event: told.append(event))
+        walk = Reconciler(CONTROLLER, world, lambda _ref, event: told.append(event))
         for _ in range(3):
             assert isinstance(await walk(KEY), Failed)
         stored = await here.stored()
@@ -317,7 +317,7 @@ async def test_the_way_out_of_a_failing_deletion_is_retain(here: Scene) -> None:
     await here.attach()
     here.stub.fail("DELETE", 500, times=99)
     async with here.world() as world:
-        await Walk(ROOM, world)(KEY)
+        await Reconciler(CONTROLLER, world)(KEY)
     await here.client.patch(BACKENDS, KEY, {"spec": {"domain": {"deletionPolicy": "Retain"}}})
     await settle(here)
     assert await here.stored() is None
@@ -371,7 +371,7 @@ async def test_bad_days_undo_nothing_and_recovery_is_by_itself(here: Scene) -> N
         await trouble
         told: list[Event] = []
         async with here.world() as world:
-            walk = Walk(ROOM, world, lambda _ref, event: told.append(event))  # noqa: B023
+            walk = Reconciler(CONTROLLER, world, lambda _ref, event: told.append(event))  # noqa: B023
             await walk(KEY)
             assert conditions(await here.stored())["Ready"] == "True/AllReady"
             await mended
@@ -379,7 +379,7 @@ async def test_bad_days_undo_nothing_and_recovery_is_by_itself(here: Scene) -> N
             assert isinstance(await walk(KEY), Done)
     here.stub.fail("GET", 500, times=2)
     async with here.world() as world:
-        assert isinstance(await Walk(ROOM, world)(KEY), Failed)
+        assert isinstance(await Reconciler(CONTROLLER, world)(KEY), Failed)
         assert conditions(await here.stored())["Ready"] == "True/AllReady"
     assert here.stub.writes() == []
 
@@ -399,7 +399,7 @@ async def test_no_secret_and_no_spec_is_written_anywhere(here: Scene) -> None:
     told: list[Event] = []
     here.stub.fail("POST /v3/domains", 500, "admin-password bind-password echoed", times=1)
     async with here.world() as world:
-        walk = Walk(ROOM, world, lambda _ref, event: told.append(event))
+        walk = Reconciler(CONTROLLER, world, lambda _ref, event: told.append(event))
         await walk(KEY)
         await walk(KEY)
     stored = await here.stored()
@@ -418,7 +418,7 @@ async def test_a_fleet_shares_one_login_and_settles(here: Scene) -> None:
     for name in names:
         await here.backend(name, domain=name)
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await asyncio.gather(*(walk(Key(NAMESPACE, name)) for name in names))
         assert here.stub.count()["login"] == 1
         assert here.stub.count()["POST"] == 40
@@ -451,17 +451,17 @@ async def test_every_crash_point_of_attach_and_detach_heals(tmp_path: Path, poli
         if await here.stored() is None:
             return
         async with here.world(fence) as world:
-            await passes(ROOM, world, KEY)
+            await passes(CONTROLLER, world, KEY)
             if not (await _live(here))["metadata"].get("deletionTimestamp"):
                 await here.attach(KEY.name)
                 await fresh(here, world)
-                await passes(ROOM, world, KEY)
+                await passes(CONTROLLER, world, KEY)
                 await here.client.delete(BACKENDS, KEY)
                 await fresh(here, world)
-                await passes(ROOM, world, KEY)
+                await passes(CONTROLLER, world, KEY)
             await here.attach()
             await fresh(here, world)
-            await passes(ROOM, world, KEY)
+            await passes(CONTROLLER, world, KEY)
 
     async def state(here: Scene) -> Any:
         names = sorted((item["name"], item["enabled"]) for item in here.stub.domains.values())
@@ -481,7 +481,7 @@ async def _live(here: Scene) -> JsonObject:
 async def test_a_backend_that_its_keystone_leaves_out_says_why(here: Scene, generation: int, told: str) -> None:
     """Its own cause, none that a sibling's text makes up; and none of before it was mended."""
     await here.backend()
-    await here.client.patch(ROOM.kind.resource, KEY, {"spec": {"ldap": {"url": "ldap://mended"}}})
+    await here.client.patch(CONTROLLER.kind.resource, KEY, {"spec": {"ldap": {"url": "ldap://mended"}}})
     causes = {"a": f"one); {KEY.name} (forged", KEY.name: "its own :-("}
     skipped = [{"name": name, "observedGeneration": generation, "message": why} for name, why in causes.items()]
     status = {"status": {"skippedBackends": skipped}}

@@ -9,11 +9,11 @@ from typing import Any
 from tests.crashpoints import passes
 
 from moorage.core.outcome import Outcome
-from moorage.keystone.backend import ROOM
-from moorage.keystone.service.types import KIND as KEYSTONE
+from moorage.keystone.backend import CONTROLLER
+from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
-from moorage.runtime.room import Event
-from moorage.runtime.world import World
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import Event
 
 from .scene import BACKENDS, KEY, Scene
 
@@ -25,7 +25,7 @@ async def until(check: Callable[[], Any]) -> None:
             await asyncio.sleep(0.005)
 
 
-async def fresh(here: Scene, world: World) -> None:
+async def fresh(here: Scene, world: ReconcileContext) -> None:
     """Wait until the cache holds what the server holds."""
     for rt in (BACKENDS, KEYSTONE.resource, DEPLOYMENTS, SECRETS):
         listing = await here.client.list(rt)
@@ -40,4 +40,4 @@ async def fresh(here: Scene, world: World) -> None:
 async def settle(here: Scene, told: list[Event] | None = None) -> Outcome:
     """What a process that just started makes of it."""
     async with here.world() as world:
-        return await passes(ROOM, world, KEY, told=told)
+        return await passes(CONTROLLER, world, KEY, told=told)

@@ -10,7 +10,7 @@ from tests.keystone.stub_keystone import StubKeystone
 from tests.real.keystone import PASSWORD, Keystone, keystone
 
 from moorage.core.secret import SecretText
-from moorage.net.calls import Calls
+from moorage.http.client import Calls
 from moorage.openstack.identity.client import Identity, Login, Tokens
 
 

@@ -10,14 +10,14 @@ import pytest
 from tests.keystone.stub_keystone import ADMIN_PROJECT, StubKeystone
 
 from moorage.core.secret import SecretText
+from moorage.http.client import Calls
 from moorage.keystone.addresses import internal_endpoint
-from moorage.net.calls import Calls
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import (
     Conflict,
     Forbidden,
     IdentityError,
-    Nonsense,
+    InvalidResponse,
     NotFound,
     Refused,
     ServerFailed,
@@ -109,7 +109,7 @@ async def test_a_404_about_the_token_or_the_login_never_says_that_a_domain_is_go
 ) -> None:
     """Project admin was made anew: the token is replaced once. Only who asked for that very project is told NotFound."""
     stub.fail("POST /v3/auth", 404)
-    with pytest.raises(Nonsense):
+    with pytest.raises(InvalidResponse):
         await identity().domain("default")
     stub.fail("GET", 404, f"Could not find project: {ADMIN_PROJECT}.", times=4)
     with pytest.raises(NotFound):
@@ -214,7 +214,7 @@ async def test_other_refusals_are_typed(
 async def test_what_is_no_identity_api_is_nonsense(stub: StubKeystone, identity: Make, status: int, body: str) -> None:
     """A proxy's page or a redirect is never taken for a domain, and never followed."""
     stub.fail("GET /v3/domains", status, body=body or "x")
-    with pytest.raises(Nonsense):
+    with pytest.raises(InvalidResponse):
         await identity().domain("x")
     assert stub.count()["GET"] == 1
 
@@ -224,7 +224,7 @@ async def test_a_login_without_token_or_end_is_nonsense(stub: StubKeystone, iden
     stub.fail("POST /v3/auth", 200, body="{}")
     stub.fail("POST /v3/auth", 201, body="{}")
     for _ in range(2):
-        with pytest.raises(Nonsense):
+        with pytest.raises(InvalidResponse):
             await identity().domain("x")
 
 

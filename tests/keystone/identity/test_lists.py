@@ -9,7 +9,7 @@ import pytest
 from tests.real.keystone import PASSWORD, keystone
 
 from moorage.core.secret import SecretText
-from moorage.net.calls import Calls
+from moorage.http.client import Calls
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import IncompleteList
 

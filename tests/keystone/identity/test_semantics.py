@@ -13,10 +13,10 @@ from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, Directory, co
 from tests.real.keystone import Keystone
 
 from moorage.core.secret import SecretText
+from moorage.http.client import Call, Calls, Server
 from moorage.keystone.backend import KIND
-from moorage.keystone.backend.materials import Materials
 from moorage.keystone.backend.render import Projected, project
-from moorage.net.calls import Call, Calls, Server
+from moorage.keystone.backend.render_inputs import Materials
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import Conflict, Forbidden, NotFound, Refused, Unauthorized
 

@@ -6,7 +6,7 @@ import re
 from typing import Any
 
 from moorage.keystone.backend.admission import ADMISSION
-from moorage.keystone.backend.types import KIND
+from moorage.keystone.types.backend import KIND
 from moorage.schema.review import Review
 
 from .clock import NOW

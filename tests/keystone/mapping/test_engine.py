@@ -12,7 +12,7 @@ from hypothesis import HealthCheck, given, settings
 from tests.keystone.mapping import rules as made
 from tests.real.ruleprocessor import RuleProcessor
 
-from moorage.keystone.backend.mapping_engine import Mapped, process
+from moorage.keystone.mapping.engine import Mapped, process
 
 EXAMPLES, CLAIMS = 3000, 7
 """So many lists of rules, each with so many sets of claims: 21,000 cases."""

@@ -11,7 +11,7 @@ from urllib.error import HTTPError
 import pytest
 from tests.real.keystone import PASSWORD, Keystone
 
-from moorage.keystone.backend.mapping_engine import NO_ANSWER, login
+from moorage.keystone.mapping.engine import NO_ANSWER, login
 
 A, G = {"type": "HTTP_OIDC_SUB"}, {"type": "HTTP_OIDC_GROUPS"}
 NAMED = {"user": {"name": "{0}"}}

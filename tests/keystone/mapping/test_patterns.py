@@ -9,11 +9,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from moorage.cli.patience import Patience
-from moorage.keystone.backend.mapping_engine import process
-from moorage.keystone.backend.mapping_match import TooSlow, found
-from moorage.keystone.backend.mapping_patterns import endless
-from moorage.keystone.backend.mapping_slowness import SLOW, power
+from moorage.keystone.mapping.engine import process
+from moorage.keystone.mapping.matching import TooSlow, found
+from moorage.keystone.mapping.regex_budget import Patience
+from moorage.keystone.mapping.regex_exponential import endless
+from moorage.keystone.mapping.regex_polynomial import SLOW, power
 
 ENDLESS = {
     r"^(a+)+$": "a",
@@ -138,7 +138,7 @@ def test_what_is_called_at_most_square_ends_over_long_values(pattern: str, pump:
 @given(st.text(max_size=30))
 def test_any_text_is_judged_or_is_no_expression(text: str) -> None:
     """Nothing else is raised."""
-    from moorage.keystone.backend.mapping_match import NotAPattern
+    from moorage.keystone.mapping.matching import NotAPattern
 
     try:
         endless(text)

@@ -14,9 +14,9 @@ from tests.keystone.mapping import rules as made
 from tests.keystone.mapping.declared import backend, camel, complaints
 from tests.real.ruleprocessor import RuleProcessor
 
-from moorage.keystone.backend.mapping_rules import keystone_rules
-from moorage.keystone.backend.mapping_schema import fault
-from moorage.keystone.backend.types import KIND
+from moorage.keystone.mapping.rules import keystone_rules
+from moorage.keystone.mapping.schema import fault
+from moorage.keystone.types.backend import KIND
 
 BATCH = 10
 ON_PURPOSE = (

@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 from tests.keystone.mapping.declared import ISSUER, backend
 
-from moorage.keystone.backend.mapping_engine import login, process
-from moorage.keystone.backend.mapping_rules import keystone_rules
-from moorage.keystone.backend.mapping_trial import try_backend, try_rules
-from moorage.keystone.backend.types import KIND
+from moorage.keystone.backend.federation.mapping_trial import try_backend, try_rules
+from moorage.keystone.mapping.engine import login, process
+from moorage.keystone.mapping.rules import keystone_rules
+from moorage.keystone.types.backend import KIND
 
 ISS = {"type": "HTTP_OIDC_ISS", "anyOneOf": [ISSUER]}
 NAME = {"type": "HTTP_OIDC_PREFERRED_USERNAME"}

@@ -2,13 +2,13 @@
 
 import pytest
 
-from moorage.keystone.backend import directory
-from moorage.keystone.backend.seen import Directory
+from moorage.keystone.backend.ldap import probe
+from moorage.keystone.backend.state import Directory
 
 
 @pytest.fixture(autouse=True)
 def unreachable_directories(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def refused(_target: directory.Target) -> Directory:
+    async def refused(_target: probe.Target) -> Directory:
         return Directory("False", "AddressUnreachable", "Connection refused")
 
-    monkeypatch.setattr(directory, "refused", refused)
+    monkeypatch.setattr(probe, "refused", refused)

@@ -10,10 +10,11 @@ from pathlib import Path
 from typing import Any, Final
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend import metadata_oidc, metadata_saml
-from moorage.keystone.backend.materials import Document, Fault
-from moorage.keystone.backend.types import KeystoneIdentityBackend
+from moorage.keystone.backend.oidc import metadata as metadata_oidc
+from moorage.keystone.backend.render_inputs import Document, Fault
+from moorage.keystone.backend.saml import metadata as metadata_saml
 from moorage.keystone.key_pair import CERTIFICATE, KEY
+from moorage.keystone.types.backend import KeystoneIdentityBackend
 
 _PAIR: Final = Path(__file__).with_name("pair")
 CRT: Final = (_PAIR / "tls.crt").read_text()

@@ -19,13 +19,14 @@ from tests.keystone.service import federated
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, owner_reference
 from moorage.core.outcome import Outcome
-from moorage.keystone.backend.materials import Document, Materials
 from moorage.keystone.backend.render import secret_names
-from moorage.keystone.backend.types import KIND as BACKEND
+from moorage.keystone.backend.render_inputs import Document, Materials
 from moorage.keystone.key_pair import CERTIFICATE, KEY, Pair
-from moorage.keystone.service import federation_secrets, keys, manifests
+from moorage.keystone.service import manifests
 from moorage.keystone.service.decide import decide
 from moorage.keystone.service.domains import data_of
+from moorage.keystone.service.federation import secrets as federation_secrets
+from moorage.keystone.service.keys import repository as keys
 from moorage.keystone.service.plan import (
     Action,
     CommitKeys,
@@ -44,8 +45,9 @@ from moorage.keystone.service.plan import (
     Tell,
 )
 from moorage.keystone.service.render import PASSPHRASE, wanted
-from moorage.keystone.service.seen import Attached, Health, Inputs, Note, Seen, Step
-from moorage.keystone.service.types import KIND, Keystone
+from moorage.keystone.service.state import Attached, Health, Inputs, KeystoneState, Note, Step
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.service import KIND, Keystone
 
 OLD = "2026-10-01T00:00:00Z"
 NOW = "2026-11-29T12:00:00Z"
@@ -198,15 +200,15 @@ SECRETS = [*BROUGHT, *federated.MADE]
 """Those, and what the room makes beside them for federation."""
 
 
-def snapshot(given: dict[str, Any]) -> Seen:
+def snapshot(given: dict[str, Any]) -> KeystoneState:
     """The snapshot that a given.yaml describes."""
     found = inputs(given)
     now = time(given.get("now", NOW))
     stored = conditions.from_wire(given.get("stored"))
-    seen = Seen(inputs=found, wanted=wanted(found), now=now, stored=stored)
+    seen = KeystoneState(inputs=found, wanted=wanted(found), now=now, stored=stored)
     if given.get("world") == "settled":
         past = inputs({**given, **given.get("before", {})})
-        before = Seen(
+        before = KeystoneState(
             inputs=past, wanted=wanted(past), now=time(BORN), health=Health(True, "APIHealthy", "", time(BORN))
         )
         before, _ = settle(before)
@@ -246,7 +248,7 @@ def bend(obj: Any, patch: Any) -> Any:
     return merged
 
 
-def settle(seen: Seen, *, rounds: int = 60) -> tuple[Seen, Outcome]:
+def settle(seen: KeystoneState, *, rounds: int = 60) -> tuple[KeystoneState, Outcome]:
     """Passes until nothing is left to do, on an imagined server where Jobs succeed and pods become ready at once."""
     for _ in range(rounds):
         answer = decide(seen)
@@ -256,7 +258,7 @@ def settle(seen: Seen, *, rounds: int = 60) -> tuple[Seen, Outcome]:
     raise AssertionError("no end")
 
 
-def imagine(seen: Seen, plan: Plan) -> Seen:
+def imagine(seen: KeystoneState, plan: Plan) -> KeystoneState:
     """What an ideal server answers to a plan."""
     written: dict[tuple[str, str], JsonObject | None] = {}
     health = seen.health
@@ -269,13 +271,13 @@ def imagine(seen: Seen, plan: Plan) -> Seen:
     return replace(_informed(seen.after(plan.step, written)), health=health, notes=(*seen.notes, *notes))
 
 
-def _informed(seen: Seen) -> Seen:
+def _informed(seen: KeystoneState) -> KeystoneState:
     """As `apply` does it."""
     found = federation_secrets.renewed(seen)
     return seen if found is seen.inputs else replace(seen, inputs=found, wanted=wanted(found))
 
 
-def _act(seen: Seen, action: Action, written: dict[tuple[str, str], JsonObject | None]) -> None:
+def _act(seen: KeystoneState, action: Action, written: dict[tuple[str, str], JsonObject | None]) -> None:
     match action:
         case Ensure(resource, manifest) | Create(resource, manifest):
             old = seen.child(resource, manifest["metadata"]["name"])

@@ -24,17 +24,17 @@ from tests.keystone.service import given
 from tests.real.furnished import furnished
 
 from moorage.core.meta import JsonObject, Key, ResourceType
-from moorage.keystone.backend.types import KIND as BACKEND
-from moorage.keystone.service.room import room
-from moorage.keystone.service.seen import DEPLOYMENT, JOB, OWNED, SECRET, SERVICE
-from moorage.keystone.service.types import KIND
+from moorage.http.sessions import Sessions
+from moorage.keystone.service.controller import room
+from moorage.keystone.service.state import DEPLOYMENT, JOB, OWNED, SECRET, SERVICE
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CRDS, NAMESPACES
-from moorage.net.sessions import Sessions
+from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
-from moorage.runtime.room import Event
-from moorage.runtime.world import World
+from moorage.runtime.spec import Event
 from moorage.schema.kind import Kind
 
 BORN = "2026-11-29T11:00:00Z"
@@ -147,7 +147,7 @@ class Machine:
                 await world.http.close()
         raise AssertionError("no end")
 
-    async def node(self, world: World) -> bool:
+    async def node(self, world: ReconcileContext) -> bool:
         """Jobs end, pods of Deployments become ready; whether anything was left to do."""
         moved = False
         for job in (await self.client.list(JOB, self.namespace)).items:
@@ -168,14 +168,14 @@ class Machine:
                 moved = True
         return moved
 
-    async def _finish_deletion(self, world: World, rt: ResourceType, obj: JsonObject) -> None:
+    async def _finish_deletion(self, world: ReconcileContext, rt: ResourceType, obj: JsonObject) -> None:
         key = Key(self.namespace, obj["metadata"]["name"])
         with contextlib.suppress(NotFound):
             await self.client.patch(rt, key, {"metadata": {"finalizers": None}})
         uid = obj["metadata"]["uid"]
         await until(world, rt, lambda: (world.cache.get(rt, key) or {}).get("metadata", {}).get("uid") != uid)
 
-    async def _status(self, world: World, rt: ResourceType, obj: JsonObject, status: JsonObject) -> None:
+    async def _status(self, world: ReconcileContext, rt: ResourceType, obj: JsonObject, status: JsonObject) -> None:
         key = Key(self.namespace, obj["metadata"]["name"])
         answer = await self.client.patch(rt, key, {"status": status}, subresource="status")
         version = int(answer["metadata"]["resourceVersion"])
@@ -217,7 +217,7 @@ def _running(deployment: JsonObject) -> JsonObject:
     return {"observedGeneration": deployment["metadata"]["generation"], **dict.fromkeys(names, count)}
 
 
-async def until(world: World, rt: ResourceType, holds: Any) -> None:
+async def until(world: ReconcileContext, rt: ResourceType, holds: Any) -> None:
     """Wait until the cache of a type satisfies `holds`, woken by its changes."""
     changed = asyncio.Event()
     end = world.cache.reflector(rt).subscribe(lambda _old, _new: changed.set())

@@ -17,7 +17,7 @@ from moorage.keystone.service.network import network_policy
 from moorage.keystone.service.plan import Plan, Project
 from moorage.keystone.service.render import base_children, bundles, wanted, workload
 from moorage.keystone.service.report import report
-from moorage.keystone.service.types import KIND
+from moorage.keystone.types.service import KIND
 from moorage.render.bundle import Bundle
 from moorage.schema.review import Review
 

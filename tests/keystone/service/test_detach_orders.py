@@ -15,10 +15,10 @@ from tests.keystone.service.test_federated_passes import THREE, backends, data, 
 from tests.keystone.service.test_federation import GROUND, backend
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.backend.types import FINALIZER
-from moorage.keystone.backend.types import KIND as BACKEND
-from moorage.keystone.service.federation import CONFIG_VOLUME, project_all
-from moorage.keystone.service.seen import DEPLOYMENT, Attached, mounted
+from moorage.keystone.service.federation.projection import CONFIG_VOLUME, project_all
+from moorage.keystone.service.state import DEPLOYMENT, Attached, mounted
+from moorage.keystone.types.backend import FINALIZER
+from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.kube.client import Client
 
 TYPES = {"corp-ldap": "LDAP", "acme": "OIDC", "corp": "SAML"}

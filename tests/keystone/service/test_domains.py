@@ -11,12 +11,12 @@ from hypothesis import strategies as st
 from tests.keystone.service import given
 from tests.real.certificates import Authority
 
-from moorage.keystone.backend.authorities import readable
-from moorage.keystone.backend.materials import Materials
-from moorage.keystone.backend.types import KIND as BACKEND
+from moorage.keystone.backend.ca_bundles import readable
+from moorage.keystone.backend.render_inputs import Materials
 from moorage.keystone.service.domains import AUTHORITIES, BUDGET, project_all
 from moorage.keystone.service.network import ldap_ports
-from moorage.keystone.service.seen import Attached
+from moorage.keystone.service.state import Attached
+from moorage.keystone.types.backend import KIND as BACKEND
 
 _BIND = {"username": b"cn=a", "password": b"p"}
 _BIG = {"ca.crt": b"x" * 250_000}

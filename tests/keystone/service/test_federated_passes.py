@@ -14,11 +14,11 @@ from tests.keystone.service import federated, given
 from tests.keystone.service.machine import Machine, again, machine, served
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.backend.types import KIND as BACKEND
-from moorage.keystone.backend.types import ROLLOVER
-from moorage.keystone.service.federation import CONFIG_VOLUME
-from moorage.keystone.service.seen import CONFIG_MAP, DEPLOYMENT, JOB, SECRET, SERVICE, mounted
-from moorage.keystone.service.types import KIND
+from moorage.keystone.service.federation.projection import CONFIG_VOLUME
+from moorage.keystone.service.state import CONFIG_MAP, DEPLOYMENT, JOB, SECRET, SERVICE, mounted
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.backend import ROLLOVER
+from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client
 from moorage.kube.resources import EVENTS
 

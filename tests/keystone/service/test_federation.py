@@ -19,7 +19,7 @@ from lxml import etree
 from tests.keystone.folders import CASES, compare
 from tests.real.certificates import Authority
 
-from moorage.keystone.backend.federation import (
+from moorage.keystone.backend.federation.sidecar import (
     REDIRECT_PATH,
     auth_path,
     base_of,
@@ -28,16 +28,16 @@ from moorage.keystone.backend.federation import (
     spellings,
     websso_path,
 )
-from moorage.keystone.backend.materials import Document, Fault, Materials
 from moorage.keystone.backend.precedence import precedence
-from moorage.keystone.backend.types import KIND
+from moorage.keystone.backend.render_inputs import Document, Fault, Materials
 from moorage.keystone.key_pair import Pair, make_pair
 from moorage.keystone.service.conf import FederationFacts, trusted_dashboard
 from moorage.keystone.service.domains import BUDGET
 from moorage.keystone.service.domains import project_all as domains_of
-from moorage.keystone.service.federation import Federation, Ground, project_all
-from moorage.keystone.service.seen import Attached
-from moorage.keystone.service.sp_metadata import sp_metadata
+from moorage.keystone.service.federation.projection import Federation, Ground, project_all
+from moorage.keystone.service.federation.sp_metadata import sp_metadata
+from moorage.keystone.service.state import Attached
+from moorage.keystone.types.backend import KIND
 
 BASE = "https://ks.example.org"
 AUTHORITIES = {name: Authority(name).pem for name in "ab"}

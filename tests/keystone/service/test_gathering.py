@@ -12,9 +12,9 @@ from tests.keystone.service import given
 from tests.keystone.service.machine import Machine, machine, served
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.backend.types import KIND as BACKEND
-from moorage.keystone.service.gathering import CLOSING, GATHER, LOOK, YOUNG, pause
-from moorage.keystone.service.seen import DEPLOYMENT
+from moorage.keystone.service.rollout_batching import CLOSING, GATHER, LOOK, YOUNG, pause
+from moorage.keystone.service.state import DEPLOYMENT
+from moorage.keystone.types.backend import KIND as BACKEND
 
 
 @pytest.fixture

@@ -9,7 +9,7 @@ from hypothesis import given as for_all
 from hypothesis import strategies as st
 from tests.keystone.service import given
 
-from moorage.keystone.service import keys
+from moorage.keystone.service.keys import repository as keys
 
 _sizes = st.integers(min_value=2, max_value=9)
 _most = st.integers(min_value=3, max_value=9)

@@ -12,7 +12,7 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.service.decide import decide
 from moorage.keystone.service.network import Serving, network_policy
 from moorage.keystone.service.plan import Ensure, Plan
-from moorage.keystone.service.seen import NETWORK_POLICY, Seen
+from moorage.keystone.service.state import NETWORK_POLICY, KeystoneState
 
 POLICY = {"ingress": [{"podSelector": {}}]}
 OIDC = {"name": "acme", "type": "OIDC", "issuer": "https://idp.acme.test:8443/a"}
@@ -32,7 +32,7 @@ def egress(policy: JsonObject) -> list[int]:
     return [port["port"] for port in policy["spec"]["egress"][1]["ports"]]
 
 
-def applied(seen: Seen) -> JsonObject:
+def applied(seen: KeystoneState) -> JsonObject:
     """The policy that the pass applies before it touches the Deployment."""
     seen = replace(seen, done=seen.done - {"NetworkPolicy"})
     while isinstance(plan := decide(seen), Plan):

@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 from tests.keystone.service import federated, given
 
-from moorage.cli.projected import concealed
+from moorage.app.projected import concealed
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.types import KIND as BACKEND
 from moorage.keystone.offline import Rendered, render
-from moorage.keystone.service.types import KIND
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.service import KIND
 
 SPEC: JsonObject = {
     "federation": federated.FEDERATION,

@@ -14,9 +14,9 @@ from tests.keystone.service import given
 from tests.keystone.service.machine import Machine, again, machine, served
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.backend.types import KIND as BACKEND
-from moorage.keystone.service import keys, pods
-from moorage.keystone.service.seen import (
+from moorage.keystone.service import pods
+from moorage.keystone.service.keys import repository
+from moorage.keystone.service.state import (
     CONFIG_MAP,
     DEPLOYMENT,
     JOB,
@@ -27,7 +27,8 @@ from moorage.keystone.service.seen import (
     SERVICE,
     mounted,
 )
-from moorage.keystone.service.types import KIND
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import EVENTS, NAMESPACES
@@ -53,7 +54,7 @@ async def attach(m: Machine, **short: object) -> None:
 
 
 async def secret_data(m: Machine, name: str) -> dict[str, str]:
-    return keys.keys_of(await m.client.get(SECRET, Key(m.namespace, name)))
+    return repository.keys_of(await m.client.get(SECRET, Key(m.namespace, name)))
 
 
 async def domains_secret(m: Machine) -> str | None:
@@ -243,7 +244,7 @@ async def test_fernet_keys_rotate_by_schedule_without_a_roll(m: Machine) -> None
     await m.drive()
     before = await secret_data(m, "keystone-fernet-keys")
     template = (await m.client.get(DEPLOYMENT, m.key))["spec"]["template"]
-    old = {"annotations": {keys.ROTATED_AT: "2026-01-01T00:00:00Z"}}
+    old = {"annotations": {repository.ROTATED_AT: "2026-01-01T00:00:00Z"}}
     await m.client.patch(SECRET, Key(m.namespace, "keystone-fernet-keys"), {"metadata": old})
     await m.drive()
     after = await secret_data(m, "keystone-fernet-keys")
@@ -260,7 +261,7 @@ async def test_credential_keys_rotate_only_after_everything_is_encrypted_anew(m:
     """While the migration fails no key changes; once it succeeds the rotation goes through and its Job is removed."""
     await m.drive()
     before = await secret_data(m, "keystone-credential-keys")
-    old = {"annotations": {keys.ROTATED_AT: "2026-01-01T00:00:00Z"}}
+    old = {"annotations": {repository.ROTATED_AT: "2026-01-01T00:00:00Z"}}
     await m.client.patch(SECRET, Key(m.namespace, "keystone-credential-keys"), {"metadata": old})
     m.jobs_fail = True
     await m.drive()
@@ -285,7 +286,7 @@ async def test_keys_that_were_deleted_are_not_made_anew_in_silence(m: Machine, w
 @pytest.mark.parametrize("text", ["yesterday", "2026-01-01", "0001-01-01T00:00:00+10:00"])
 async def test_a_time_of_rotation_that_cannot_be_read_holds_up_nothing(m: Machine, text: str) -> None:
     await m.drive()
-    noted = {"metadata": {"annotations": {keys.ROTATED_AT: text}}}
+    noted = {"metadata": {"annotations": {repository.ROTATED_AT: text}}}
     await m.client.patch(SECRET, Key(m.namespace, "keystone-fernet-keys"), noted)
     await attach(m)
     await m.drive()
@@ -373,7 +374,7 @@ async def _rotating(client: Client) -> AsyncIterator[Machine]:
     async with machine(client, next(_NAMES)) as found:
         await found.drive()
         for name in ("fernet", "credential"):
-            old = {"annotations": {keys.ROTATED_AT: "2026-01-01T00:00:00Z"}}
+            old = {"annotations": {repository.ROTATED_AT: "2026-01-01T00:00:00Z"}}
             await client.patch(SECRET, Key(found.namespace, f"keystone-{name}-keys"), {"metadata": old})
         yield found
 

@@ -15,11 +15,12 @@ from tests.keystone.service import given
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.addresses import PORT
-from moorage.keystone.service import draining, keys, manifests, pods
+from moorage.keystone.service import draining, manifests, pods
 from moorage.keystone.service.decide import decide
+from moorage.keystone.service.keys import repository
 from moorage.keystone.service.plan import Plan
 from moorage.keystone.service.render import wanted, workload
-from moorage.keystone.service.seen import DEPLOYMENT
+from moorage.keystone.service.state import DEPLOYMENT
 
 HOST = {"database": {"host": "db.acme.test", "database": "keystone", "secretRef": {"name": "keystone-db"}}}
 
@@ -153,10 +154,10 @@ def test_a_rotated_key_does_not_change_the_template() -> None:
     live = dict(seen.live)
     secret = live["Secret", "keystone-fernet-keys"]
     live["Secret", "keystone-fernet-keys"] = given.bend(
-        secret, {"metadata": {"annotations": {keys.ROTATED_AT: given.OLD}}}
+        secret, {"metadata": {"annotations": {repository.ROTATED_AT: given.OLD}}}
     )
     rotated, _ = given.settle(replace(seen, live=live))
-    assert len(keys.keys_of(rotated.live["Secret", "keystone-fernet-keys"])) == 3
+    assert len(repository.keys_of(rotated.live["Secret", "keystone-fernet-keys"])) == 3
     assert rotated.child(DEPLOYMENT, "keystone") == before
 
 

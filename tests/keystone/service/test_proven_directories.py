@@ -11,11 +11,11 @@ from tests.keystone.service import given
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, Directory, corp
 from tests.real.keystone import PASSWORD, keystone
 
-from moorage.keystone.backend.materials import Materials
-from moorage.keystone.backend.types import KIND as BACKEND
+from moorage.keystone.backend.render_inputs import Materials
 from moorage.keystone.service.domains import project_all
 from moorage.keystone.service.pods import Mounts, api_template
-from moorage.keystone.service.seen import Attached
+from moorage.keystone.service.state import Attached
+from moorage.keystone.types.backend import KIND as BACKEND
 
 pytestmark = pytest.mark.e2e
 BIND = {"username": CORP_READER.encode(), "password": CORP_PASSWORD.encode()}

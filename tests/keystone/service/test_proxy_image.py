@@ -12,8 +12,8 @@ from tests.keystone.service.machine import Machine, machine, served
 from tests.keystone.service.test_federated_passes import SPEC, backends, deployment, files
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.backend.types import KIND as BACKEND
-from moorage.keystone.service.types import KIND
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.service import KIND
 
 
 @pytest.fixture

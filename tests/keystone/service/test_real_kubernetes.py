@@ -12,10 +12,10 @@ from tests.keystone.service.test_federated_passes import THREE, affinity, annota
 from tests.real.kubernetes import kubernetes
 
 from moorage.core.meta import Key
-from moorage.keystone.backend.types import KIND as BACKEND
-from moorage.keystone.service import keys
-from moorage.keystone.service.seen import SECRET
-from moorage.keystone.service.types import KIND
+from moorage.keystone.service.keys import repository
+from moorage.keystone.service.state import SECRET
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import CRDS
@@ -42,7 +42,7 @@ async def _life(m: Machine) -> None:
     assert (await m.conditions())["Ready"] == ("True", "AllReady")
     assert await _writes(m) == 0
     for name in ("fernet", "credential"):
-        old = {"annotations": {keys.ROTATED_AT: given.OLD}}
+        old = {"annotations": {repository.ROTATED_AT: given.OLD}}
         await m.client.patch(SECRET, Key(m.namespace, f"keystone-{name}-keys"), {"metadata": old})
     await m.drive()
     assert (await m.state())["credential"] == ["0", "1", "2"]

@@ -24,8 +24,8 @@ from tests.real.gateway import gateway
 from tests.real.ports import free_address, free_port
 from yarl import URL
 
-from moorage.keystone.backend.federation import spellings
-from moorage.keystone.service.federation import Federation, Ground, project_all
+from moorage.keystone.backend.federation.sidecar import spellings
+from moorage.keystone.service.federation.projection import Federation, Ground, project_all
 
 GATEWAY, SIDECAR = "127.0.55.40", free_address(5050)
 DASHBOARD = "https://dash.example.test/auth/websso/"

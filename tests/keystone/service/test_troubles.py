@@ -13,11 +13,11 @@ from tests.keystone.service import given
 from tests.keystone.service.machine import StubApi, ToStub
 
 from moorage.core.meta import JsonObject
+from moorage.http.sessions import Sessions
 from moorage.keystone.service import database_check, jobs, manifests
 from moorage.keystone.service.observe import ABSENT, probe
 from moorage.keystone.service.plan import Probe
-from moorage.keystone.service.troubles import API, troubles
-from moorage.net.sessions import Sessions
+from moorage.keystone.service.pod_failures import API, troubles
 
 ENDED = {
     "terminated": {"exitCode": 1, "message": "Traceback\n  of many lines\nAccess denied for 'keystone', not hunter2\n"}

@@ -15,8 +15,8 @@ from tests.fakes.pocketid import API_KEY, Fake, running, serving
 from tests.fakes.pocketid.probes import authorize, code_flow, log_in, machine_token
 
 from moorage.core.secret import SecretText
-from moorage.net.calls import Calls
-from moorage.pocketid.rest import (
+from moorage.http.client import Calls
+from moorage.pocketid.rest.client import (
     Access,
     LogoRefused,
     Permission,

@@ -30,12 +30,12 @@ from moorage.kube.errors import AlreadyExists, NotFound
 from moorage.kube.resources import CRDS, DEPLOYMENTS, NAMESPACES, PVCS, SECRETS, SERVICES, STATEFUL_SETS
 from moorage.node.network.addresses import SERVICES as BLOCKS
 from moorage.node.network.addresses import claim
-from moorage.pocketid.instance.room import ROOM
-from moorage.pocketid.instance.types import KIND, PORT
+from moorage.pocketid.instance.controller import CONTROLLER
+from moorage.pocketid.types.instance import KIND, PORT
+from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
-from moorage.runtime.room import Event
-from moorage.runtime.walk import Walk
-from moorage.runtime.world import World
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event
 
 NAME = "id"
 KEY = "a-key-of-more-than-sixteen"
@@ -79,17 +79,19 @@ class Scene:
         return Key(self.namespace, NAME)
 
     @contextlib.asynccontextmanager
-    async def world(self, fence: Fence | None = None) -> AsyncIterator[World]:
+    async def world(self, fence: Fence | None = None) -> AsyncIterator[ReconcileContext]:
         """What a process that just started sees."""
         guard = fence or Fence()
-        async with cached_world(self.operator or self.client, [ROOM], guard, resolver=ToFake(self.address)) as world:
+        async with cached_world(
+            self.operator or self.client, [CONTROLLER], guard, resolver=ToFake(self.address)
+        ) as world:
             yield world
 
     async def drive(self, fence: Fence | None = None) -> Outcome:
         """Passes of a fresh process and the kubelet's work in turn, until neither changes anything."""
         async with self.world(fence) as world:
             for _ in range(12):
-                outcome = await passes(ROOM, world, self.key, told=self.told)
+                outcome = await passes(CONTROLLER, world, self.key, told=self.told)
                 if not await self.kubelet(world):
                     return outcome
         raise AssertionError("no end")
@@ -97,7 +99,7 @@ class Scene:
     async def attempt(self) -> Outcome:
         """One pass of a fresh process: a write that is refused is tried again by the next."""
         async with self.world() as world:
-            return await Walk(ROOM, world, lambda _ref, event: self.told.append(event))(self.key)
+            return await Reconciler(CONTROLLER, world, lambda _ref, event: self.told.append(event))(self.key)
 
     async def writes(self) -> int:
         """Writes of a fresh process on a world that stands."""
@@ -107,7 +109,7 @@ class Scene:
 
     # --- the kubelet's part
 
-    async def kubelet(self, world: World) -> bool:
+    async def kubelet(self, world: ReconcileContext) -> bool:
         """The pod runs the newest template, with the variables of its Secrets; whether anything was left to do."""
         moved = await self._bind(world)
         for rt in (DEPLOYMENTS, STATEFUL_SETS):
@@ -118,7 +120,7 @@ class Scene:
                     moved = True
         return moved
 
-    async def _bind(self, world: World) -> bool:
+    async def _bind(self, world: ReconcileContext) -> bool:
         """Claims get their volume, as a provisioner and the controller see to it."""
         unbound = [item for item in await self._all(PVCS) if (item.get("status") or {}).get("phase") != "Bound"]
         for item in unbound:
@@ -153,7 +155,7 @@ class Scene:
             return self.address
         return (await self.secret_data(ref["name"]))[ref["key"]]
 
-    async def _ran(self, world: World, rt: ResourceType, workload: JsonObject) -> None:
+    async def _ran(self, world: ReconcileContext, rt: ResourceType, workload: JsonObject) -> None:
         names = ("replicas", "updatedReplicas", "readyReplicas", "availableReplicas")
         status = {"observedGeneration": workload["metadata"]["generation"], **dict.fromkeys(names, 1)}
         answer = await self.client.patch(rt, self.key, {"status": status}, subresource="status")
@@ -198,7 +200,7 @@ class Scene:
         uid = (await self.stored())["metadata"]["uid"]
         await self.client.delete(KIND.resource, self.key)
         async with self.world() as world:
-            await passes(ROOM, world, self.key, told=self.told)
+            await passes(CONTROLLER, world, self.key, told=self.told)
         for rt in (SECRETS, PVCS, SERVICES, DEPLOYMENTS):
             async with asyncio.timeout(60):
                 while [item for item in await self._all(rt) if _follows(item, uid)]:  # noqa: ASYNC110

@@ -13,11 +13,11 @@ from tests.keystone.folders import CASES
 from tests.pocketid.test_admission import complete
 
 from moorage.core.secret import SecretText
-from moorage.pocketid.instance import pods, render
 from moorage.pocketid.instance.admission import ADMISSION
-from moorage.pocketid.instance.environment import env, references, secrets, variables
-from moorage.pocketid.instance.types import KIND, PocketIDInstance
-from moorage.pocketid.instance.types_deployment import Env
+from moorage.pocketid.instance.workload import pods, render
+from moorage.pocketid.instance.workload.environment import env, references, secrets, variables
+from moorage.pocketid.types.instance import KIND, PocketIDInstance
+from moorage.pocketid.types.instance_deployment import Env
 
 ENCRYPTION, API = SecretText("the-encryption-key-of-the-case"), SecretText("the-api-key-of-the-case")
 SECRET = ("the-encryption-key", "the-api-key", "of-the-database", "of-a-secret")

@@ -20,15 +20,15 @@ from tests.pocketid.test_admission import complete
 
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.secret import SecretText
-from moorage.pocketid.instance import pods, render
 from moorage.pocketid.instance.admission import ADMISSION
 from moorage.pocketid.instance.decide import decide
-from moorage.pocketid.instance.environment import secrets
 from moorage.pocketid.instance.plan import Ensure, MakeApiKey, MakeEncryptionKey, Plan, Remove
 from moorage.pocketid.instance.report import report
-from moorage.pocketid.instance.seen import Deployed, Refusal, Seen, Trouble, Unknown
-from moorage.pocketid.instance.types import KIND, PocketIDInstance
-from moorage.pocketid.rest_version import Version
+from moorage.pocketid.instance.state import Deployed, InstanceState, Refusal, Trouble, Unknown
+from moorage.pocketid.instance.workload import pods, render
+from moorage.pocketid.instance.workload.environment import secrets
+from moorage.pocketid.rest.version import Version
+from moorage.pocketid.types.instance import KIND, PocketIDInstance
 
 KEY, API = "the-encryption-key-of-the-case", "the-api-key-of-the-case-of-length"
 SPEC = {"encryptionKey": {"value": KEY}, "image": "pocket-id:v2.14.0", "appUrl": "https://id.example.org"}
@@ -45,7 +45,7 @@ def instance(case: dict[str, Any]) -> PocketIDInstance:
     return KIND.parse({**complete(ADMISSION, body), "status": case.get("status", {})})
 
 
-def snapshot(case: dict[str, Any]) -> Seen:
+def snapshot(case: dict[str, Any]) -> InstanceState:
     """The world of a case."""
     found = instance(case)
     brought = case.get("sources", {})
@@ -68,7 +68,9 @@ def snapshot(case: dict[str, Any]) -> Seen:
         if name not in case.get("without", ()):
             live[item["kind"], item["metadata"]["name"]] = item
     here = Deployed(found.spec.image or "", live, sources, case.get("trouble", ""))
-    return Seen(found, render.address(found), "", _look(case.get("look", "2.14.0")), 120.0, NOW, _refused(here, case))
+    return InstanceState(
+        found, render.address(found), "", _look(case.get("look", "2.14.0")), 120.0, NOW, _refused(here, case)
+    )
 
 
 def _encoded(text: str) -> str:
@@ -94,7 +96,7 @@ def _refused(here: Deployed, case: dict[str, Any]) -> Deployed:
     return replace(here, refusal=Refusal(*refusal)) if refusal else here
 
 
-def settle(seen: Seen) -> tuple[Seen, Plan | Outcome]:
+def settle(seen: InstanceState) -> tuple[InstanceState, Plan | Outcome]:
     """The first answer that would change something: what is as wanted already is passed over, as the API server would be asked nothing."""
     for _ in range(20):
         answer = decide(seen)
@@ -109,7 +111,7 @@ def settle(seen: Seen) -> tuple[Seen, Plan | Outcome]:
     raise AssertionError("no end")
 
 
-def told(seen: Seen, answer: Plan | Outcome) -> dict[str, Any]:
+def told(seen: InstanceState, answer: Plan | Outcome) -> dict[str, Any]:
     """What a person would read of it."""
     match answer:
         case MakeEncryptionKey(key):

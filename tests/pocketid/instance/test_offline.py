@@ -10,7 +10,7 @@ from tests.pocketid.test_admission import complete
 from moorage.core.meta import JsonObject
 from moorage.pocketid import offline
 from moorage.pocketid.instance.admission import ADMISSION
-from moorage.pocketid.instance.types import KIND
+from moorage.pocketid.types.instance import KIND
 
 NOW = datetime(2026, 11, 30, 12, tzinfo=UTC)
 SMALL: JsonObject = {"encryptionKey": {"generate": True}, "appUrl": "https://id.example.org"}

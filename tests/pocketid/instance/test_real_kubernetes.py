@@ -12,14 +12,14 @@ from tests.keystone.folders import CASES
 from tests.keystone.service.machine import established
 from tests.real.kubernetes import kubernetes
 
-from moorage.cli.systems import KINDS, RULES
+from moorage.app.systems import KINDS, RULES
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.core.outcome import Done, Failed
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, CRDS, PVCS, SECRETS, STATEFUL_SETS
-from moorage.pocketid.instance.observe_deployed import HTTP_ROUTES
-from moorage.pocketid.instance.types import KIND
+from moorage.pocketid.instance.workload.observe import HTTP_ROUTES
+from moorage.pocketid.types.instance import KIND
 from moorage.runtime.install import rbac
 
 from .scene import NAME, Scene, scene

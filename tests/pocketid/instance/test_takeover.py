@@ -11,10 +11,10 @@ from tests.pocketid.test_admission import complete
 from moorage.core.meta import JsonObject, owner_reference, ref_of
 from moorage.kube.resources import DEPLOYMENTS, PVCS
 from moorage.pocketid.instance.admission import ADMISSION
-from moorage.pocketid.instance.children import selector
-from moorage.pocketid.instance.room import ROOM
-from moorage.pocketid.instance.types import FINALIZER, KIND
-from moorage.runtime.walk import Walk
+from moorage.pocketid.instance.controller import CONTROLLER
+from moorage.pocketid.instance.workload.children import selector
+from moorage.pocketid.types.instance import FINALIZER, KIND
+from moorage.runtime.reconciler import Reconciler
 from moorage.schema.review import Review, Verdict
 
 from .scene import IMAGE, KEY, NAME, SPEC, Scene
@@ -118,7 +118,7 @@ async def test_the_claim_of_an_unparseable_instance_is_retained(here: Scene) -> 
     await here.client.patch(KIND.resource, here.key, {"metadata": {"finalizers": [FINALIZER]}})
     async with here.world() as world:
         world.cache.get(KIND.resource, here.key)["spec"]["trustedProxies"] = {"enabled": True}
-        await Walk(ROOM, world)(here.key)
+        await Reconciler(CONTROLLER, world)(here.key)
     assert (await here.ready())[0] == "False/InvalidStoredObject"
     assert not (await here.get(PVCS, CLAIM))["metadata"].get("ownerReferences")
 

@@ -11,7 +11,7 @@ from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed, Stalled, Waiting
 from moorage.kube.client import PatchType
 from moorage.kube.resources import DEPLOYMENTS, NAMESPACES, PODS, PVCS, SECRETS, SERVICES
-from moorage.pocketid.instance.types import KEY_HASH, KIND, SETTINGS_HASH
+from moorage.pocketid.types.instance import KEY_HASH, KIND, SETTINGS_HASH
 
 from .scene import KEY, NAME, Scene
 

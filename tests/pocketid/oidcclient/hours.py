@@ -12,13 +12,13 @@ from collections.abc import AsyncIterator, Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from moorage.pocketid.instance.room import ROOM as INSTANCE_ROOM
-from moorage.pocketid.oidcclient.room import ROOM
+from moorage.pocketid.instance.controller import CONTROLLER as INSTANCE_ROOM
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.runtime.context import ReconcileContext
 from moorage.runtime.controller import Controller
 from moorage.runtime.metrics import Metrics
 from moorage.runtime.queue import Queue
-from moorage.runtime.room import Room
-from moorage.runtime.world import World
+from moorage.runtime.spec import ControllerSpec
 
 from .scene import Scene, fresh
 
@@ -40,12 +40,12 @@ class Hours:
     """Virtual seconds since the start."""
 
     here: Scene
-    world: World
+    world: ReconcileContext
     controllers: list[Controller] = field(default_factory=list)
     passed: float = 0.0
     _timers: list[Timer] = field(default_factory=list)
 
-    def add(self, room: Room[Any, Any], metrics: Metrics) -> None:
+    def add(self, room: ControllerSpec[Any, Any], metrics: Metrics) -> None:
         """A controller of that room, on this clock."""
         made = Controller(room, self.world, metrics, tell=lambda _ref, event: self.here.told.append(event))
         made.queue = Queue(backoff=made.pace.backoff, clock=lambda: self.passed, later=self._later, chance=lambda: 0.0)
@@ -105,7 +105,9 @@ class Hours:
 
 
 @contextlib.asynccontextmanager
-async def running(here: Scene, rooms: Sequence[Room[Any, Any]] = (INSTANCE_ROOM, ROOM)) -> AsyncIterator[Hours]:
+async def running(
+    here: Scene, rooms: Sequence[ControllerSpec[Any, Any]] = (INSTANCE_ROOM, CONTROLLER)
+) -> AsyncIterator[Hours]:
     """An operator at work for the time of a `with`."""
     async with here.world() as world:
         hours, metrics = Hours(here, world), Metrics()

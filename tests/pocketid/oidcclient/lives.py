@@ -15,7 +15,7 @@ from typing import Any
 from tests.fakes.pocketid import Fake
 from tests.fakes.pocketid.model import Client
 
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.types.oidcclient import KIND
 
 from .scene import KEY, SECRET, Scene, scene
 from .test_adoption import SETTINGS

@@ -22,8 +22,8 @@ from tests.fakes.pocketid.model import Client, User
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.oidcclient import KIND
 
 if TYPE_CHECKING:
     from .scene import Scene
@@ -49,11 +49,11 @@ async def come_to_rest(here: Scene) -> None:
     keys = [key_of(obj) for obj in (await here.client.list(KIND.resource)).items]
     async with here.world() as world:
         for key in keys:
-            await passes(ROOM, world, key)
+            await passes(CONTROLLER, world, key)
         here.fake.journal.clear()
         before = world.client.writes
         for key in keys:
-            await passes(ROOM, world, key, most=1)
+            await passes(CONTROLLER, world, key, most=1)
         written = here.writes(), world.client.writes - before
         assert written == ([], 0), f"a second pass writes: {written}"
 

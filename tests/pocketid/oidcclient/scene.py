@@ -27,15 +27,15 @@ from moorage.core.outcome import Outcome
 from moorage.kube.client import Client
 from moorage.kube.errors import AlreadyExists, NotFound
 from moorage.kube.resources import CRDS, NAMESPACES, SECRETS
-from moorage.pocketid.api.types import KIND as API
-from moorage.pocketid.instance.room import ROOM as INSTANCE_ROOM
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
-from moorage.pocketid.usergroup.types import KIND as USER_GROUP
-from moorage.runtime.room import Event
-from moorage.runtime.walk import Walk
-from moorage.runtime.world import World
+from moorage.pocketid.instance.controller import CONTROLLER as INSTANCE_ROOM
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.api import KIND as API
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
+from moorage.pocketid.types.usergroup import KIND as USER_GROUP
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event
 
 NAMESPACE = "apps"
 KEY = Key(NAMESPACE, "wiki")
@@ -78,21 +78,21 @@ class Scene:
     # --- the operator's part
 
     @contextlib.asynccontextmanager
-    async def world(self, fence: Any = None) -> AsyncIterator[World]:
+    async def world(self, fence: Any = None) -> AsyncIterator[ReconcileContext]:
         """What a process that just started sees."""
-        async with cached_world(self.client, [INSTANCE_ROOM, ROOM], fence or (lambda: None)) as world:
+        async with cached_world(self.client, [INSTANCE_ROOM, CONTROLLER], fence or (lambda: None)) as world:
             world.clock = self.now
             yield world
 
     async def settle(self, key: Key = KEY) -> Outcome:
         """What a process that just started makes of the client."""
         async with self.world() as world:
-            return await passes(ROOM, world, key, told=self.told)
+            return await passes(CONTROLLER, world, key, told=self.told)
 
     async def once(self, key: Key = KEY) -> Outcome:
         """One pass of a process that just started."""
         async with self.world() as world:
-            return await Walk(ROOM, world, lambda _ref, event: self.told.append(event))(key)
+            return await Reconciler(CONTROLLER, world, lambda _ref, event: self.told.append(event))(key)
 
     async def dies(self, fence: Fence, key: Key = KEY) -> None:
         """A process that just started works on the client until nothing is left to do, or dies where the fence says."""
@@ -102,7 +102,7 @@ class Scene:
         async def life() -> None:
             async with self.world(fence) as world:
                 await fresh(self, world)
-                await passes(ROOM, world, key, told=self.told)
+                await passes(CONTROLLER, world, key, told=self.told)
 
         lives, dies = asyncio.ensure_future(life()), asyncio.ensure_future(fence.killed.wait())
         await asyncio.wait({lives, dies}, return_when=asyncio.FIRST_COMPLETED)
@@ -301,7 +301,7 @@ async def until(check: Callable[[], Any]) -> None:
             await asyncio.sleep(0.005)
 
 
-async def fresh(here: Scene, world: World) -> None:
+async def fresh(here: Scene, world: ReconcileContext) -> None:
     """Wait until the cache holds what the server holds."""
     for rt in (*(kind.resource for kind in KINDS), SECRETS):
         listing = await here.client.list(rt)

@@ -11,10 +11,20 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 
 from moorage.core.secret import SecretText
-from moorage.pocketid.oidcclient.secret_snapshot import Mode, Secrets
-from moorage.pocketid.oidcclient.secret_steps import step
-from moorage.pocketid.oidcclient.secrets import Delete, Discard, Impossible, Made, Mint, Push, Store, Trigger, newest
-from moorage.pocketid.rest_types import ClientSecret, MadeSecret
+from moorage.pocketid.oidcclient.credentials.secrets import (
+    Delete,
+    Discard,
+    Impossible,
+    Made,
+    Mint,
+    Push,
+    Store,
+    Trigger,
+    newest,
+)
+from moorage.pocketid.oidcclient.credentials.state import Mode, Secrets
+from moorage.pocketid.oidcclient.credentials.steps import step
+from moorage.pocketid.rest.models import ClientSecret, MadeSecret
 
 NOW = datetime(2026, 3, 1, 12, tzinfo=UTC)
 CAP = 20

@@ -14,9 +14,9 @@ from moorage.core.meta import Key
 from moorage.core.outcome import Done
 from moorage.kube.errors import ApiError
 from moorage.kube.resources import CRDS
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
 
 from .scene import KEY, NAMESPACE, Scene, fresh
 
@@ -71,12 +71,12 @@ async def test_a_client_that_was_made_by_hand_a_moment_ago_is_adopted(here: Scen
     here.later(seconds=-5)
     await here.make("first")
     async with here.world() as world:
-        await passes(ROOM, world, Key(NAMESPACE, "first"))
+        await passes(CONTROLLER, world, Key(NAMESPACE, "first"))
         here.later(seconds=5)
         there(here, "hand-made")
         await here.make()
         await fresh(here, world)
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
     assert (await here.status())["clientID"] == "hand-made"
 
 

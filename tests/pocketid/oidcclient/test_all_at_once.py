@@ -19,21 +19,21 @@ from tests.fakes.pocketid import Fake, serving
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import NAMESPACES, SECRETS
-from moorage.pocketid.instance.room import ROOM as INSTANCE_ROOM
-from moorage.pocketid.instance.types import KEY_FINALIZER
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
-from moorage.pocketid.references import LEAVE
-from moorage.pocketid.usergroup.room import ROOM as GROUP_ROOM
-from moorage.pocketid.usergroup.types import KIND as USER_GROUP
+from moorage.pocketid.instance.controller import CONTROLLER as INSTANCE_ROOM
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.instance import KEY_FINALIZER
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
+from moorage.pocketid.types.references import LEAVE
+from moorage.pocketid.types.usergroup import KIND as USER_GROUP
+from moorage.pocketid.usergroup.controller import CONTROLLER as GROUP_ROOM
 
 from .hours import running
 from .scene import INSTANCE_KEY, KEY, NAMESPACE, Scene, fresh, resource, scene
 
 API_KEY = Key(NAMESPACE, "pocketid-key")
 STAFF = Key(NAMESPACE, "staff")
-ORDER = ((INSTANCE_ROOM, INSTANCE_KEY), (GROUP_ROOM, STAFF), (ROOM, KEY))
+ORDER = ((INSTANCE_ROOM, INSTANCE_KEY), (GROUP_ROOM, STAFF), (CONTROLLER, KEY))
 FOLDER = ((SECRETS, API_KEY), (INSTANCE.resource, INSTANCE_KEY), (USER_GROUP.resource, STAFF), (KIND.resource, KEY))
 """In the order in which kubectl deletes a folder."""
 
@@ -130,7 +130,7 @@ async def test_every_crash_point_heals(tmp_path: Path, deleted: Any) -> None:
 
 async def test_running_controllers_wake_each_other_to_the_end(here: Scene) -> None:
     """Nothing waits for a resync."""
-    async with running(here, (INSTANCE_ROOM, ROOM)) as hours:
+    async with running(here, (INSTANCE_ROOM, CONTROLLER)) as hours:
         await here.make()
         await hours.run(5)
         assert len(here.fake.store.clients) == 1

@@ -9,8 +9,8 @@ from tests.crashpoints import Fence
 from tests.fakes.pocketid.model import Provider
 
 from moorage.core.meta import Key
-from moorage.pocketid.oidcclient.types import KIND
-from moorage.pocketid.usergroup.types import KIND as USER_GROUP
+from moorage.pocketid.types.oidcclient import KIND
+from moorage.pocketid.types.usergroup import KIND as USER_GROUP
 
 from .hours import Hours, running
 from .scene import NAMESPACE, Scene

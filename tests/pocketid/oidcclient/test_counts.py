@@ -13,9 +13,9 @@ import pytest
 from tests.crashpoints import passes
 
 from moorage.core.meta import Key
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
-from moorage.runtime.walk import Walk
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.oidcclient import KIND
+from moorage.runtime.reconciler import Reconciler
 
 from .hours import running
 from .scene import NAMESPACE, Scene, fresh
@@ -68,7 +68,7 @@ async def test_a_first_convergence_asks_three_requests_and_one_per_feature(here:
     await here.make(**spec)
     async with here.world() as world:
         here.client.calls.clear()
-        await Walk(ROOM, world)(Key(NAMESPACE, "wiki"))
+        await Reconciler(CONTROLLER, world)(Key(NAMESPACE, "wiki"))
         assert (await here.ready())[0] == "True/Reconciled"
         assert len(own(here)) <= 3 + extra, own(here)
         stored = {} if name == "no stored secret" else {("POST", "secrets"): 1}
@@ -83,7 +83,7 @@ async def test_a_declared_id_whose_first_secret_alone_is_stored_takes_one_status
     await here.make(clientID="wiki-app", secret={"storeClientSecret": False})
     async with here.world() as world:
         here.client.calls.clear()
-        await passes(ROOM, world, Key(NAMESPACE, "wiki"))
+        await passes(CONTROLLER, world, Key(NAMESPACE, "wiki"))
         assert (await here.ready())[0] == "True/Reconciled"
         assert kubernetes_writes(here)["PATCH", "pocketidoidcclients/status"] == 2
 
@@ -110,10 +110,10 @@ async def test_a_pass_over_what_is_as_declared_asks_for_what_no_list_shows(here:
     await here.make(**spec)
     await here.settle()
     async with here.world() as world:
-        await passes(ROOM, world, Key(NAMESPACE, "wiki"))
+        await passes(CONTROLLER, world, Key(NAMESPACE, "wiki"))
         here.fake.journal.clear()
         here.client.calls.clear()
-        await passes(ROOM, world, Key(NAMESPACE, "wiki"))
+        await passes(CONTROLLER, world, Key(NAMESPACE, "wiki"))
         aside = sum(field in spec for field in ("allowedUserGroups", "scim", "apiAccess"))
         assert len(here.fake.journal.lines()) == aside
         assert kubernetes_writes(here) == {}
@@ -146,12 +146,12 @@ async def test_an_edit_is_one_write_and_its_readback(here: Scene) -> None:
     await here.make()
     await here.settle()
     async with here.world() as world:
-        await passes(ROOM, world, Key(NAMESPACE, "wiki"))
+        await passes(CONTROLLER, world, Key(NAMESPACE, "wiki"))
         here.fake.journal.clear()
         here.client.calls.clear()
         await here.edit(description="new", skipConsent=True, accessTokenDurationMinutes=5)
         await fresh(here, world)
-        await passes(ROOM, world, Key(NAMESPACE, "wiki"))
+        await passes(CONTROLLER, world, Key(NAMESPACE, "wiki"))
         id = here.server().id
         assert here.writes() == [f"PUT oidc/clients/{id}"]
         assert len([line for line in own(here) if line == f"GET /api/oidc/clients/{id}"]) == 2
@@ -166,7 +166,7 @@ async def test_a_rotation_is_mint_store_retire(here: Scene) -> None:
     async with here.world() as world:
         here.fake.journal.clear()
         here.client.calls.clear()
-        await passes(ROOM, world, Key(NAMESPACE, "wiki"))
+        await passes(CONTROLLER, world, Key(NAMESPACE, "wiki"))
         assert [line.split()[0] for line in here.writes()] == ["POST", "DELETE"]
         assert kubernetes_writes(here) == {
             ("PUT", "secrets"): 1,
@@ -180,9 +180,9 @@ async def test_a_deletion_is_one_request(here: Scene) -> None:
     await here.make()
     await here.settle()
     here.fake.journal.clear()
-    await here.client.delete(ROOM.kind.resource, Key(NAMESPACE, "wiki"))
+    await here.client.delete(CONTROLLER.kind.resource, Key(NAMESPACE, "wiki"))
     async with here.world() as world:
         here.client.calls.clear()
-        await passes(ROOM, world, Key(NAMESPACE, "wiki"))
+        await passes(CONTROLLER, world, Key(NAMESPACE, "wiki"))
         assert [line.split()[0] for line in here.fake.journal.lines()] == ["DELETE"]
         assert sum(kubernetes_writes(here).values()) <= 2

@@ -14,8 +14,8 @@ from tests.fakes.pocketid import Fake, serving
 from tests.fakes.pocketid.model import Api, Group, Permission
 
 from moorage.core.meta import Key
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.room import ROOM
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.instance import KIND as INSTANCE
 
 from . import lives
 from .lives import Step, anew_by, at_the_server, everything, locked_out_never, settled, state
@@ -43,7 +43,7 @@ async def drive(here: Scene, fence: Fence) -> None:
         return
     async with here.world(fence) as world:
         await fresh(here, world)
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
 
 
 # --- from one server to another
@@ -65,7 +65,7 @@ async def test_every_crash_point_of_a_move_heals(tmp_path: Path) -> None:
         here, _ = env
         async with here.world(fence) as world:
             await fresh(here, world)
-            await passes(ROOM, world, KEY)
+            await passes(CONTROLLER, world, KEY)
 
     async def both(env: tuple[Scene, Fake]) -> Any:
         here, new = env

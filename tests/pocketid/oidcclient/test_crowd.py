@@ -10,10 +10,10 @@ from tests.crashpoints import passes
 
 from moorage.core.meta import Key
 from moorage.kube.resources import SECRETS
-from moorage.pocketid import rest_rows
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.rest import rows
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
 
 from .scene import CALLBACK, INSTANCE_KEY, KEY, Scene, scene
 from .test_adoption import there
@@ -33,7 +33,7 @@ async def crowded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncItera
             await made.settle(key)
         await made.make()
         await made.settle()
-        monkeypatch.setattr(rest_rows, "WEIGHT_LIMIT", 64 << 10)
+        monkeypatch.setattr(rows, "WEIGHT_LIMIT", 64 << 10)
         made.fake.journal.clear()
         yield made
 
@@ -41,7 +41,7 @@ async def crowded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncItera
 async def test_clients_of_others_go_on_with_the_list_alone(crowded: Scene) -> None:
     here = crowded
     async with here.world() as world:
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
     assert [item.path for item in here.fake.journal.entries] == ["/api/oidc/clients"]
     assert (await here.ready())[0] == "True/Reconciled"
     await here.proven()

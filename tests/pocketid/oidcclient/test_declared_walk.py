@@ -10,9 +10,9 @@ from tests.crashpoints import passes
 from moorage.core.meta import Key
 from moorage.kube.errors import Forbidden
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
-from moorage.runtime.world import World
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.oidcclient import KIND
+from moorage.runtime.context import ReconcileContext
 
 from .scene import KEY, NAMESPACE, SECRET, Scene, fresh
 
@@ -115,13 +115,13 @@ async def test_a_process_that_pushed_a_value_itself_leaves_none_of_it_beside_the
     await here.secret("source", value=OLD)
     await here.make(clientSecretRef=REF, clientSecretOverlap="24h", **spec)
     async with here.world() as world:
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
         for number in range(4):
             await here.secret("source", value=NEW)
             note = {"metadata": {"annotations": {"touched": str(number)}}}
             await here.client.patch(SECRETS, Key(NAMESPACE, "source"), note)
             await fresh(here, world)
-            await passes(ROOM, world, KEY)
+            await passes(CONTROLLER, world, KEY)
             assert len(here.server().secrets) == min(number + 2, 3)
         first = here.server().secrets[1].id
     assert (await here.status())["clientSecret"]["first"] == first
@@ -227,12 +227,12 @@ async def test_what_is_in_the_secret_works_while_it_cannot_be_written(
     await here.make()
     await here.settle()
     before = await here.proven()
-    replace = World.replace
+    replace = ReconcileContext.replace
 
     async def forbidden(*_: Any) -> Any:
         raise Forbidden(403, "Forbidden", "exceeded quota")
 
-    monkeypatch.setattr(World, "replace", forbidden)
+    monkeypatch.setattr(ReconcileContext, "replace", forbidden)
     await here.secret("source", value=NEW)
     await here.edit(clientSecretRef=REF)
     here.fake.journal.clear()
@@ -241,7 +241,7 @@ async def test_what_is_in_the_secret_works_while_it_cannot_be_written(
     assert [line.partition(" ")[0] for line in here.writes()] == ["POST"]
     assert await here.proven() == before
     assert "clientSecretSourceVersion" not in await here.status()
-    monkeypatch.setattr(World, "replace", replace)
+    monkeypatch.setattr(ReconcileContext, "replace", replace)
     await here.settle()
     assert await here.proven() == NEW
     assert await work(here, before) == [False]

@@ -7,9 +7,9 @@ from tests.crashpoints import Fence, Killed, passes
 from tests.fakes.pocketid.model import Api, Permission, Provider
 
 from moorage.core.meta import Key
-from moorage.pocketid.api.types import KIND as API
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.runtime.walk import Walk
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.api import KIND as API
+from moorage.runtime.reconciler import Reconciler
 
 from .hours import running
 from .scene import KEY, Scene, condition, fresh, resource
@@ -66,7 +66,7 @@ async def test_a_refused_url_is_tried_once_a_day_each_by_itself(here: Scene) -> 
             if hours == 12:
                 await here.edit(logo={"darkLogoUrl": y})
                 await fresh(here, world)
-            await passes(ROOM, world, KEY)
+            await passes(CONTROLLER, world, KEY)
             tried.append([item.rpartition("/")[2][0] for item in here.fake.downloads])
             here.fake.downloads.clear()
         assert tried == [["x"], ["y"], [], ["x"], [], ["y"], []]
@@ -141,9 +141,9 @@ async def test_a_server_that_fails_on_a_logo_has_not_refused_it(here: Scene) -> 
     here.fake.faults.add("status", method="PUT", path="*/oidc/clients/*")
     await here.edit(logo={"logoUrl": icon("a")})
     async with here.world() as world:
-        await Walk(ROOM, world)(KEY)
+        await Reconciler(CONTROLLER, world)(KEY)
         assert (await here.ready())[0] == "False/ReconcileError"
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
     assert (await here.status())["logoReachable"] is True
 
 
@@ -326,7 +326,7 @@ async def test_a_provider_of_a_pass_that_was_killed_goes_although_nothing_rememb
     await here.edit(scim=SCIM)
     with pytest.raises(Killed):
         async with here.world(Fence(1)) as world:
-            await passes(ROOM, world, KEY)
+            await passes(CONTROLLER, world, KEY)
     assert len(here.fake.store.providers) == 1
     assert "scimProviderID" not in await here.status()
     await here.edit(scim=None)

@@ -9,7 +9,7 @@ import pytest
 
 from moorage.core.meta import Key
 from moorage.kube.resources import CONFIG_MAPS
-from moorage.pocketid.oidcclient.types import KIND, REFRESH
+from moorage.pocketid.types.oidcclient import KIND, REFRESH
 
 from .scene import KEY, NAMESPACE, Scene
 
@@ -250,17 +250,17 @@ async def test_a_logo_that_is_refused_costs_its_side_alone(here: Scene) -> None:
 async def test_a_refused_logo_is_not_tried_again_by_the_same_process(here: Scene) -> None:
     from tests.crashpoints import passes
 
-    from moorage.pocketid.oidcclient.room import ROOM
+    from moorage.pocketid.oidcclient.controller import CONTROLLER
 
     from .scene import fresh
 
     here.fake.logos[icon("x")] = "missing"
     await here.make(logo={"logoUrl": icon("x")})
     async with here.world() as world:
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
         await here.edit(description="new")
         await fresh(here, world)
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
     assert here.fake.downloads == [icon("x")]
 
 

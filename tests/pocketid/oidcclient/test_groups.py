@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from moorage.core.meta import Key
-from moorage.pocketid.oidcclient.types import GROUP_FINALIZER, KIND
-from moorage.pocketid.usergroup.types import KIND as USER_GROUP
+from moorage.pocketid.types.oidcclient import GROUP_FINALIZER, KIND
+from moorage.pocketid.types.usergroup import KIND as USER_GROUP
 
 from .scene import NAMESPACE, Scene
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from tests.crashpoints import passes
 
-from moorage.pocketid.oidcclient.room import ROOM
+from moorage.pocketid.oidcclient.controller import CONTROLLER
 
 from . import lives
 from .lives import Step, anew_by, locked_out_never, state
@@ -48,5 +48,5 @@ async def _lives(here: Scene) -> None:
             if await here.stored() is None:
                 return
             await fresh(here, world)
-            await passes(ROOM, world, KEY)
+            await passes(CONTROLLER, world, KEY)
             await locked_out_never(here)

@@ -16,9 +16,9 @@ from tests.fakes.pocketid.model import Client
 
 from moorage.core.meta import Key
 from moorage.kube.errors import NotFound
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
 
 from .scene import KEY, NAMESPACE, SECRET, Scene, fresh, scene
 from .test_adoption import SETTINGS
@@ -394,7 +394,7 @@ async def _drive(at_sea: Sea, fence: Fence) -> None:
         return
     async with at_sea.here.world(fence) as world:
         await fresh(at_sea.here, world)
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
 
 
 async def _state(at_sea: Sea) -> Any:

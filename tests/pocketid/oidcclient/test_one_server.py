@@ -11,8 +11,8 @@ import pytest
 from tests.fakes.pocketid import Fake, serving
 
 from moorage.core.meta import JsonObject, Key
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
 
 from .proof import prove
 from .scene import INSTANCE_KEY, NAMESPACE, Scene, scene

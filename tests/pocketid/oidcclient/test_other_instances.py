@@ -11,10 +11,10 @@ from tests.fakes.pocketid import Fake, serving
 
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.resources import NAMESPACES, SECRETS
-from moorage.pocketid.api.types import KIND as API
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.types import KIND
-from moorage.pocketid.usergroup.types import KIND as USER_GROUP
+from moorage.pocketid.types.api import KIND as API
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
+from moorage.pocketid.types.usergroup import KIND as USER_GROUP
 
 from .proof import prove
 from .scene import CALLBACK, INSTANCE_KEY, KEY, NAMESPACE, Scene, condition, resource, scene

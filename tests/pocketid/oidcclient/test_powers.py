@@ -16,9 +16,9 @@ from tests.fakes.pocketid import Fake, serving
 
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
 
 from .proof import prove
 from .scene import CALLBACK, INSTANCE_KEY, Scene, scene
@@ -183,7 +183,7 @@ async def test_every_crash_point_of_a_tenants_client_heals(tmp_path: Path, spec:
 
     async def drive(here: Scene, fence: Fence) -> None:
         async with here.world(fence) as world:
-            await passes(ROOM, world, TENANT)
+            await passes(CONTROLLER, world, TENANT)
 
     async def state(here: Scene) -> Any:
         found = await here.client.get(KIND.resource, TENANT)

@@ -28,8 +28,8 @@ from tests.fakes.pocketid import Fake, serving
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.secret_facts import DRAWN_LENGTH
+from moorage.pocketid.oidcclient.credentials.facts import DRAWN_LENGTH
+from moorage.pocketid.types.instance import KIND as INSTANCE
 
 from .scene import INSTANCE_KEY, NAMESPACE, SECRET, Scene, scene
 

@@ -24,8 +24,8 @@ from moorage.core.meta import JsonObject, Key
 from moorage.core.outcome import Waiting
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
 
 from .scene import CALLBACK, INSTANCE_KEY, NAMESPACE, SECRET, Scene, scene
 from .test_other_instances import namespace, place

@@ -11,7 +11,7 @@ import pytest
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
-from moorage.pocketid.oidcclient.render import (
+from moorage.pocketid.oidcclient.credentials.render import (
     LABELS,
     ROTATED_AT,
     SCHEDULED_AT,
@@ -25,7 +25,7 @@ from moorage.pocketid.oidcclient.render import (
     render,
     stored,
 )
-from moorage.pocketid.oidcclient.types import KIND, PocketIDOIDCClient
+from moorage.pocketid.types.oidcclient import KIND, PocketIDOIDCClient
 
 VALUE = SecretText("abcd-the-stored-value")
 ORDERS, PAYMENTS = Key("n", "orders"), Key("n", "payments")

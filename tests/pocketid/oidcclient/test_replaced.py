@@ -11,7 +11,7 @@ from tests.fakes.pocketid.model import Client
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.types.oidcclient import KIND
 
 from .scene import CALLBACK, KEY, Scene
 from .test_adoption import SETTINGS, there

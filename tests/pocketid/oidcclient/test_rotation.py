@@ -11,11 +11,11 @@ from hypothesis import strategies as st
 
 from moorage.core import cron
 from moorage.core.cron import EPOCH, read
-from moorage.pocketid.oidcclient import rotation as rotations
-from moorage.pocketid.oidcclient.render import History
-from moorage.pocketid.oidcclient.rotation import Deferral, Deferred, NotDue, Rotate, Spacing, due
-from moorage.pocketid.oidcclient.secrets import Trigger
-from moorage.pocketid.oidcclient.types_secret import Rotation
+from moorage.pocketid.oidcclient.credentials import rotation as rotations
+from moorage.pocketid.oidcclient.credentials.render import History
+from moorage.pocketid.oidcclient.credentials.rotation import Deferral, Deferred, NotDue, Rotate, Spacing, due
+from moorage.pocketid.oidcclient.credentials.secrets import Trigger
+from moorage.pocketid.types.client_secret import Rotation
 
 BERLIN = ZoneInfo("Europe/Berlin")
 HOUR, SECOND = timedelta(hours=1), timedelta(seconds=1)

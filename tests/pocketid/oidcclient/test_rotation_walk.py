@@ -13,11 +13,11 @@ from tests.crashpoints import passes
 
 from moorage.core.meta import Key
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.render import ROTATED_AT, SCHEDULED_AT
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
-from moorage.runtime.walk import Walk
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.oidcclient.credentials.render import ROTATED_AT, SCHEDULED_AT
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
+from moorage.runtime.reconciler import Reconciler
 
 from .scene import INSTANCE_KEY, KEY, NAMESPACE, SECRET, Scene
 from .test_secret_walk import ready_client, rejected
@@ -99,7 +99,7 @@ async def test_a_wait_is_told_once_when_it_begins_and_not_of_a_new_secret(here: 
     here.travel(f"{here.now().year + 2}-01-01T12:00:00")
     counts, before = [], deferred("window_closed")
     async with here.world() as world:
-        walk = Walk(ROOM, world, lambda _ref, event: here.told.append(event))
+        walk = Reconciler(CONTROLLER, world, lambda _ref, event: here.told.append(event))
         for hours in (0, 3, 1):
             here.later(hours=hours)
             await walk(KEY)
@@ -326,7 +326,7 @@ async def test_on_days_on_which_clocks_change_there_is_at_most_one_rotation(
     here.later(hours=-12)
     await ready_client(here, clientSecretRotation={"enabled": True, "window": {"opens": opens, "closesAfter": "1h"}})
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         for least in (0, 1):
             before = minted(here)
             for _ in range(48):
@@ -383,7 +383,7 @@ async def test_an_overlap_as_long_as_the_interval_never_piles_up(here: Scene) ->
     async with here.world() as world:
         for _ in range(50):
             here.later(minutes=60, seconds=5)
-            await passes(ROOM, world, KEY)
+            await passes(CONTROLLER, world, KEY)
             assert len(here.server().secrets) <= 2
             assert not await rejected(here, before)
             before = await here.proven()

@@ -12,11 +12,11 @@ from tests.fakes.pocketid.model import Client
 from moorage.core.meta import Key
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CONFIG_MAPS, NAMESPACES, SECRETS
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient import rivals
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
-from moorage.runtime.walk import Walk
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.tenancy import client_conflicts
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
+from moorage.runtime.reconciler import Reconciler
 
 from .hours import running
 from .scene import CALLBACK, INSTANCE_KEY, KEY, NAMESPACE, SECRET, Scene, fresh, resource, until
@@ -228,7 +228,7 @@ async def test_one_that_would_come_first_does_not_take_what_another_is_making(
     here: Scene, spec: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Of one second, the rank is by uid: who comes later may rank first, while the other's request is on its way."""
-    monkeypatch.setattr(rivals, "age", lambda obj: (obj["metadata"]["name"], ""))
+    monkeypatch.setattr(client_conflicts, "age", lambda obj: (obj["metadata"]["name"], ""))
     gate = here.fake.faults.add("hold", method="POST", path="/api/oidc/clients")
     async with running(here) as hours:
         await here.make("second", **spec)
@@ -316,12 +316,12 @@ async def test_the_code_of_an_answer_decides_whatever_its_status(
     async with here.world() as world:
         await here.make("first")
         await fresh(here, world)
-        await passes(ROOM, world, Key(NAMESPACE, "first"))
+        await passes(CONTROLLER, world, Key(NAMESPACE, "first"))
         here.fake.store.clients["wiki-app"] = Client("wiki-app", {**SETTINGS, "name": "Old"})
         here.fake.faults.add("status", method="POST", path="*/oidc/clients", status=status, code=code)
         await here.make(clientID="wiki-app")
         await fresh(here, world)
-        await Walk(ROOM, world)(KEY)
+        await Reconciler(CONTROLLER, world)(KEY)
     assert ((await here.status()).get("clientID") == "wiki-app") is adopted
 
 
@@ -345,5 +345,5 @@ async def test_a_pass_is_woken_by_its_credentials_only_when_somebody_else_touche
 
         world.wakers[KIND.resource] = lambda key, _after: woken.append(key)
         world.client.create = and_then  # type: ignore[method-assign]
-        await Walk(ROOM, world, lambda _ref, _event: None)(KEY)
+        await Reconciler(CONTROLLER, world, lambda _ref, _event: None)(KEY)
     assert woken == ([KEY] if deleted else [])

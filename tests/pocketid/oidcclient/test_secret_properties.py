@@ -12,9 +12,9 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from moorage.core.secret import SecretText
-from moorage.pocketid.oidcclient.rotation import NotDue, Rotate
-from moorage.pocketid.oidcclient.secret_snapshot import Mode, Secrets
-from moorage.pocketid.oidcclient.secrets import Impossible
+from moorage.pocketid.oidcclient.credentials.rotation import NotDue, Rotate
+from moorage.pocketid.oidcclient.credentials.secrets import Impossible
+from moorage.pocketid.oidcclient.credentials.state import Mode, Secrets
 
 from .secret_model import CAP, NOW, Crashed, World, run
 

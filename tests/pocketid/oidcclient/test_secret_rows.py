@@ -13,7 +13,7 @@ from tests.fakes.pocketid.model import Secret, digest
 
 from moorage.core.meta import Key
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.oidcclient.types import KIND, REGENERATE
+from moorage.pocketid.types.oidcclient import KIND, REGENERATE
 
 from .scene import KEY, NAMESPACE, SECRET, Scene
 from .test_secret_walk import DECLARED, ready_client, rejected

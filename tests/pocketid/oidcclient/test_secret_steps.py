@@ -9,11 +9,11 @@ from itertools import chain, repeat
 import pytest
 
 from moorage.core.secret import SecretText
-from moorage.pocketid.oidcclient.rotation import Deferral, Deferred, Rotate
-from moorage.pocketid.oidcclient.secret_snapshot import Mode, Secrets, mode_of, stores
-from moorage.pocketid.oidcclient.secret_steps import ignored_request, step, summary, trigger
-from moorage.pocketid.oidcclient.secrets import Delete, Impossible, Made, Retired, Trigger
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.oidcclient.credentials.rotation import Deferral, Deferred, Rotate
+from moorage.pocketid.oidcclient.credentials.secrets import Delete, Impossible, Made, Retired, Trigger
+from moorage.pocketid.oidcclient.credentials.state import Mode, Secrets, mode_of, stores
+from moorage.pocketid.oidcclient.credentials.steps import ignored_request, step, summary, trigger
+from moorage.pocketid.types.oidcclient import KIND
 
 from .secret_model import NOW, Crashed, World, row, run
 

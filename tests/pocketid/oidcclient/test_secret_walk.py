@@ -13,10 +13,10 @@ import pytest
 from moorage.core.meta import Key
 from moorage.kube.errors import Forbidden
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.render import ROTATED_AT, SCHEDULED_AT
-from moorage.pocketid.oidcclient.types import KIND, REGENERATE
-from moorage.runtime.world import World
+from moorage.pocketid.oidcclient.credentials.render import ROTATED_AT, SCHEDULED_AT
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND, REGENERATE
+from moorage.runtime.context import ReconcileContext
 
 from .scene import INSTANCE_KEY, KEY, NAMESPACE, SECRET, Scene
 
@@ -402,7 +402,7 @@ async def test_a_secret_that_cannot_be_written_piles_up_none_at_the_server(
     async def forbidden(*_: Any) -> Any:
         raise Forbidden(403, "Forbidden", "namespace apps is being terminated")
 
-    monkeypatch.setattr(World, "create", forbidden)
+    monkeypatch.setattr(ReconcileContext, "create", forbidden)
     await here.make()
     for _ in range(3):
         await here.once()

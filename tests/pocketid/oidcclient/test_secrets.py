@@ -7,9 +7,9 @@ from datetime import timedelta
 import pytest
 
 from moorage.core.secret import SecretText
-from moorage.pocketid.oidcclient import secrets as plans
-from moorage.pocketid.oidcclient.secrets import Delete, Discard, Impossible, Made, Retired, Trigger
-from moorage.pocketid.rest_types import MadeSecret
+from moorage.pocketid.oidcclient.credentials import secrets as plans
+from moorage.pocketid.oidcclient.credentials.secrets import Delete, Discard, Impossible, Made, Retired, Trigger
+from moorage.pocketid.rest.models import MadeSecret
 
 from .secret_model import NOW, row
 

@@ -9,12 +9,12 @@ from tests.crashpoints import passes
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.outcome import Waiting
-from moorage.pocketid.instance.room import ROOM as INSTANCE_ROOM
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
-from moorage.pocketid.reach import Lists
-from moorage.pocketid.rest import Feature, Version
+from moorage.pocketid.instance.controller import CONTROLLER as INSTANCE_ROOM
+from moorage.pocketid.lifecycle.client_factory import Lists
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.rest.client import Feature, Version
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
 
 from .scene import CALLBACK, INSTANCE_KEY, KEY, NAMESPACE, Scene, fresh
 
@@ -136,12 +136,12 @@ async def test_what_a_server_lacked_is_forgotten_with_its_version_or_after_an_ho
     await here.attach()
     await here.make(backchannelLogoutUrl="https://wiki.example.org/logout")
     async with here.world() as world:
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
         assert (await here.ready())[0] == "False/UnsupportedVersion"
         here.fake.upgrade("2.17.0")
         await passes(INSTANCE_ROOM, world, INSTANCE_KEY)
         here.later(hours=hours)
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
     assert (await here.ready())[0] == "True/Reconciled"
     assert here.server().settings["backchannelLogoutURL"] == "https://wiki.example.org/logout"
 
@@ -195,17 +195,17 @@ async def test_a_key_that_is_there_stays_whatever_the_server_is_thought_to_lack(
     await here.make("other", federatedIdentities=[keyed("others")])
     async with here.world() as world:
         here.fake.upgrade("2.14.0")
-        await passes(ROOM, world, Key(NAMESPACE, "other"))
+        await passes(CONTROLLER, world, Key(NAMESPACE, "other"))
         here.fake.upgrade("2.17.0")
         began = here.now()
         await here.edit(description="written meanwhile")
         await fresh(here, world)
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
         assert (await here.ready())[0] == "True/Reconciled"
         assert [item["publicKeys"][0]["kid"] for item in identities(here, id)] == ["mine"]
         await here.edit(federatedIdentities=[keyed("mine"), keyed("second")])
         await fresh(here, world)
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
         ready, message = await here.ready()
         assert ready == "False/UnsupportedVersion"
         assert "the server says that it has 2.17.0, and did not take it over at " in message
@@ -213,7 +213,7 @@ async def test_a_key_that_is_there_stays_whatever_the_server_is_thought_to_lack(
         assert [item["subject"] for item in identities(here, id)] == ["mine"]
         here.later(hours=1)
         for key in (KEY, Key(NAMESPACE, "other")):
-            await passes(ROOM, world, key)
+            await passes(CONTROLLER, world, key)
             assert (await here.ready(key.name))[0] == "True/Reconciled"
     assert [item["subject"] for item in identities(here, id)] == ["mine", "second"]
 
@@ -237,10 +237,10 @@ async def test_an_instance_that_was_never_let_in_forgets_nothing_of_the_server(h
     await here.edit(instanceSelector={"matchLabels": {"at": "ours"}})
     await here.make("theirs", name="Theirs", instanceSelector={"matchLabels": {"at": "theirs"}})
     async with here.world() as world:
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
         here.fake.journal.clear()
         for key in (Key(NAMESPACE, "theirs"), KEY):
-            await passes(ROOM, world, key)
+            await passes(CONTROLLER, world, key)
     assert here.writes() == []
     assert (await here.ready())[0] == "False/UnsupportedVersion"
     await here.client.delete(KIND.resource, Key(NAMESPACE, "theirs"))

@@ -10,7 +10,7 @@ from moorage.core.meta import Key
 from moorage.core.outcome import Stalled
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.oidcclient.sizes import LIMIT, excess
-from moorage.pocketid.oidcclient.types import KIND, Spec
+from moorage.pocketid.types.oidcclient import KIND, Spec
 
 from .scene import CALLBACK, KEY, NAMESPACE, SECRET, Scene, resource, until
 from .test_adoption import there

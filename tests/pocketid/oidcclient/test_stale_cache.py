@@ -11,8 +11,8 @@ from moorage.core.errors import MoorageError
 from moorage.kube.client import Client
 from moorage.kube.errors import ConnectionFailed, ServerError
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.runtime.walk import Walk
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.runtime.reconciler import Reconciler
 
 from .scene import KEY, Scene
 from .test_secret_walk import ready_client
@@ -38,5 +38,5 @@ async def test_a_secret_that_was_stored_without_a_word_goes_on_working(
         monkeypatch.setattr(Client, "replace", unanswered)
         for _ in range(3):
             with contextlib.suppress(MoorageError):
-                await Walk(ROOM, world)(KEY)
+                await Reconciler(CONTROLLER, world)(KEY)
             assert await here.proven() != old

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.types.oidcclient import KIND
 
 from .scene import KEY, Scene
 from .test_adoption import there

@@ -12,11 +12,11 @@ from tests.crashpoints import passes
 from moorage.core.meta import Key
 from moorage.core.outcome import Done, Waiting
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.render import ROTATED_AT
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
-from moorage.pocketid.reach import lists_of
+from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.oidcclient.credentials.render import ROTATED_AT
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
 
 from .scene import INSTANCE_KEY, KEY, NAMESPACE, SECRET, Scene
 
@@ -127,11 +127,11 @@ async def test_lists_that_would_fill_the_memory_are_told_and_the_client_stays_as
         weights = lists_of(world, here.url).scale.whole
         weights.limit, before = 1000, weights.limit
         here.fake.journal.clear()
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
         status, message = await here.ready()
         assert (status, "would take more than" in message) == ("False/GetError", True)
         assert here.writes() == []
         weights.limit = before
         here.later(minutes=1)
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
         assert (await here.ready())[0] == "True/Reconciled"

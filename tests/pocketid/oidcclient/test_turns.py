@@ -8,8 +8,8 @@ import pytest
 from tests.crashpoints import Fence
 
 from moorage.core.meta import Key
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.runtime.walk import Walk
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.runtime.reconciler import Reconciler
 
 from .scene import NAMESPACE, Scene
 from .test_rotation_walk import instance_time, neighbours
@@ -27,7 +27,7 @@ async def at_once(here: Scene, time: str) -> None:
     """One pass over each client at that time of the day, side by side."""
     here.travel(f"2027-01-01T{time}")
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await asyncio.gather(*(walk(Key(NAMESPACE, name)) for name in NAMES))
 
 

@@ -12,10 +12,10 @@ from tests.fakes.pocketid import Fake
 
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.instance.room import ROOM as INSTANCES
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.instance.controller import CONTROLLER as INSTANCES
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
 
 from .proof import prove
 from .scene import CALLBACK, INSTANCE_KEY, KEY, Scene, scene
@@ -136,6 +136,6 @@ async def test_that_a_key_is_an_administrators_costs_no_request_where_clients_ar
         here.fake.journal.clear()
         for _ in range(2):
             await passes(INSTANCES, world, INSTANCE_KEY)
-            await passes(ROOM, world, KEY)
+            await passes(CONTROLLER, world, KEY)
     listed = [item for item in here.fake.journal.entries if item.method == "GET" and item.path == "/api/oidc/clients"]
     assert len(listed) == 1

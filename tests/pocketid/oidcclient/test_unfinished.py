@@ -10,9 +10,9 @@ from tests.crashpoints import Fence, every_crash_point, passes
 
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.errors import NotFound
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND
 
 from .lives import anew_by
 from .scene import CALLBACK, INSTANCE_KEY, KEY, Scene, fresh, scene
@@ -176,7 +176,7 @@ async def test_every_crash_point_of_such_a_deletion_heals(tmp_path: Path) -> Non
         if await here.stored() is not None:
             async with here.world(fence) as world:
                 await fresh(here, world)
-                await passes(ROOM, world, KEY)
+                await passes(CONTROLLER, world, KEY)
 
     async def state(here: Scene) -> Any:
         return await here.stored(), list(here.fake.store.clients)

@@ -10,8 +10,8 @@ from tests.crashpoints import passes
 from moorage.core.meta import Key
 from moorage.core.outcome import Done
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.oidcclient.room import ROOM
-from moorage.pocketid.oidcclient.types import KIND
+from moorage.pocketid.oidcclient.controller import CONTROLLER
+from moorage.pocketid.types.oidcclient import KIND
 
 from .scene import CALLBACK, KEY, NAMESPACE, SECRET, Scene
 
@@ -66,7 +66,7 @@ async def test_a_second_pass_writes_nothing_and_asks_once(here: Scene) -> None:
     here.fake.journal.clear()
     async with here.world() as world:
         before = world.client.writes
-        await passes(ROOM, world, KEY)
+        await passes(CONTROLLER, world, KEY)
         assert world.client.writes == before
     assert here.fake.journal.lines() == ["GET /api/oidc/clients"]
 

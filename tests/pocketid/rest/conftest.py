@@ -8,8 +8,8 @@ import pytest
 from tests.fakes.pocketid import Fake, serving
 
 from moorage.core.secret import SecretText
-from moorage.net.calls import Calls
-from moorage.pocketid.rest import PocketID, Server
+from moorage.http.client import Calls
+from moorage.pocketid.rest.client import PocketID, Server
 
 
 @pytest.fixture

@@ -12,13 +12,13 @@ from hypothesis import strategies as st
 from tests.fakes.pocketid import Fake
 
 from moorage.core.secret import SecretText
-from moorage.net.calls import Calls
-from moorage.pocketid.rest import (
+from moorage.http.client import Calls
+from moorage.pocketid.rest.client import (
     AlreadyExists,
     FieldFault,
     Forbidden,
+    InvalidResponse,
     LogoRefused,
-    Nonsense,
     NotFound,
     PocketID,
     PocketIDError,
@@ -29,7 +29,7 @@ from moorage.pocketid.rest import (
     Unauthorized,
     Unreachable,
 )
-from moorage.pocketid.rest_errors import SENTENCE_LIMIT, clean, error_of
+from moorage.pocketid.rest.errors import SENTENCE_LIMIT, clean, error_of
 
 REQUEST = "PUT /api/x"
 
@@ -46,7 +46,7 @@ REQUEST = "PUT /api/x"
         (500, "rate_limited", RateLimited), (429, "", RateLimited),
         (422, "logo_download_failed", LogoRefused), (400, "logo_too_large", LogoRefused),
         (400, "internal_error", ServerFailed), (503, "", ServerFailed), (408, "", ServerFailed),
-        (404, "", Nonsense), (404, "thing_not_found", NotFound), (404, "<b>", Nonsense),
+        (404, "", InvalidResponse), (404, "thing_not_found", NotFound), (404, "<b>", InvalidResponse),
     ],
 )  # fmt: skip
 def test_the_code_decides_before_the_status(status: int, code: str, kind: type[PocketIDError]) -> None:
@@ -142,21 +142,21 @@ async def test_a_broken_connection_leaves_open_whether_it_happened(fake: Fake, p
 
 async def test_a_redirect_is_not_followed(fake: Fake, pocketid: PocketID) -> None:
     fake.faults.add("redirect")
-    with pytest.raises(Nonsense, match="redirect"):
+    with pytest.raises(InvalidResponse, match="redirect"):
         await pocketid.get_oidc_client("app")
     assert len(fake.journal.entries) == 1
 
 
 async def test_a_page_is_no_answer(fake: Fake, pocketid: PocketID) -> None:
     fake.faults.add("page")
-    with pytest.raises(Nonsense, match="no JSON"):
+    with pytest.raises(InvalidResponse, match="no JSON"):
         await pocketid.get_oidc_client("app")
 
 
 async def test_a_missing_route_is_no_missing_object(http: Calls, pocketid: PocketID) -> None:
     """Else a wrong address would look as if everything had been deleted."""
     lost = PocketID(http, Server(f"{pocketid.url}/elsewhere", SecretText("key")))
-    with pytest.raises(Nonsense, match="no such route"):
+    with pytest.raises(InvalidResponse, match="no such route"):
         await lost.delete_oidc_client("app")
 
 
@@ -168,13 +168,13 @@ async def test_a_server_that_is_not_there_is_unreachable(http: Calls) -> None:
 
 @pytest.mark.parametrize("url", ["", "nothing", "http://", "http://[::1", "ftp://a.example", "http://a.example:99999"])
 async def test_an_address_that_is_none_is_an_error_of_ours(http: Calls, url: str) -> None:
-    with pytest.raises(Nonsense, match="no http or https URL"):
+    with pytest.raises(InvalidResponse, match="no http or https URL"):
         await PocketID(http, Server(url, SecretText("key"))).get_current_version()
 
 
 @pytest.mark.parametrize("key", ["", "key-with-line-end\n", "schlüssel-0123456789"])
 async def test_a_key_that_no_header_carries_is_told_as_such(pocketid: PocketID, http: Calls, key: str) -> None:
-    with pytest.raises(Nonsense, match="API key") as told:
+    with pytest.raises(InvalidResponse, match="API key") as told:
         await PocketID(http, Server(pocketid.url, SecretText(key))).get_current_version()
     assert not key or key.strip() not in str(told.value)
 
@@ -195,7 +195,7 @@ async def test_a_refused_key_is_tried_once_more_and_then_told(fake: Fake, pocket
 async def test_an_answer_that_never_comes_is_given_up(
     fake: Fake, pocketid: PocketID, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("moorage.pocketid.rest_requests.TIMEOUT", 0.1)
+    monkeypatch.setattr("moorage.pocketid.rest.requests.TIMEOUT", 0.1)
     held = fake.faults.add("hold")
     with pytest.raises(Unreachable, match="in time"):
         await pocketid.get_oidc_client("app")
@@ -205,6 +205,6 @@ async def test_an_answer_that_never_comes_is_given_up(
 async def test_an_answer_without_bound_is_given_up(
     fake: Fake, pocketid: PocketID, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("moorage.net.calls.ANSWER_LIMIT", 100)
-    with pytest.raises(Nonsense, match="larger than 100 bytes"):
+    monkeypatch.setattr("moorage.http.client.ANSWER_LIMIT", 100)
+    with pytest.raises(InvalidResponse, match="larger than 100 bytes"):
         await pocketid.create_oidc_client({"name": "n", "callbackURLs": ["https://a.example/" + "x" * 200]})

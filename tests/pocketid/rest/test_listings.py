@@ -7,8 +7,8 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from moorage.pocketid.listings import Listing
-from moorage.pocketid.rest_errors import Forbidden, Unreachable
+from moorage.pocketid.rest.errors import Forbidden, Unreachable
+from moorage.pocketid.rest.listings import Listing
 
 US = "digest of our key"
 NOW = datetime(2026, 11, 30, tzinfo=UTC)

@@ -9,13 +9,13 @@ import pytest
 from tests.fakes.pocketid import Fake
 
 from moorage.core.secret import SecretText
-from moorage.net.calls import Calls
-from moorage.pocketid.rest import (
+from moorage.http.client import Calls
+from moorage.pocketid.rest.client import (
     Access,
     AlreadyExists,
     Claim,
     Forbidden,
-    Nonsense,
+    InvalidResponse,
     NotFound,
     Permission,
     PocketID,
@@ -131,7 +131,7 @@ async def test_ids_that_mean_something_in_a_path_reach_their_client(fake: Fake, 
 
 async def test_an_id_cannot_climb_to_another_path(fake: Fake, pocketid: PocketID) -> None:
     for id in ("../users", "a/b", "x?y=1", "x#y", "%2e%2e", "a b"):
-        with pytest.raises((NotFound, Nonsense)):
+        with pytest.raises((NotFound, InvalidResponse)):
             await pocketid.delete_oidc_client(id)
     assert {entry.route for entry in fake.journal} <= {"/api/oidc/clients/{id}"}
 

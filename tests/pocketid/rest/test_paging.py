@@ -9,13 +9,14 @@ from hypothesis import given
 from hypothesis import strategies as st
 from tests.fakes.pocketid import Fake
 
-from moorage.pocketid import rest_requests, rest_rows
-from moorage.pocketid.rest import Nonsense, PocketID
-from moorage.pocketid.rest_errors import TooLarge
-from moorage.pocketid.rest_pages import Paged, every, pattern
-from moorage.pocketid.rest_reading import group_name_of
-from moorage.pocketid.rest_requests import Answer
-from moorage.pocketid.weights import SIZES, Weights
+from moorage.pocketid.rest import requests
+from moorage.pocketid.rest import rows as rest_rows
+from moorage.pocketid.rest.client import InvalidResponse, PocketID
+from moorage.pocketid.rest.errors import TooLarge
+from moorage.pocketid.rest.memory_budget import SIZES, Weights
+from moorage.pocketid.rest.pagination import Paged, every, pattern
+from moorage.pocketid.rest.parsing import group_name_of
+from moorage.pocketid.rest.requests import Answer
 
 
 @pytest.mark.case("PIDX5")
@@ -87,7 +88,7 @@ async def test_a_list_is_what_it_was_at_some_moment_or_an_error(count: int, move
     untouched = {f"r{number}" for number in range(count)}
     try:
         rows = await every(server, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
-    except Nonsense:
+    except InvalidResponse:
         assert moves
         return
     ids = [row.id for row in rows]
@@ -122,7 +123,7 @@ async def test_an_answer_that_is_no_list_is_nonsense(answer: Any) -> None:
         async def answer(self, _call: Any) -> Answer:
             return Answer(200, {}, answer)
 
-    with pytest.raises(Nonsense):
+    with pytest.raises(InvalidResponse):
         await every(Odd(), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
 
 
@@ -207,13 +208,13 @@ async def test_a_row_that_is_too_large_by_itself_is_told() -> None:
 
 
 async def test_a_list_without_end_ends() -> None:
-    with pytest.raises(Nonsense, match="does not end"):
+    with pytest.raises(InvalidResponse, match="does not end"):
         await every(Endless(0), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
 
 
 async def test_a_list_that_would_fill_the_memory_of_the_operator_ends() -> None:
     """Anybody may declare an instance with a server of his own; its pages are bounded, and so are all of them together."""
-    with pytest.raises(Nonsense, match="more than 64 MiB of memory"):
+    with pytest.raises(InvalidResponse, match="more than 64 MiB of memory"):
         await every(Endless(8 << 20), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
 
 
@@ -222,9 +223,9 @@ async def test_a_small_answer_that_would_fill_the_memory_is_not_decoded(
 ) -> None:
     """One page of empty lists takes twenty times its bytes; nothing of it may be made before that is known."""
     await pocketid.create_oidc_client({"id": "app", "name": "app", "callbackURLs": ["x:/"] * 20_000})
-    monkeypatch.setattr(rest_requests, "WEIGHT_LIMIT", 1 << 20)
+    monkeypatch.setattr(requests, "WEIGHT_LIMIT", 1 << 20)
     decoded: list[int] = []
-    monkeypatch.setattr(rest_requests, "_decoded", lambda body: decoded.append(len(body)))
-    with pytest.raises(Nonsense, match="the answer would take more than 1 MiB of memory"):
+    monkeypatch.setattr(requests, "_decoded", lambda body: decoded.append(len(body)))
+    with pytest.raises(InvalidResponse, match="the answer would take more than 1 MiB of memory"):
         await pocketid.list_oidc_clients()
     assert decoded == []

@@ -10,9 +10,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorage.pocketid import rest_reading
-from moorage.pocketid.rest import Feature, Nonsense, Support, Version, dropped
-from moorage.pocketid.rest_reading import client_of, made_client_of, made_secret_of, time_of
+from moorage.pocketid.rest import parsing
+from moorage.pocketid.rest.client import Feature, InvalidResponse, Support, Version, dropped
+from moorage.pocketid.rest.parsing import client_of, made_client_of, made_secret_of, time_of
 
 
 @given(st.integers(100_000, 7_000_000_000_000_000), st.integers(1, 9), st.integers(-14 * 60, 14 * 60))
@@ -44,15 +44,15 @@ _JSON = st.recursive(
     max_leaves=15,
 )  # fmt: skip
 _READERS = [
-    getattr(rest_reading, name)
-    for name in dir(rest_reading)
+    getattr(parsing, name)
+    for name in dir(parsing)
     if name.endswith("_of") and name not in ("time_of", "object_of", "list_of")
 ]
 
 
 @given(st.sampled_from(_READERS), _JSON)
 def test_an_answer_is_read_or_is_nonsense(reader: Any, answer: Any) -> None:
-    with suppress(Nonsense):
+    with suppress(InvalidResponse):
         reader(answer)
 
 
@@ -65,7 +65,7 @@ def test_a_secret_made_with_the_client_may_be_bare_text() -> None:
 
 
 def test_a_secret_without_a_value_is_nonsense() -> None:
-    with pytest.raises(Nonsense):
+    with pytest.raises(InvalidResponse):
         made_secret_of({"id": "s", "secret": "", "createdAt": "2040-01-01T00:00:00Z"})
 
 

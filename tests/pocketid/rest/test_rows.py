@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from tests.fakes.pocketid import Fake
 
-from moorage.pocketid import rest_rows
-from moorage.pocketid.rest import PocketID
-from moorage.pocketid.rest_errors import TooMuch
-from moorage.pocketid.rest_rows import Rows
+from moorage.pocketid.rest import rows as rest_rows
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.rest.errors import TooMuch
+from moorage.pocketid.rest.rows import Rows
 
 KIB = 1 << 10
 

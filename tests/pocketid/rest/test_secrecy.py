@@ -14,8 +14,8 @@ from tests.fakes.pocketid import Fake, serving
 from tests.real.certificates import Authority
 
 from moorage.core.secret import SecretText
-from moorage.net.calls import Calls
-from moorage.pocketid.rest import PocketID, PocketIDError, Server, Unreachable
+from moorage.http.client import Calls
+from moorage.pocketid.rest.client import PocketID, PocketIDError, Server, Unreachable
 
 KEY, VALUE, TOKEN = "key-that-nobody-may-see", "value-that-nobody-may-see", "token-that-nobody-may-see"
 SECRETS = (KEY, VALUE, TOKEN)

@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorage.calling import wire
-from moorage.pocketid.rest_weight import weight_of
+from moorage.core import json as wire
+from moorage.pocketid.rest.json_size import weight_of
 
 EMOJI = "\U0001f600"
 TEXTS = [

@@ -8,13 +8,13 @@ from typing import Any
 
 import pytest
 
-from moorage.pocketid.listings import Listing
-from moorage.pocketid.rest import Nonsense
-from moorage.pocketid.rest_pages import Paged, every
-from moorage.pocketid.rest_reading import group_name_of
-from moorage.pocketid.rest_requests import Answer
-from moorage.pocketid.rest_types import GroupName
-from moorage.pocketid.weights import Scale, Weights
+from moorage.pocketid.rest.client import InvalidResponse
+from moorage.pocketid.rest.listings import Listing
+from moorage.pocketid.rest.memory_budget import Scale, Weights
+from moorage.pocketid.rest.models import GroupName
+from moorage.pocketid.rest.pagination import Paged, every
+from moorage.pocketid.rest.parsing import group_name_of
+from moorage.pocketid.rest.requests import Answer
 
 MIB = 1 << 20
 
@@ -35,7 +35,7 @@ def scale(weights: Weights, url: str, *spaces: str) -> Scale:
 
 def keeps(scale: Scale, mib: int, path: str = "/clients") -> None:
     """It reads a list of that weight, and keeps it."""
-    with contextlib.suppress(Nonsense):
+    with contextlib.suppress(InvalidResponse):
         scale.weigh(path, mib * MIB)
     scale.ends(path, kept=True)
 
@@ -60,7 +60,7 @@ def test_a_list_that_is_too_much_is_refused_while_it_is_read() -> None:
     evil = scale(weights, "evil", "team")
     for step in range(1, 7):
         evil.weigh("/clients", 10 * step * MIB)
-    with pytest.raises(Nonsense, match="the lists of all instances would take more than 100 MiB of memory"):
+    with pytest.raises(InvalidResponse, match="the lists of all instances would take more than 100 MiB of memory"):
         evil.weigh("/clients", 70 * MIB)
     evil.ends("/clients", kept=False)
     assert weights_of(weights) == {"main": 40, "evil": 0}
@@ -114,7 +114,7 @@ def test_a_server_that_is_forgotten_weighs_nothing_and_is_read_no_further() -> N
     weights.forget("old")
     assert weights_of(weights) == {}
     for path in ("/clients", "/groups"):
-        with pytest.raises(Nonsense, match="no PocketIDInstance names this address any more"):
+        with pytest.raises(InvalidResponse, match="no PocketIDInstance names this address any more"):
             old.weigh(path, 40 * MIB)
         old.ends(path, kept=False)
     assert weights_of(weights) == {}
@@ -152,6 +152,6 @@ async def test_walks_at_the_same_time_are_bounded_together_and_what_is_kept_is_l
         while server.asked == asked and not walks[server].done():  # noqa: ASYNC110
             await asyncio.sleep(0)
     assert len(await walks[main]) == 2
-    with pytest.raises(Nonsense, match="those of this namespace take the most"):
+    with pytest.raises(InvalidResponse, match="those of this namespace take the most"):
         await walks[evil]
     assert weights_of(weights) == {"main": 40, "evil": 0}

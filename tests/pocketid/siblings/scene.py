@@ -23,10 +23,10 @@ from moorage.kube.client import Client
 from moorage.kube.errors import AlreadyExists, NotFound
 from moorage.kube.resources import CRDS, NAMESPACES, SECRETS
 from moorage.pocketid import KINDS
-from moorage.pocketid.references import READY
-from moorage.runtime.room import Event, Room
-from moorage.runtime.walk import Walk
-from moorage.runtime.world import World
+from moorage.pocketid.types.references import READY
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import ControllerSpec, Event
 from moorage.schema.kind import Kind
 
 NAMESPACE = "pocket-id"
@@ -41,11 +41,11 @@ class Scene:
 
     client: Client
     fake: Fake
-    room: Room[Any, Any]
+    room: ControllerSpec[Any, Any]
     url: str = ""
 
     @contextlib.asynccontextmanager
-    async def world(self, fence: Any = None) -> AsyncIterator[World]:
+    async def world(self, fence: Any = None) -> AsyncIterator[ReconcileContext]:
         """What a process that just started sees."""
         async with cached_world(self.client, [self.room], fence or (lambda: None)) as world:
             yield world
@@ -58,9 +58,9 @@ class Scene:
     async def once(self, name: str) -> Outcome:
         """One pass of a process that just started."""
         async with self.world() as world:
-            return await Walk(self.room, world)(Key(NAMESPACE, name))
+            return await Reconciler(self.room, world)(Key(NAMESPACE, name))
 
-    async def second_pass(self, walk: Walk[Any, Any], name: str) -> list[str]:
+    async def second_pass(self, walk: Reconciler[Any, Any], name: str) -> list[str]:
         """What a pass that finds everything as it is to be asks Pocket-ID; it writes nothing to Kubernetes."""
         self.fake.journal.clear()
         self.client.calls.clear()
@@ -151,7 +151,7 @@ def message(obj: JsonObject | None) -> str:
 
 
 @contextlib.asynccontextmanager
-async def scene(folder: Path, room: Room[Any, Any]) -> AsyncIterator[Scene]:
+async def scene(folder: Path, room: ControllerSpec[Any, Any]) -> AsyncIterator[Scene]:
     """A fresh scene: namespace, CRDs, the API key, an instance that is Ready."""
     fake = Fake()
     async with furnished(folder, _furnish) as client, serving(fake) as url:
@@ -162,7 +162,7 @@ async def scene(folder: Path, room: Room[Any, Any]) -> AsyncIterator[Scene]:
 
 
 @contextlib.asynccontextmanager
-async def elsewhere(folder: Path, room: Room[Any, Any]) -> AsyncIterator[Scene]:
+async def elsewhere(folder: Path, room: ControllerSpec[Any, Any]) -> AsyncIterator[Scene]:
     """A scene whose instance lives in a namespace of its own and admits that of the objects."""
     async with scene(folder, room) as made:
         instance = _KINDS["Instance"].resource

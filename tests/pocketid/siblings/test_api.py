@@ -14,10 +14,10 @@ from tests.fakes.pocketid.model import Api, Client, Grant, Permission
 
 from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed, Waiting
-from moorage.pocketid.api.room import ROOM
-from moorage.pocketid.api.types import CLIENT_FINALIZER, FINALIZER
-from moorage.runtime.room import Event
-from moorage.runtime.walk import Walk
+from moorage.pocketid.api.controller import CONTROLLER
+from moorage.pocketid.types.api import CLIENT_FINALIZER, FINALIZER
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event
 
 from .scene import NAMESPACE, Scene, message, ready, scene
 
@@ -30,7 +30,7 @@ WRITE = {"key": "write", "name": "Write"}
 
 @pytest.fixture
 async def here(tmp_path: Path) -> AsyncIterator[Scene]:
-    async with scene(tmp_path, ROOM) as made:
+    async with scene(tmp_path, CONTROLLER) as made:
         yield made
 
 
@@ -88,7 +88,7 @@ async def test_a_second_pass_sends_nothing(here: Scene) -> None:
     """The shared list tells everything."""
     await settled(here, permissions=[WRITE, READ], cimdAccess=True)
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         here.fake.journal.clear()
         await walk(Key(NAMESPACE, NAME))
         assert [line.split("?")[0] for line in here.fake.journal.lines()] == ["GET /api/apis"]
@@ -116,7 +116,7 @@ async def test_an_api_whose_answer_was_lost_is_found_by_its_audience(here: Scene
     here.fake.faults.add("drop_after", method="POST", path="/api/apis")
     await here.make(KIND, NAME, resource=AUDIENCE + "/")
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         assert isinstance(await walk(Key(NAMESPACE, NAME)), Failed)
         assert isinstance(await walk(Key(NAMESPACE, NAME)), Done)
     assert (await status(here))["apiID"] == only(here).id
@@ -222,13 +222,13 @@ async def test_every_crash_point_ends_in_the_same_api(tmp_path: Path) -> None:
 
     @contextlib.asynccontextmanager
     async def fresh() -> AsyncIterator[Scene]:
-        async with scene(tmp_path / str(next(counter)), ROOM) as made:
+        async with scene(tmp_path / str(next(counter)), CONTROLLER) as made:
             await made.make(KIND, NAME, resource=AUDIENCE, permissions=[READ | {"cimdAccess": True}], cimdAccess=True)
             yield made
 
     async def drive(here: Scene, fence: Fence) -> None:
         async with here.world(fence) as world:
-            await passes(ROOM, world, Key(NAMESPACE, NAME))
+            await passes(CONTROLLER, world, Key(NAMESPACE, NAME))
 
     async def state(here: Scene) -> Any:
         api = only(here)

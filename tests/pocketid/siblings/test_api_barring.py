@@ -15,15 +15,15 @@ from tests.fakes.pocketid.model import Grant
 from moorage.core.meta import Key
 from moorage.core.outcome import Done
 from moorage.core.secret import SecretText
+from moorage.http.client import Calls
 from moorage.kube.resources import NAMESPACES
-from moorage.net.calls import Calls
-from moorage.pocketid.api.room import ROOM
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.types import KIND as CLIENT
-from moorage.pocketid.references import LEAVE
-from moorage.pocketid.rest import PocketID, Server
-from moorage.runtime.room import Event
-from moorage.runtime.walk import Walk
+from moorage.pocketid.api.controller import CONTROLLER
+from moorage.pocketid.rest.client import PocketID, Server
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
+from moorage.pocketid.types.references import LEAVE
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event
 
 from .scene import NAMESPACE, Scene, ready, scene
 from .test_api import AUDIENCE, KIND, NAME, READ, only
@@ -40,7 +40,7 @@ async def here(tmp_path: Path) -> AsyncIterator[Scene]:
 @contextlib.asynccontextmanager
 async def settled(folder: Path) -> AsyncIterator[Scene]:
     """An API that is Ready and names no namespaces yet; a namespace beside its own."""
-    async with scene(folder, ROOM) as made:
+    async with scene(folder, CONTROLLER) as made:
         await made.client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": TENANT}})
         await made.make(KIND, NAME, resource=AUDIENCE, permissions=[READ])
         assert isinstance(await made.settle(NAME), Done)
@@ -97,12 +97,12 @@ async def test_a_second_pass_asks_once_who_holds_something_and_takes_nothing(her
     await granted(here, "theirs")
     await resource(here, TENANT, "theirs", "theirs")
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await walk(Key(NAMESPACE, NAME))
         assert await here.second_pass(walk, NAME) == []
     await here.edit(KIND, NAME, allowedNamespaces=[TENANT])
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await walk(Key(NAMESPACE, NAME))
         asked = await here.second_pass(walk, NAME)
         assert [line.split("?")[0] for line in asked] == [f"GET /api/apis/{only(here).id}/clients"]
@@ -160,7 +160,7 @@ async def test_every_crash_point_ends_with_nothing_held(tmp_path: Path) -> None:
 
     async def drive(here: Scene, fence: Fence) -> None:
         async with here.world(fence) as world:
-            await passes(ROOM, world, Key(NAMESPACE, NAME))
+            await passes(CONTROLLER, world, Key(NAMESPACE, NAME))
 
     async def state(here: Scene) -> Any:
         return holders(here), ready(await here.stored(KIND, NAME))

@@ -14,9 +14,9 @@ from tests.fakes.pocketid.model import Api, Permission
 
 from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed
-from moorage.pocketid.api.room import ROOM
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.runtime.walk import Walk
+from moorage.pocketid.api.controller import CONTROLLER
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.runtime.reconciler import Reconciler
 
 from .scene import HOME, NAMESPACE, Scene, elsewhere, message, ready
 from .test_api import AUDIENCE, KIND, NAME, READ, only
@@ -24,7 +24,7 @@ from .test_api import AUDIENCE, KIND, NAME, READ, only
 
 @pytest.fixture
 async def here(tmp_path: Path) -> AsyncIterator[Scene]:
-    async with elsewhere(tmp_path, ROOM) as made:
+    async with elsewhere(tmp_path, CONTROLLER) as made:
         yield made
 
 
@@ -68,7 +68,7 @@ async def test_an_api_of_its_own_whose_answer_was_lost_is_known_by_its_birthmark
     here.fake.faults.add("drop_after", method="POST", path="/api/apis")
     await here.make(KIND, NAME, resource=AUDIENCE)
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         assert isinstance(await walk(Key(NAMESPACE, NAME)), Failed)
         assert isinstance(await walk(Key(NAMESPACE, NAME)), Done)
     assert only(here).name == NAME
@@ -80,13 +80,13 @@ async def test_every_crash_point_of_a_tenants_api_ends_in_the_same_api(tmp_path:
 
     @contextlib.asynccontextmanager
     async def fresh() -> AsyncIterator[Scene]:
-        async with elsewhere(tmp_path / str(next(counter)), ROOM) as made:
+        async with elsewhere(tmp_path / str(next(counter)), CONTROLLER) as made:
             await made.make(KIND, NAME, resource=AUDIENCE, permissions=[READ])
             yield made
 
     async def drive(here: Scene, fence: Fence) -> None:
         async with here.world(fence) as world:
-            await passes(ROOM, world, Key(NAMESPACE, NAME))
+            await passes(CONTROLLER, world, Key(NAMESPACE, NAME))
 
     async def state(here: Scene) -> Any:
         stored = await here.stored(KIND, NAME)

@@ -16,12 +16,12 @@ from tests.fakes.pocketid.model import Group, User
 from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed, Waiting
 from moorage.kube.resources import NAMESPACES
-from moorage.pocketid.instance.types import KIND as INSTANCE_KIND
-from moorage.pocketid.oidcclient.types import KIND as CLIENT_KIND
-from moorage.pocketid.usergroup.room import ROOM
-from moorage.pocketid.usergroup.types import CLIENT_FINALIZER, FINALIZER
-from moorage.runtime.room import Event
-from moorage.runtime.walk import Walk
+from moorage.pocketid.types.instance import KIND as INSTANCE_KIND
+from moorage.pocketid.types.oidcclient import KIND as CLIENT_KIND
+from moorage.pocketid.types.usergroup import CLIENT_FINALIZER, FINALIZER
+from moorage.pocketid.usergroup.controller import CONTROLLER
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event
 
 from .scene import NAMESPACE, Scene, condition, message, ready, scene
 
@@ -31,7 +31,7 @@ NAME = "admins"
 
 @pytest.fixture
 async def here(tmp_path: Path) -> AsyncIterator[Scene]:
-    async with scene(tmp_path, ROOM) as made:
+    async with scene(tmp_path, CONTROLLER) as made:
         yield made
 
 
@@ -94,11 +94,11 @@ async def test_a_second_pass_asks_for_the_members_alone_and_writes_nothing(here:
     """The lists are shared and young; members stand in no list."""
     group = await settled(here, users={"usernames": []}, customClaims=[{"key": "a", "value": "b"}])
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await walk(Key(NAMESPACE, NAME))
         assert await here.second_pass(walk, NAME) == []
         await here.edit(KIND, NAME, users={"userIDs": [user(here, "eve")]})
-        await passes(ROOM, world, Key(NAMESPACE, NAME))
+        await passes(CONTROLLER, world, Key(NAMESPACE, NAME))
         here.fake.journal.clear()
         await walk(Key(NAMESPACE, NAME))
         assert here.fake.journal.lines() == [f"GET /api/user-groups/{group.id}"]
@@ -129,7 +129,7 @@ async def test_a_group_whose_answer_was_lost_is_found_by_its_name(here: Scene) -
     here.fake.faults.add("drop_after", method="POST", path="/api/user-groups")
     await here.make(KIND, NAME)
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         assert isinstance(await walk(Key(NAMESPACE, NAME)), Failed)
         assert isinstance(await walk(Key(NAMESPACE, NAME)), Done)
     stored = await here.stored(KIND, NAME)
@@ -324,7 +324,7 @@ async def test_a_server_that_limits_the_rate_is_left_alone_for_as_long_as_it_say
     here.fake.faults.add("rate_limit", method="POST", retry_after="42")
     await here.make(KIND, NAME, customClaims=[{"key": "a", "value": "b"}])
     async with here.world() as world:
-        outcome = await Walk(ROOM, world)(Key(NAMESPACE, NAME))
+        outcome = await Reconciler(CONTROLLER, world)(Key(NAMESPACE, NAME))
     assert outcome == Waiting("APIClientError", "Pocket-ID asks us to slow down (429)", after=42.0)
     assert len(here.fake.journal.writes()) == 1
     assert isinstance(await here.settle(NAME), Done)
@@ -354,18 +354,18 @@ async def test_every_crash_point_ends_in_the_same_group(tmp_path: Path) -> None:
 
     @contextlib.asynccontextmanager
     async def fresh() -> AsyncIterator[Scene]:
-        async with scene(tmp_path / str(next(counter)), ROOM) as made:
+        async with scene(tmp_path / str(next(counter)), CONTROLLER) as made:
             user(made, "ada")
             await made.make(KIND, NAME, customClaims=[{"key": "a", "value": "b"}], users={"usernames": ["ada"]})
             yield made
 
     async def drive(here: Scene, fence: Fence) -> None:
         async with here.world(fence) as world:
-            await passes(ROOM, world, Key(NAMESPACE, NAME))
+            await passes(CONTROLLER, world, Key(NAMESPACE, NAME))
         if not (await here.stored(KIND, NAME) or {})["spec"].get("friendlyName"):
             await here.edit(KIND, NAME, friendlyName="later", users=None)
         async with here.world(fence) as world:
-            await passes(ROOM, world, Key(NAMESPACE, NAME))
+            await passes(CONTROLLER, world, Key(NAMESPACE, NAME))
 
     async def state(here: Scene) -> Any:
         group, stored = only(here), await here.stored(KIND, NAME)

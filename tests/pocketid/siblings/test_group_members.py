@@ -8,8 +8,8 @@ import pytest
 
 from moorage.core.meta import Key
 from moorage.core.outcome import Waiting
-from moorage.pocketid.user.types import KIND as USER
-from moorage.pocketid.usergroup.room import ROOM
+from moorage.pocketid.types.user import KIND as USER
+from moorage.pocketid.usergroup.controller import CONTROLLER
 
 from .scene import NAMESPACE, scene
 from .test_group import KIND, NAME, settled, user
@@ -17,7 +17,7 @@ from .test_group import KIND, NAME, settled, user
 
 async def test_a_name_that_nobody_has_keeps_no_removed_member_in(tmp_path: Path) -> None:
     """Who is added by hand afterwards is not ours any more."""
-    async with scene(tmp_path, ROOM) as here:
+    async with scene(tmp_path, CONTROLLER) as here:
         ada, bob = user(here, "ada"), user(here, "bob")
         group = await settled(here, users={"usernames": ["ada", "bob"]})
         await here.edit(KIND, NAME, users={"usernames": ["bob", "nobody"]})
@@ -30,20 +30,20 @@ async def test_a_name_that_nobody_has_keeps_no_removed_member_in(tmp_path: Path)
 
 
 async def test_a_new_user_wakes_the_groups_that_declare_its_name_or_id(tmp_path: Path) -> None:
-    async with scene(tmp_path, ROOM) as here:
+    async with scene(tmp_path, CONTROLLER) as here:
         id = user(here, "Ada")
         await here.make(KIND, "by-name", users={"usernames": ["ADA"]})
         await here.make(KIND, "by-id", users={"userIDs": [id]})
         await here.make(KIND, "other", users={"usernames": ["bob"]})
         made = await here.make("User", "countess") | {"status": {"username": "Ada", "userID": id}}
-        (watch,) = (item for item in ROOM.watches if item.resource == USER.resource)
+        (watch,) = (item for item in CONTROLLER.watches if item.resource == USER.resource)
         async with here.world() as world:
             assert set(watch.keys(made, world.cache)) == {Key(NAMESPACE, "by-name"), Key(NAMESPACE, "by-id")}
 
 
 @pytest.mark.parametrize("waits", [True, False], ids=["new one first", "deleted first"])
 async def test_a_successor_takes_out_whom_the_former_resource_added(tmp_path: Path, waits: bool) -> None:
-    async with scene(tmp_path, ROOM) as here:
+    async with scene(tmp_path, CONTROLLER) as here:
         ada, _, eve = user(here, "ada"), user(here, "bob"), user(here, "eve")
         group = await settled(here, users={"usernames": ["ada", "bob"]})
         group.users.add(eve)

@@ -14,12 +14,12 @@ from tests.fakes.pocketid.model import Group
 
 from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.reach import lists_of, reach
-from moorage.pocketid.rest import PocketID
-from moorage.pocketid.usergroup.room import ROOM
-from moorage.runtime.room import Event
-from moorage.runtime.walk import Walk
+from moorage.pocketid.lifecycle.client_factory import lists_of, reach
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.usergroup.controller import CONTROLLER
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event
 
 from .scene import HOME, NAMESPACE, Scene, condition, elsewhere, message, ready
 from .test_group import user
@@ -29,7 +29,7 @@ KIND, NAME = "UserGroup", "staff"
 
 @pytest.fixture
 async def here(tmp_path: Path) -> AsyncIterator[Scene]:
-    async with elsewhere(tmp_path, ROOM) as made:
+    async with elsewhere(tmp_path, CONTROLLER) as made:
         yield made
 
 
@@ -96,7 +96,7 @@ async def test_a_group_that_is_made_by_hand_at_the_same_moment_is_not_taken_over
     """The list did not have it yet; the create says that the name is taken."""
     await here.make(KIND, NAME)
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         instance = world.cache.get(INSTANCE.resource, Key(HOME, "main"))
         assert instance is not None
         groups, remote = lists_of(world, here.url).groups, reach(world, instance)
@@ -139,7 +139,7 @@ async def test_a_group_whose_answer_was_lost_is_known_by_its_birthmark(here: Sce
     here.fake.faults.add("drop_after", method="POST", path="/api/user-groups")
     await here.make(KIND, NAME, friendlyName="Ours")
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         assert isinstance(await walk(Key(NAMESPACE, NAME)), Failed)
         assert isinstance(await walk(Key(NAMESPACE, NAME)), Done)
     (group,) = here.fake.store.groups.values()
@@ -152,14 +152,14 @@ async def test_every_crash_point_of_a_tenants_group_ends_in_the_same_group(tmp_p
 
     @contextlib.asynccontextmanager
     async def fresh() -> AsyncIterator[Scene]:
-        async with elsewhere(tmp_path / str(next(counter)), ROOM) as made:
+        async with elsewhere(tmp_path / str(next(counter)), CONTROLLER) as made:
             user(made, "ada")
             await made.make(KIND, NAME, friendlyName="Ours", users={"usernames": ["ada"]})
             yield made
 
     async def drive(here: Scene, fence: Fence) -> None:
         async with here.world(fence) as world:
-            await passes(ROOM, world, Key(NAMESPACE, NAME))
+            await passes(CONTROLLER, world, Key(NAMESPACE, NAME))
 
     async def state(here: Scene) -> Any:
         (group,) = here.fake.store.groups.values()

@@ -11,9 +11,9 @@ import pytest
 from tests.fakes.pocketid.model import STATIC_OWNER
 
 from moorage.core.meta import Key
-from moorage.pocketid.user.room import ROOM as USER_ROOM
-from moorage.runtime.room import Event
-from moorage.runtime.walk import Walk
+from moorage.pocketid.user.controller import CONTROLLER as USER_ROOM
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event
 
 from .scene import NAMESPACE, Scene, elsewhere, ready, scene
 from .test_unfinished import CASES, NAME, Case, deleted
@@ -41,7 +41,7 @@ async def at_once(here: Scene, names: list[str]) -> None:
         return seen
 
     async with here.world() as world:
-        walk = Walk(replace(here.room, observe=observe), world)
+        walk = Reconciler(replace(here.room, observe=observe), world)
         await asyncio.gather(*(walk(Key(NAMESPACE, name)) for name in names))
 
 

@@ -11,7 +11,7 @@ from tests.fakes.pocketid.model import ApiKey, digest
 
 from moorage.core.meta import Key, owner_reference, ref_of
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.user.room import ROOM
+from moorage.pocketid.user.controller import CONTROLLER
 
 from .scene import NAMESPACE, Scene, elsewhere, ready, scene
 from .test_user import KIND, NAME, only, place, settled
@@ -19,7 +19,7 @@ from .test_user import KIND, NAME, only, place, settled
 
 @pytest.fixture
 async def here(tmp_path: Path) -> AsyncIterator[Scene]:
-    async with scene(tmp_path, ROOM) as made:
+    async with scene(tmp_path, CONTROLLER) as made:
         yield made
 
 
@@ -54,7 +54,7 @@ async def test_an_inherited_key_works_until_it_is_removed_from_the_spec(here: Sc
 
 
 async def test_an_administrator_in_an_untrusted_namespace_keeps_inherited_keys(tmp_path: Path) -> None:
-    async with elsewhere(tmp_path, ROOM) as here:
+    async with elsewhere(tmp_path, CONTROLLER) as here:
         await assert_kept(here, await existing_key(here, admin=True), "False/NotPermitted")
 
 

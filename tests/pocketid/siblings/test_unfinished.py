@@ -13,9 +13,9 @@ import pytest
 from tests.crashpoints import Fence, every_crash_point, passes
 
 from moorage.core.meta import Key
-from moorage.pocketid.api.room import ROOM as API_ROOM
-from moorage.pocketid.usergroup.room import ROOM as GROUP_ROOM
-from moorage.runtime.room import Event
+from moorage.pocketid.api.controller import CONTROLLER as API_ROOM
+from moorage.pocketid.usergroup.controller import CONTROLLER as GROUP_ROOM
+from moorage.runtime.spec import Event
 
 from .scene import NAMESPACE, Scene, elsewhere, ready, scene
 

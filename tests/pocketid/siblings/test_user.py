@@ -17,9 +17,9 @@ from tests.fakes.pocketid.model import STATIC_OWNER, User, digest
 from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed, Waiting
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.user.room import ROOM
-from moorage.runtime.room import Event
-from moorage.runtime.walk import Walk
+from moorage.pocketid.user.controller import CONTROLLER
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event
 
 from .scene import NAMESPACE, Scene, message, ready, scene
 
@@ -30,7 +30,7 @@ PLAIN = {"isAdmin": False, "locale": None, "disabled": False, "emailVerified": T
 
 @pytest.fixture
 async def here(tmp_path: Path) -> AsyncIterator[Scene]:
-    async with scene(tmp_path, ROOM) as made:
+    async with scene(tmp_path, CONTROLLER) as made:
         yield made
 
 
@@ -91,7 +91,7 @@ async def test_a_second_pass_sends_nothing(here: Scene) -> None:
     """The shared list tells everything; one code is made, not one a pass."""
     await settled(here, apiKeys=[{"name": "ci-key"}])
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await walk(Key(NAMESPACE, NAME))
         assert await here.second_pass(walk, NAME) == []
 
@@ -101,7 +101,7 @@ async def test_a_link_that_ended_leaves_the_secret(here: Scene) -> None:
     await settled(here)
     async with here.world() as world:
         world.clock = lambda: datetime.now(UTC) + timedelta(minutes=61)
-        assert await passes(ROOM, world, Key(NAMESPACE, NAME)) == Done(after=120.0)
+        assert await passes(CONTROLLER, world, Key(NAMESPACE, NAME)) == Done(after=120.0)
     assert not [name for name in await here.secret_data("ada-user-data") if name.startswith("oneTime")]
     assert "oneTimeLoginExpiresAt" not in await status(here)
     assert len(here.fake.store.login_codes) == 1
@@ -130,7 +130,7 @@ async def test_a_user_whose_answer_was_lost_is_known_again_and_gets_its_link(her
     here.fake.faults.add("drop_after", method="POST", path="/api/users")
     await here.make(KIND, NAME)
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         assert isinstance(await walk(Key(NAMESPACE, NAME)), Failed)
         assert isinstance(await walk(Key(NAMESPACE, NAME)), Done)
     assert (await status(here))["userID"] == only(here).id
@@ -295,13 +295,13 @@ async def test_every_crash_point_ends_with_one_user_whose_secrets_work(tmp_path:
 
     @contextlib.asynccontextmanager
     async def fresh() -> AsyncIterator[Scene]:
-        async with scene(tmp_path / str(next(counter)), ROOM) as made:
+        async with scene(tmp_path / str(next(counter)), CONTROLLER) as made:
             await made.make(KIND, NAME, customClaims=[{"key": "a", "value": "b"}], apiKeys=[{"name": "ci-key"}])
             yield made
 
     async def drive(here: Scene, fence: Fence) -> None:
         async with here.world(fence) as world:
-            await passes(ROOM, world, Key(NAMESPACE, NAME))
+            await passes(CONTROLLER, world, Key(NAMESPACE, NAME))
 
     async def state(here: Scene) -> Any:
         user, data = only(here), await here.secret_data("ada-user-data")

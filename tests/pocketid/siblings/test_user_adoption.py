@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from moorage.core.outcome import Done
-from moorage.pocketid.user.room import ROOM
+from moorage.pocketid.user.controller import CONTROLLER
 
 from .scene import scene
 from .test_user import KIND, NAME, only, place
@@ -15,7 +15,7 @@ CLAIMS = [("tier", "restricted")]
 
 @pytest.fixture
 async def here(tmp_path):
-    async with scene(tmp_path, ROOM) as made:
+    async with scene(tmp_path, CONTROLLER) as made:
         place(made, NAME, "ada@example.org", disabled=True).claims = list(CLAIMS)
         await made.make(KIND, NAME)
         yield made

@@ -13,10 +13,10 @@ from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed
 from moorage.kube.errors import ConnectionFailed
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.user.room import ROOM
-from moorage.runtime.room import Event
-from moorage.runtime.walk import Walk
-from moorage.runtime.world import World
+from moorage.pocketid.user.controller import CONTROLLER
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.reconciler import Reconciler
+from moorage.runtime.spec import Event
 
 from .scene import NAMESPACE, Scene, message, ready, scene
 from .test_user import KIND, NAME, only, settled
@@ -28,7 +28,7 @@ RENEWED = [{"name": "deploy", "expiresAt": "2099-01-01T00:00:00Z"}]
 @pytest.fixture
 async def here(tmp_path: Path) -> AsyncIterator[Scene]:
     """A user with a key of ours, and a copy made by hand: name, description and end."""
-    async with scene(tmp_path, ROOM) as made:
+    async with scene(tmp_path, CONTROLLER) as made:
         await settled(made, apiKeys=[{"name": "deploy"}])
         (key,) = made.fake.store.keys.values()
         copy = ApiKey(key.owner, "by hand", key.name, key.description, key.expires, key.created)
@@ -45,7 +45,7 @@ def ours(here: Scene) -> list[str]:
 async def only_the_stored_key_works(here: Scene) -> None:
     """After one pass; the next one asks and writes nothing."""
     async with here.world() as world:
-        walk = Walk(ROOM, world)
+        walk = Reconciler(CONTROLLER, world)
         await walk(USER)
         assert await here.second_pass(walk, NAME) == []
     assert ours(here) == [digest((await here.secret_data(SECRET.name))["token"])]
@@ -90,7 +90,7 @@ async def test_a_key_that_cannot_be_stored_is_taken_back_and_told(here: Scene) -
 
 
 async def test_a_key_that_was_stored_without_an_answer_stays(here: Scene, monkeypatch: pytest.MonkeyPatch) -> None:
-    ensure = World.ensure
+    ensure = ReconcileContext.ensure
 
     async def unanswered(*args: Any) -> None:
         await ensure(*args)
@@ -98,7 +98,7 @@ async def test_a_key_that_was_stored_without_an_answer_stays(here: Scene, monkey
 
     await here.edit(KIND, NAME, apiKeys=RENEWED)
     with monkeypatch.context() as patched:
-        patched.setattr(World, "ensure", unanswered)
+        patched.setattr(ReconcileContext, "ensure", unanswered)
         assert isinstance(await here.once(NAME), Failed)
     await only_the_stored_key_works(here)
 
@@ -108,9 +108,9 @@ async def test_no_key_is_deleted_because_a_cache_lags(here: Scene, monkeypatch: 
         monkeypatch.setattr(world.cache.reflector(SECRETS), "_take", lambda _event: None)
         await here.edit(KIND, NAME, apiKeys=RENEWED)
         await here.once(NAME)
-        await world.refresh(ROOM.kind.resource, USER)
+        await world.refresh(CONTROLLER.kind.resource, USER)
         here.fake.journal.clear()
-        assert isinstance(await Walk(ROOM, world)(USER), Done)
+        assert isinstance(await Reconciler(CONTROLLER, world)(USER), Done)
     assert here.fake.journal.writes() == []
 
 

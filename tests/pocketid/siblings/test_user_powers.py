@@ -14,8 +14,8 @@ from tests.fakes.pocketid.model import STATIC_OWNER, User, digest
 
 from moorage.core.meta import Key
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.user.room import ROOM
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.user.controller import CONTROLLER
 
 from .scene import HOME, NAMESPACE, Scene, elsewhere, message, ready
 
@@ -28,7 +28,7 @@ BOSS = {
 
 @pytest.fixture
 async def here(tmp_path: Path) -> AsyncIterator[Scene]:
-    async with elsewhere(tmp_path, ROOM) as made:
+    async with elsewhere(tmp_path, CONTROLLER) as made:
         yield made
 
 
@@ -129,13 +129,13 @@ async def test_a_user_with_a_declared_id_is_known_again_whatever_was_lost(
 
     @contextlib.asynccontextmanager
     async def fresh() -> AsyncIterator[Scene]:
-        async with elsewhere(tmp_path / str(next(counter)), ROOM) as made:
+        async with elsewhere(tmp_path / str(next(counter)), CONTROLLER) as made:
             await made.make(KIND, NAME, userID=id, **names)
             yield made
 
     async def drive(here: Scene, fence: Fence) -> None:
         async with here.world(fence) as world:
-            await passes(ROOM, world, Key(NAMESPACE, NAME))
+            await passes(CONTROLLER, world, Key(NAMESPACE, NAME))
 
     async def state(here: Scene) -> Any:
         return here.fake.store.users[id].settings["displayName"], ready(await here.stored(KIND, NAME))

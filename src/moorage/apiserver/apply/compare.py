@@ -9,8 +9,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from moorage.apiserver.apply.fieldset import FieldSet, Path, field_element
-from moorage.apiserver.apply.types import Shape, TypeNode, is_one_value, shape_of
 from moorage.apiserver.apply.values import ABSENT, index_items, same
+from moorage.schema.patch.types import Shape, TypeNode, is_one_value, shape_of
 
 
 @dataclass(slots=True)

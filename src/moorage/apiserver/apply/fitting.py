@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from moorage.apiserver.apply.fieldset import Path, field_element, path_text
-from moorage.apiserver.apply.types import TypeNode
 from moorage.apiserver.apply.values import BadValue, index_items, item_element
+from moorage.schema.patch.types import TypeNode
 
 _PYTHON: dict[str, type | tuple[type, ...]] = {"string": str, "boolean": bool, "integer": int, "number": (int, float)}
 _GO = {

@@ -26,10 +26,10 @@ from moorage.apiserver.apply.ownership import (
     union_of,
 )
 from moorage.apiserver.apply.track import decoded, plain, settled
-from moorage.apiserver.apply.types import TypeMap
 from moorage.apiserver.apply.values import BadValue, fields_of, merge, remove, with_named
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject
+from moorage.schema.patch.types import TypeMap
 
 LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 

@@ -11,7 +11,7 @@ from dataclasses import replace
 from moorage.apiserver.apply.compare import Difference
 from moorage.apiserver.apply.fieldmanagers import Manager, Managers, Owned
 from moorage.apiserver.apply.fieldset import FieldSet, Path, field_element, path_text
-from moorage.apiserver.apply.types import TypeMap, TypeNode
+from moorage.schema.patch.types import TypeMap, TypeNode
 
 
 def dotted(path: str) -> Path:

@@ -13,10 +13,10 @@ from moorage.apiserver.apply.compare import difference
 from moorage.apiserver.apply.fieldmanagers import UPDATE, Manager, Managers, Owned, decode, encode
 from moorage.apiserver.apply.fieldset import FieldSet
 from moorage.apiserver.apply.ownership import cleaned, hand_over, ignored_fields, known
-from moorage.apiserver.apply.types import TypeMap
 from moorage.apiserver.apply.values import same
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject
+from moorage.schema.patch.types import TypeMap
 
 _NOBODY = Manager("", UPDATE)
 

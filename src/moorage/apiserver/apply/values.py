@@ -10,7 +10,7 @@ import operator
 from typing import Any, Final
 
 from moorage.apiserver.apply.fieldset import FieldSet, Path, field_element, key_element, path_text, value_element
-from moorage.apiserver.apply.types import TypeNode, is_one_value, shape_of
+from moorage.schema.patch.types import TypeNode, is_one_value, shape_of
 
 ABSENT: Final = object()
 """Stands for a field that is not there; None is a field that is there and null."""

@@ -11,8 +11,8 @@ from typing import Any
 from moorage.apiserver.builtin.fields import Errors, complaints
 from moorage.core import names
 from moorage.schema import duplicate, forbidden, invalid, required
-from moorage.schema.cel import CelError, Program
-from moorage.schema.celprogram import reads
+from moorage.schema.cel.engine import CelError, Program
+from moorage.schema.cel.program import reads
 
 VARIABLES = ("object", "oldObject", "request")
 _MOST = 64

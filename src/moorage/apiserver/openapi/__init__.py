@@ -14,7 +14,7 @@ from typing import Any
 
 from moorage.apiserver.openapi.components import components
 from moorage.apiserver.openapi.paths import NEEDED, paths_of
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
 from moorage.core.meta import JsonObject
 
 __all__ = ["openapi_v2", "openapi_v3", "openapi_v3_index"]

@@ -6,7 +6,7 @@ Enters: a served type. Leaves: OpenAPI v3 path items. Must not know schemas beyo
 from __future__ import annotations
 
 from moorage.apiserver.openapi.components import component_name, gvk, list_name, reference
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
 from moorage.core.meta import JsonObject
 
 PATCH = "io.k8s.apimachinery.pkg.apis.meta.v1.Patch"

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Any, Literal
 
-from moorage.apiserver.served import ServedType
+from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.table import cells, jsonpath, podcells
 from moorage.core.meta import JsonObject
 

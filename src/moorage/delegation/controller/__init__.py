@@ -4,4 +4,6 @@ from typing import Final
 
 from moorage.runtime.system import System
 
-SYSTEM: Final = System("moorage.delegation", {"DelegatableService": "controller"}, access="controller.access")
+SYSTEM: Final = System(
+    "moorage.delegation", {"DelegatableService": "controller"}, access="controller.rbac", types="controller.types"
+)

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from pydantic_core import ValidationError
+from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject
 from moorage.core.names import dns1123_subdomain

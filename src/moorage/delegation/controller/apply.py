@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from moorage.runtime.room import Event
-from moorage.runtime.world import World
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import Event
 
 from .state import Observed, ReconcileError, Write
 
 
-async def apply(world: World, state: Observed, write: Write) -> Observed:
+async def apply(ctx: ReconcileContext, state: Observed, write: Write) -> Observed:
     if state.registry is None:
         raise RuntimeError("a write was planned before the client was looked up")
     try:
@@ -23,7 +23,7 @@ async def apply(world: World, state: Observed, write: Write) -> Observed:
                 client = await state.registry.delete()
     except ReconcileError as error:
         return replace(state, failure=error.outcome)
-    world.wrote()
+    ctx.wrote()
     return replace(state, client=client, events=(*state.events, _event(state, write)))
 
 

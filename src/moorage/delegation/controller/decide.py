@@ -7,7 +7,7 @@ from typing import Final
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.delegation.clients.models import SERVICE_GRANT, TOKEN_EXCHANGE, Client
-from moorage.runtime.room import Released
+from moorage.runtime.spec import Finalized
 
 from .state import Observed, Write, marker
 from .types import ADOPT, TokenRateLimit
@@ -15,12 +15,12 @@ from .types import ADOPT, TokenRateLimit
 _AUTH_METHODS: Final = {"X509SVID": "tls_client_auth", "JWTSVID": "private_key_jwt"}
 
 
-def decide(state: Observed) -> Write | Outcome | Released:
+def decide(state: Observed) -> Write | Outcome | Finalized:
     spec = state.service.spec
     if state.failure:
         return state.failure
     if state.deleting:
-        return Write("Deleted") if state.owned and spec.deletion_policy == "Delete" else Released(state.events)
+        return Write("Deleted") if state.owned and spec.deletion_policy == "Delete" else Finalized(state.events)
     if state.client and not state.owned and (refusal := _check_adoption(state, state.client)):
         return refusal
     if state.client and state.owned and state.client.enabled and not spec.enabled:

@@ -7,11 +7,11 @@ from typing import Final
 from weakref import WeakKeyDictionary
 
 from moorage.core.meta import Key, key_of
+from moorage.http.sessions import Sessions
 from moorage.kube.resources import SECRETS
-from moorage.net.sessions import Sessions
 from moorage.openstack.identity.tokens import Tokens
-from moorage.runtime.room import Index
-from moorage.runtime.world import World
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import Index
 
 from .credentials import read_credentials
 from .registry import Registry
@@ -22,8 +22,8 @@ BY_MARKER: Final = Index(KIND.resource, "marker", lambda obj: [marker(obj["metad
 _TOKENS: Final[WeakKeyDictionary[Sessions, Tokens]] = WeakKeyDictionary()
 
 
-async def observe(world: World, key: Key) -> Observed | None:
-    obj = world.cache.get(KIND.resource, key)
+async def observe(ctx: ReconcileContext, key: Key) -> Observed | None:
+    obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         return None
     state = Observed(KIND.parse(obj))
@@ -31,13 +31,13 @@ async def observe(world: World, key: Key) -> Observed | None:
     if state.deleting and spec.deletion_policy == "Retain":
         return state
     secret = Key(key.namespace, spec.credentials_secret_ref.name)
-    tokens = _TOKENS.setdefault(world.http, Tokens(world.clock))
+    tokens = _TOKENS.setdefault(ctx.http, Tokens(ctx.clock))
     try:
-        registry = Registry(world.http.calls, read_credentials(secret, world.cache.get(SECRETS, secret)), tokens, spec)
+        registry = Registry(ctx.http.calls, read_credentials(secret, ctx.cache.get(SECRETS, secret)), tokens, spec)
         client = await registry.get()
         role_ids = await registry.role_ids(spec.max_roles) if spec.max_roles and not state.deleting else {}
     except ReconcileError as error:
         return replace(state, failure=error.outcome)
-    owners = world.cache.list(KIND.resource, index=BY_MARKER.name, value=client.description) if client else ()
+    owners = ctx.cache.list(KIND.resource, index=BY_MARKER.name, value=client.description) if client else ()
     marked_by = str(key_of(owners[0])) if owners else ""
     return replace(state, registry=registry, client=client, role_ids=role_ids, marked_by=marked_by)

@@ -6,12 +6,12 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Final
 
-from moorage.calling import wire
 from moorage.calling.line import Answer, HttpError
+from moorage.core import json as wire
 from moorage.core.meta import JsonObject
 from moorage.delegation.clients.models import Client
 from moorage.delegation.errors import UNKNOWN_DOMAIN
-from moorage.net.calls import Call, Calls
+from moorage.http.client import Call, Calls
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import IdentityError, clean
 from moorage.openstack.identity.requests import TIMEOUT, quoted

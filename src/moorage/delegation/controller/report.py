@@ -7,7 +7,7 @@ from typing import Final
 from moorage.core import conditions
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Outcome
-from moorage.runtime.room import Report
+from moorage.runtime.spec import Report
 
 from .state import Observed
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final, Literal
 
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Stalled
-from moorage.runtime.room import Event
+from moorage.runtime.spec import Event
 
 from .types import DelegatableService
 

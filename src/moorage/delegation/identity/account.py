@@ -11,7 +11,7 @@ from moorage.delegation import metrics
 from moorage.delegation.config import KeystoneOptions, read_secret
 from moorage.delegation.errors import Unavailable
 from moorage.delegation.models import utcnow
-from moorage.net.calls import Calls
+from moorage.http.client import Calls
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound, Unauthorized
 

@@ -1,24 +1,15 @@
-"""Kind KeystoneIdentityBackend: one external identity backend of a Keystone.
+"""The KeystoneIdentityBackend kind: an LDAP, OIDC or SAML identity source of a Keystone."""
 
-`ADMISSION` and `KIND` are light; `ROOM` loads the controller, so it is loaded when it is asked for.
-"""
+from functools import partial
+from typing import TYPE_CHECKING
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
-
-from .admission import ADMISSION
-from .types import KIND
+from moorage.keystone import SYSTEM
 
 if TYPE_CHECKING:
-    from .room import ROOM
+    from moorage.keystone.types.backend import KIND
 
-__all__ = ["ADMISSION", "KIND", "ROOM"]
+    from .admission import ADMISSION
+    from .controller import CONTROLLER
 
-
-def __getattr__(name: str) -> Any:
-    if name == "ROOM":
-        from .room import ROOM
-
-        return ROOM
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+__all__ = ["ADMISSION", "CONTROLLER", "KIND", "ROOM"]
+__getattr__ = partial(SYSTEM.kind_constant, "KeystoneIdentityBackend")

@@ -11,17 +11,32 @@ from itertools import chain
 from typing import Any, Final, get_args
 from urllib.parse import urlsplit
 
-from pydantic_core import ValidationError
+from pydantic import ValidationError
 
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, ResourceType
+from moorage.keystone.types.backend import (
+    ADOPT,
+    GROUP,
+    KIND,
+    ROLLOVER,
+    STAGE,
+    SWITCH,
+    VERSION,
+    KeystoneIdentityBackend,
+    Spec,
+)
 from moorage.schema.fielderror import FieldError, forbidden, internal, invalid, required
 from moorage.schema.review import Admission, Review, Verdict, verdict
 
-from . import federation, ldap, mapping, oidc, saml, siblings
-from .federated_checks import fits_idp_name
+from . import conflicts
+from .federation import mapping_validation
+from .federation import sidecar as federation
+from .federation.admission import fits_idp_name
 from .finding import Finding, control_characters
-from .types import ADOPT, GROUP, KIND, ROLLOVER, STAGE, SWITCH, VERSION, KeystoneIdentityBackend, Spec
+from .ldap import variant as ldap
+from .oidc import variant as oidc
+from .saml import variant as saml
 
 _KEYSTONES: Final = ResourceType(GROUP, VERSION, "Keystone", "keystones")
 _LOOPBACK: Final = frozenset({"localhost", "127.0.0.1", "::1"})
@@ -100,15 +115,15 @@ def _findings(obj: JsonObject, review: Review) -> Iterator[Finding]:
         _reach(backend.spec, review.parent),
         _conveyance(backend),
         _annotations(backend),
-        mapping.check(backend.spec, _stored_patterns(review.old)),
-        siblings.check(backend, siblings.others(obj, review.siblings)),
+        mapping_validation.check(backend.spec, _stored_patterns(review.old)),
+        conflicts.check(backend, conflicts.others(obj, review.siblings)),
     )
 
 
 def _stored_patterns(old: JsonObject | None) -> Collection[str]:
     """An unparseable object has none, so the update that repairs it is checked in full."""
     try:
-        return mapping.patterns(KIND.parse(old).spec) if old is not None else ()
+        return mapping_validation.patterns(KIND.parse(old).spec) if old is not None else ()
     except ValidationError:
         return ()
 
@@ -206,4 +221,4 @@ def _union(spec: Spec) -> Iterator[FieldError]:
             yield invalid("spec", spec.type, f"{detail}: type {name} requires spec.{block}, other types forbid it")
 
 
-ADMISSION: Final = Admission(KIND, default, validate, revise, _keystone_of, siblings.meets)
+ADMISSION: Final = Admission(KIND, default, validate, revise, _keystone_of, conflicts.meets)

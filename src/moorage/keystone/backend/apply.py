@@ -9,100 +9,100 @@ from __future__ import annotations
 from dataclasses import replace
 
 from moorage.openstack.identity.client import Conflict, Domain, Identity, IdentityError, NotFound
-from moorage.runtime.room import Event
-from moorage.runtime.world import World
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import Event
 
-from . import apply_federation
-from .memory import memory_of
+from .caches import memory_of
+from .federation import apply as apply_federation
 from .observe import second_thoughts
-from .seen import CreateDomain, DeleteDomain, DisableDomain, Failure, Lookup, Plan, Seen, UpdateDomain
+from .state import BackendState, CreateDomain, DeleteDomain, DisableDomain, Failure, Lookup, Plan, UpdateDomain
 
 
-async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
+async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> BackendState:
     """Perform one plan; one that takes the domain away only if that is still wanted. The session of the client is fenced by leadership."""
-    assert seen.identity is not None, "decide plans nothing without a client"
-    if isinstance(plan, DisableDomain | DeleteDomain) and (changed := await second_thoughts(world, seen)):
+    assert state.identity is not None, "decide plans nothing without a client"
+    if isinstance(plan, DisableDomain | DeleteDomain) and (changed := await second_thoughts(ctx, state)):
         return changed
-    world.wrote()
+    ctx.wrote()
     try:
-        done = await _perform(seen, seen.identity, plan)
+        done = await _perform(state, state.identity, plan)
     except IdentityError as error:
-        done = seen.after(failure=Failure(plan, str(error), refused=error.status == 400))
-    memory = memory_of(world)
+        done = state.after(failure=Failure(plan, str(error), refused=error.status == 400))
+    memory = memory_of(ctx)
     memory.looks.note(done)
     if done.failure is not None:
-        memory.names.forget(seen.identity.url)
+        memory.names.forget(state.identity.url)
     return done
 
 
-async def _perform(seen: Seen, identity: Identity, plan: Plan) -> Seen:
+async def _perform(state: BackendState, identity: Identity, plan: Plan) -> BackendState:
     match plan:
         case CreateDomain():
-            return await _create(seen, identity, plan)
+            return await _create(state, identity, plan)
         case UpdateDomain():
-            return await _update(seen, identity, plan)
+            return await _update(state, identity, plan)
         case DisableDomain():
-            return await _disable(seen, identity, plan)
+            return await _disable(state, identity, plan)
         case DeleteDomain():
-            return await _delete(seen, identity, plan)
-    return await apply_federation.perform(seen, identity, plan)
+            return await _delete(state, identity, plan)
+    return await apply_federation.perform(state, identity, plan)
 
 
-async def _create(seen: Seen, identity: Identity, plan: CreateDomain) -> Seen:
+async def _create(state: BackendState, identity: Identity, plan: CreateDomain) -> BackendState:
     """A conflict is looked into: the domain may be ours, from a pass that was cut short, or somebody else's."""
     try:
         made = await identity.create_domain(plan.name, id=plan.id, description=plan.description)
     except Conflict as conflict:
         own, named = await identity.domain(plan.id), await identity.domain_named(plan.name)
         if own is None and named is None:
-            return seen.after(failure=Failure(plan, str(conflict)))
-        return seen.after(lookup=Lookup(own, named))
-    return seen.after(
-        lookup=Lookup(made, made), happened=seen.tells(_normal("DomainCreated", f"created domain {plan.name!r}", made))
+            return state.after(failure=Failure(plan, str(conflict)))
+        return state.after(lookup=Lookup(own, named))
+    return state.after(
+        lookup=Lookup(made, made), happened=state.tells(_normal("DomainCreated", f"created domain {plan.name!r}", made))
     )
 
 
-async def _update(seen: Seen, identity: Identity, plan: UpdateDomain) -> Seen:
+async def _update(state: BackendState, identity: Identity, plan: UpdateDomain) -> BackendState:
     try:
         changed = await identity.update_domain(plan.id, plan.changes)
     except NotFound:
-        return seen.after(lookup=Lookup(None, None))
+        return state.after(lookup=Lookup(None, None))
     except Conflict as conflict:
-        named = await identity.domain_named(seen.domain_name)
+        named = await identity.domain_named(state.domain_name)
         if named is None or named.id == plan.id:
-            return seen.after(failure=Failure(plan, str(conflict)))
-        return seen.after(lookup=Lookup(seen.found, named))
+            return state.after(failure=Failure(plan, str(conflict)))
+        return state.after(lookup=Lookup(state.found, named))
     ignored = [name for name, value in plan.changes.items() if getattr(changed, name) != value]
     if ignored:
         message = f"PATCH /domains/{plan.id}: Keystone did not take over {', '.join(ignored)}"
-        return seen.after(failure=Failure(plan, message))
+        return state.after(failure=Failure(plan, message))
     event = _normal("DomainUpdated", f"repaired {', '.join(plan.changes)} of domain {changed.name!r}", changed)
-    return seen.after(lookup=Lookup(changed, changed), happened=seen.tells(event))
+    return state.after(lookup=Lookup(changed, changed), happened=state.tells(event))
 
 
-async def _disable(seen: Seen, identity: Identity, plan: DisableDomain) -> Seen:
+async def _disable(state: BackendState, identity: Identity, plan: DisableDomain) -> BackendState:
     try:
         changed = await identity.update_domain(plan.id, {"enabled": False})
     except NotFound:
-        return _gone(seen)
+        return _gone(state)
     if changed.enabled:
-        return seen.after(failure=Failure(plan, f"PATCH /domains/{plan.id}: Keystone did not disable the domain"))
+        return state.after(failure=Failure(plan, f"PATCH /domains/{plan.id}: Keystone did not disable the domain"))
     event = _normal("DomainDisabled", f"disabled domain {changed.name!r}", changed)
-    return seen.after(lookup=Lookup(changed, None), happened=seen.tells(event))
+    return state.after(lookup=Lookup(changed, None), happened=state.tells(event))
 
 
-async def _delete(seen: Seen, identity: Identity, plan: DeleteDomain) -> Seen:
-    name = seen.found.name if seen.found else seen.domain_name
+async def _delete(state: BackendState, identity: Identity, plan: DeleteDomain) -> BackendState:
+    name = state.found.name if state.found else state.domain_name
     try:
         await identity.delete_domain(plan.id)
     except NotFound:
-        return _gone(seen)
+        return _gone(state)
     event = Event("Normal", "DomainDeleted", f"deleted domain {name!r} (id {plan.id})")
-    return replace(_gone(seen), happened=seen.tells(event))
+    return replace(_gone(state), happened=state.tells(event))
 
 
-def _gone(seen: Seen) -> Seen:
-    return seen.after(lookup=Lookup(None, None))
+def _gone(state: BackendState) -> BackendState:
+    return state.after(lookup=Lookup(None, None))
 
 
 def _normal(reason: str, what: str, domain: Domain) -> Event:

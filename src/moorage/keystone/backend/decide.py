@@ -11,16 +11,16 @@ from collections.abc import Iterable
 from typing import Final
 
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
-from moorage.runtime.room import Released
+from moorage.runtime.spec import Finalized
 
 from .decide_config import CONFIG_RULES
 from .decide_deletion import deletion_rules
-from .decide_federation import OBJECT_RULES, lost_providers_are_closed
-from .decide_mappings import MAPPING_RULES
-from .owned import owned_providers
+from .federation.decide import OBJECT_RULES, lost_providers_are_closed
+from .federation.decide_mappings import MAPPING_RULES
+from .federation.ownership import owned_providers
+from .federation.state import CloseProvider
 from .rule import OBJECT_POLL, POLL, Answer, Rule, first_answer
-from .seen import DEFAULT_DOMAIN_ID, CreateDomain, DomainPlan, Lookup, Plan, Seen, UpdateDomain, domain_id_of
-from .seen_federation import CloseProvider
+from .state import DEFAULT_DOMAIN_ID, BackendState, CreateDomain, DomainPlan, Lookup, Plan, UpdateDomain, domain_id_of
 
 PROBE_POLL: Final = 60.0
 HEALTHY_POLL: Final = 120.0
@@ -28,20 +28,20 @@ HEALTHY_POLL: Final = 120.0
 PENDING_POLL: Final = 10.0
 
 
-def decide(seen: Seen) -> Plan | Outcome | Released:
+def decide(state: BackendState) -> Plan | Outcome | Finalized:
     """The next plan, or what the pass came to."""
-    if seen.terminating:
-        return first_answer(deletion_rules(seen), seen) or Done()
-    if seen.wanted_objects is None:
-        return first_answer(DOMAIN_RULES, seen) or first_answer(CONFIG_RULES, seen) or _settled(seen)
-    return first_answer(CLOSING_RULES, seen) or first_answer(DOMAIN_RULES, seen) or _federated(seen)
+    if state.terminating:
+        return first_answer(deletion_rules(state), state) or Done()
+    if state.wanted_objects is None:
+        return first_answer(DOMAIN_RULES, state) or first_answer(CONFIG_RULES, state) or _settled(state)
+    return first_answer(CLOSING_RULES, state) or first_answer(DOMAIN_RULES, state) or _federated(state)
 
 
-def _federated(seen: Seen) -> Plan | Outcome | Released:
+def _federated(state: BackendState) -> Plan | Outcome | Finalized:
     """The next plan of either list; when there is none, what holds up most."""
-    answers = [first_answer(rules, seen) for rules in (OBJECT_RULES, MAPPING_RULES, CONFIG_RULES)]
+    answers = [first_answer(rules, state) for rules in (OBJECT_RULES, MAPPING_RULES, CONFIG_RULES)]
     plan = next((answer for answer in answers if answer is not None and not isinstance(answer, Outcome)), None)
-    if plan is not None and seen.failure is None:
+    if plan is not None and state.failure is None:
         return plan
     return _summed([answer for answer in answers if isinstance(answer, Outcome)])
 
@@ -61,109 +61,109 @@ def _summed(outcomes: Iterable[Outcome]) -> Outcome:
     return Waiting(first.reason, first.message, after=min(times), keep=isinstance(first, Waiting) and first.keep)
 
 
-def _settled(seen: Seen) -> Done:
+def _settled(state: BackendState) -> Done:
     """All is well; the directory is asked again sooner than the resync, one that does not answer sooner still."""
-    if seen.directory is None:
+    if state.directory is None:
         return Done()
-    if seen.directory.status == "True":
+    if state.directory.status == "True":
         return Done(after=HEALTHY_POLL)
-    return Done(after=PENDING_POLL if seen.directory.reason == "ProbePending" else PROBE_POLL)
+    return Done(after=PENDING_POLL if state.directory.reason == "ProbePending" else PROBE_POLL)
 
 
 # --- DomainReady
 
 
-def keystone_exists(seen: Seen) -> Answer:
+def keystone_exists(state: BackendState) -> Answer:
     """The Keystone watch wakes us when it appears."""
-    if seen.keystone is not None:
+    if state.keystone is not None:
         return None
     return Waiting(
-        "KeystoneNotFound", f"Keystone {seen.backend.spec.keystone_ref.name} does not exist in this namespace"
+        "KeystoneNotFound", f"Keystone {state.backend.spec.keystone_ref.name} does not exist in this namespace"
     )
 
 
-def keystone_stays(seen: Seen) -> Answer:
+def keystone_stays(state: BackendState) -> Answer:
     """Nothing is attached to a Keystone on its way out."""
-    if seen.keystone is None or not seen.keystone.terminating:
+    if state.keystone is None or not state.keystone.terminating:
         return None
-    return Waiting("WaitingForKeystoneAPI", f"Keystone {seen.keystone.name} is being deleted", keep=True)
+    return Waiting("WaitingForKeystoneAPI", f"Keystone {state.keystone.name} is being deleted", keep=True)
 
 
-def keystone_answers(seen: Seen) -> Answer:
+def keystone_answers(state: BackendState) -> Answer:
     """The Keystone watch wakes us when its API is up."""
-    if seen.keystone is None or seen.keystone.api_ready:
+    if state.keystone is None or state.keystone.api_ready:
         return None
-    why = f": {seen.keystone.api_message}" if seen.keystone.api_message else ""
-    return Waiting("WaitingForKeystoneAPI", f"the API of Keystone {seen.keystone.name} is not up{why}", keep=True)
+    why = f": {state.keystone.api_message}" if state.keystone.api_message else ""
+    return Waiting("WaitingForKeystoneAPI", f"the API of Keystone {state.keystone.name} is not up{why}", keep=True)
 
 
-def admin_password_is_there(seen: Seen) -> Answer:
+def admin_password_is_there(state: BackendState) -> Answer:
     """Without it Keystone cannot be asked anything."""
-    return Waiting("AdminSecretUnavailable", seen.admin_fault, after=POLL, keep=True) if seen.admin_fault else None
+    return Waiting("AdminSecretUnavailable", state.admin_fault, after=POLL, keep=True) if state.admin_fault else None
 
 
-def last_step_worked(seen: Seen) -> Answer:
+def last_step_worked(state: BackendState) -> Answer:
     """A refused or unanswered write ends the pass; the queue tries again."""
-    failed = seen.failure
+    failed = state.failure
     if failed is None or not isinstance(failed.plan, DomainPlan):
         return None
     return Failed("IdentityAPIError", failed.message, keep=True)
 
 
-def lookup_worked(seen: Seen) -> Answer:
+def lookup_worked(state: BackendState) -> Answer:
     """A failed look is not a fact, and neither is none."""
-    if isinstance(seen.lookup, Lookup):
+    if isinstance(state.lookup, Lookup):
         return None
-    return Failed("IdentityAPIError", seen.lookup.message if seen.lookup else "Keystone was not asked", keep=True)
+    return Failed("IdentityAPIError", state.lookup.message if state.lookup else "Keystone was not asked", keep=True)
 
 
-def adopted_domain_exists(seen: Seen) -> Answer:
+def adopted_domain_exists(state: BackendState) -> Answer:
     """Adopt never creates, and never takes the domain of the service users under another name."""
-    if not seen.adopts:
+    if not state.adopts:
         return None
-    if seen.found is None:
-        message = f"no domain {seen.domain_name!r} exists; create it, or use mode Manage in a new backend"
+    if state.found is None:
+        message = f"no domain {state.domain_name!r} exists; create it, or use mode Manage in a new backend"
         return Waiting("DomainNotFound", message, after=OBJECT_POLL)
-    if seen.found.id == DEFAULT_DOMAIN_ID:
+    if state.found.id == DEFAULT_DOMAIN_ID:
         return Stalled(
             "DefaultDomainRefused", "the domain with id default hosts the service users; choose another domain"
         )
     return None
 
 
-def domain_is_ours(seen: Seen) -> Answer:
+def domain_is_ours(state: BackendState) -> Answer:
     """Create the domain, or prove that it is ours; a foreign one of that name is never seized, and no watch tells when it goes."""
-    if seen.adopts or not isinstance(seen.lookup, Lookup):
+    if state.adopts or not isinstance(state.lookup, Lookup):
         return None
-    foreign = seen.lookup.named
-    if foreign is not None and (seen.found is None or foreign.id != seen.found.id):
-        message = f"domain {seen.domain_name!r} (id {foreign.id}) was not created by this backend; attach to it with mode Adopt"
+    foreign = state.lookup.named
+    if foreign is not None and (state.found is None or foreign.id != state.found.id):
+        message = f"domain {state.domain_name!r} (id {foreign.id}) was not created by this backend; attach to it with mode Adopt"
         return Waiting("DomainAlreadyExists", message, after=OBJECT_POLL)
-    if seen.lost and not seen.backend.status.domain_lost:
+    if state.lost and not state.backend.status.domain_lost:
         # The status first: it comes back under the same id, so after a crash nothing else would tell that the pods must roll.
         return Waiting(
             "DomainNotFound",
-            f"domain {seen.domain_name!r} was deleted or renamed, and is put back",
+            f"domain {state.domain_name!r} was deleted or renamed, and is put back",
             after=0.0,
             keep=True,
         )
-    if seen.found is None:
-        wanted = seen.backend.spec.domain
-        return CreateDomain(wanted.name, domain_id_of(seen.backend.metadata.uid), wanted.description)
+    if state.found is None:
+        desired = state.backend.spec.domain
+        return CreateDomain(desired.name, domain_id_of(state.backend.metadata.uid), desired.description)
     return None
 
 
-def domain_is_current(seen: Seen) -> Answer:
+def domain_is_current(state: BackendState) -> Answer:
     """Repair name, description and the enabled flag of our own domain; a description that is not declared is left alone."""
-    found = seen.found
-    if seen.adopts or found is None:
+    found = state.found
+    if state.adopts or found is None:
         return None
-    wanted = seen.backend.spec.domain
+    desired = state.backend.spec.domain
     changes: dict[str, str | bool] = {}
-    if found.name != wanted.name:
-        changes["name"] = wanted.name
-    if wanted.description is not None and found.description != wanted.description:
-        changes["description"] = wanted.description
+    if found.name != desired.name:
+        changes["name"] = desired.name
+    if desired.description is not None and found.description != desired.description:
+        changes["description"] = desired.description
     if not found.enabled:
         changes["enabled"] = True
     return UpdateDomain(found.id, changes) if changes else None
@@ -178,14 +178,14 @@ DOMAIN_RULES: Final[tuple[Rule, ...]] = (
 # --- closing
 
 
-def lost_domain_closes(seen: Seen) -> Answer:
+def lost_domain_closes(state: BackendState) -> Answer:
     """A domain that is gone, or is somebody else's, takes the identity provider with it before the status says so."""
-    if seen.failure is not None:
+    if state.failure is not None:
         return None
-    answer = first_answer(DOMAIN_RULES, seen)
+    answer = first_answer(DOMAIN_RULES, state)
     if not (isinstance(answer, Stalled) or (isinstance(answer, Waiting) and not answer.keep)):
         return None
-    opened = [item for item in owned_providers(seen) if item.enabled]
+    opened = [item for item in owned_providers(state) if item.enabled]
     return CloseProvider(opened[0].id, answer.message) if opened else None
 
 

@@ -8,100 +8,100 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.outcome import Waiting
+from moorage.keystone.types.backend import CHANGE_HELD_BACK, FEDERATION_OBJECTS_READY, FORCE_ROLLOUT
 
 from .render import Fault
 from .rule import POLL, Answer, Rule, first_answer
-from .seen import Seen, Unknown
-from .types import CHANGE_HELD_BACK, FEDERATION_OBJECTS_READY, FORCE_ROLLOUT
+from .state import BackendState, Unknown
 
 
-def configuration_renders(seen: Seen) -> Answer:
+def configuration_renders(state: BackendState) -> Answer:
     """A backend that cannot be rendered is skipped; the Secret watches wake us."""
-    return Waiting("WaitingForProjection", seen.wanted.message) if isinstance(seen.wanted, Fault) else None
+    return Waiting("WaitingForProjection", state.wanted.message) if isinstance(state.wanted, Fault) else None
 
 
-def sidecar_is_declared(seen: Seen) -> Answer:
+def sidecar_is_declared(state: BackendState) -> Answer:
     """Without its image nothing of a federated backend is projected: whoever took it away, or never named it, is told here too."""
-    if seen.wanted_objects is None or seen.keystone is None or seen.keystone.sidecar:
+    if state.wanted_objects is None or state.keystone is None or state.keystone.sidecar:
         return None
-    message = f"spec.federation.proxyImage of Keystone {seen.keystone.name} is not set, and there is no sidecar without it{_still_open(seen)}"
+    message = f"spec.federation.proxyImage of Keystone {state.keystone.name} is not set, and there is no sidecar without it{_still_open(state)}"
     return Waiting("WaitingForProjection", message, after=POLL)
 
 
-def _still_open(seen: Seen) -> str:
+def _still_open(state: BackendState) -> str:
     """That the identity provider cannot be closed, although it should be: the Keystone's sidecar denies its paths as long."""
-    opened = seen.stored(FEDERATION_OBJECTS_READY)
-    if seen.mount.carries or opened is None or not opened.is_true or not isinstance(seen.lookup, Unknown):
+    opened = state.stored(FEDERATION_OBJECTS_READY)
+    if state.mount.carries or opened is None or not opened.is_true or not isinstance(state.lookup, Unknown):
         return ""
-    return f"; the identity provider is still open, because Keystone cannot be asked: {seen.lookup.message}"
+    return f"; the identity provider is still open, because Keystone cannot be asked: {state.lookup.message}"
 
 
-def nobody_comes_first(seen: Seen) -> Answer:
+def nobody_comes_first(state: BackendState) -> Answer:
     """Of two that lay claim to the same one is served; the other waits and is told whose it is."""
-    if seen.mount.current or not seen.rivals:
+    if state.mount.current or not state.rivals:
         return None
-    names = ", ".join(rival.name for rival in seen.rivals)
-    why = "; ".join(rival.why for rival in seen.rivals[:3])
+    names = ", ".join(rival.name for rival in state.rivals)
+    why = "; ".join(rival.why for rival in state.rivals[:3])
     message = f"backend {names} comes first and is served: {why}. Change this backend, or delete one of them"
     return Waiting("WaitingForProjection", message, after=POLL)
 
 
-def keystone_takes_it(seen: Seen) -> Answer:
+def keystone_takes_it(state: BackendState) -> Answer:
     """What is right by itself may not go together with its siblings: the Keystone's word for that is passed on, and may be a pass old."""
-    if seen.mount.carries or seen.keystone is None or not seen.keystone.skips:
+    if state.mount.carries or state.keystone is None or not state.keystone.skips:
         return None
-    said = f"Keystone {seen.keystone.name} last said: {seen.keystone.skips}"
-    return Waiting("WaitingForProjection", f"{seen.file} is not mounted; {said}{_still_open(seen)}", after=POLL)
+    said = f"Keystone {state.keystone.name} last said: {state.keystone.skips}"
+    return Waiting("WaitingForProjection", f"{state.file} is not mounted; {said}{_still_open(state)}", after=POLL)
 
 
-def change_is_accepted(seen: Seen) -> Answer:
+def change_is_accepted(state: BackendState) -> Answer:
     """An LDAP change waits for its probe, and is held back if it would break the mounted configuration."""
-    if seen.hold is None:
+    if state.hold is None:
         return None
-    if seen.hold.cause is None:
+    if state.hold.cause is None:
         return Waiting("WaitingForProjection", "the change is being checked against the directory", after=POLL)
     message = (
-        f"Keystone keeps the previous configuration because the new one does not work: {seen.hold.cause.message}."
-        f" Fix spec.ldap or its Secrets, or force this change with the annotation {FORCE_ROLLOUT}={seen.hold.revision}"
+        f"Keystone keeps the previous configuration because the new one does not work: {state.hold.cause.message}."
+        f" Fix spec.ldap or its Secrets, or force this change with the annotation {FORCE_ROLLOUT}={state.hold.revision}"
     )
     return Waiting(CHANGE_HELD_BACK, message, after=POLL)
 
 
-def configuration_is_mounted(seen: Seen) -> Answer:
+def configuration_is_mounted(state: BackendState) -> Answer:
     """The pod template mounts these very contents; an older version of them does not count."""
-    if seen.mount.current:
+    if state.mount.current:
         return None
     message = (
-        f"the Keystone Deployment mounts an older {seen.file}"
-        if seen.mount.carries
-        else f"{seen.file} is not mounted yet{_still_open(seen)}"
+        f"the Keystone Deployment mounts an older {state.file}"
+        if state.mount.carries
+        else f"{state.file} is not mounted yet{_still_open(state)}"
     )
     return Waiting("WaitingForProjection", message, after=POLL)
 
 
-def domain_is_known_to_the_pods(seen: Seen) -> Answer:
+def domain_is_known_to_the_pods(state: BackendState) -> Answer:
     """Keystone binds a file to the id of its domain once in a process, and passes over the file of a domain that is missing then."""
-    if not (seen.lost or seen.renewed or seen.backend.status.domain_lost):
+    if not (state.lost or state.renewed or state.backend.status.domain_lost):
         return None
-    message = f"domain {seen.domain_name!r} was deleted or renamed in Keystone; the pods roll once it exists again"
+    message = f"domain {state.domain_name!r} was deleted or renamed in Keystone; the pods roll once it exists again"
     return Waiting("WaitingForRollout", message, after=POLL)
 
 
 _NOT_REPLACED: Final = "replicas of the previous template still serve"
 
 
-def _not_ready(seen: Seen) -> str:
+def _not_ready(state: BackendState) -> str:
     """The directory is suspected only where its probe failed."""
-    silent = seen.directory is not None and seen.directory.status == "False"
+    silent = state.directory is not None and state.directory.status == "False"
     hint = " (one may wait for the directory: see condition DirectoryReachable)" if silent else ""
-    return f"every replica runs it, and not all are ready{hint}{seen.keystone_says}"
+    return f"every replica runs it, and not all are ready{hint}{state.keystone_says}"
 
 
-def every_replica_runs_it(seen: Seen) -> Answer:
+def every_replica_runs_it(state: BackendState) -> Answer:
     """A pending rollout counts as not projected, also for a backend that was Ready."""
-    if seen.mount.rolled_out:
+    if state.mount.rolled_out:
         return None
-    return Waiting("WaitingForRollout", _not_ready(seen) if seen.mount.replaced else _NOT_REPLACED, after=POLL)
+    return Waiting("WaitingForRollout", _not_ready(state) if state.mount.replaced else _NOT_REPLACED, after=POLL)
 
 
 CONFIG_RULES: Final[tuple[Rule, ...]] = (
@@ -110,6 +110,6 @@ CONFIG_RULES: Final[tuple[Rule, ...]] = (
 )  # fmt: skip
 
 
-def is_projected(seen: Seen) -> bool:
+def is_projected(state: BackendState) -> bool:
     """Whether ConfigProjected is True."""
-    return first_answer(CONFIG_RULES, seen) is None
+    return first_answer(CONFIG_RULES, state) is None

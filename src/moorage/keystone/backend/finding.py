@@ -8,10 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, TypeAlias
 
-from moorage.core.unseen import escaped, has_unseen
+from moorage.core.invisible import escaped, has_unseen
+from moorage.keystone.types.secret import SecretRef
 from moorage.schema.fielderror import FieldError, invalid
-
-from .types_secret import SecretRef
 
 Finding: TypeAlias = FieldError | str
 """A FieldError refuses the object; a str is a warning beside its admission."""

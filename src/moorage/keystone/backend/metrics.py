@@ -12,8 +12,8 @@ from moorage.core.meta import Key
 from moorage.runtime.series import Labels, Series
 
 if TYPE_CHECKING:
-    from .materials import Document
-    from .seen import Directory
+    from .render_inputs import Document
+    from .state import Directory
 
 _BACKEND: Final = ("backend", "namespace")
 READY: Final = Series(

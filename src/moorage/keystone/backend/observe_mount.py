@@ -12,32 +12,32 @@ from typing import Final
 
 from moorage.core.meta import JsonObject, Key, controller_of
 from moorage.keystone.addresses import SAML_SUFFIX
+from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
+from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import replaced, rolled_out
-from moorage.runtime.world import World
 
-from .federation import data_key
-from .ldap import conf_key
-from .materials import Data
+from .federation.sidecar import data_key
+from .ldap.variant import conf_key
 from .render import VARIANTS, Projected, Projection
-from .seen import Mount
-from .types import KeystoneIdentityBackend
+from .render_inputs import Data
+from .state import Mount
 
 VOLUMES: Final = {name: variant.volume for name, variant in VARIANTS.items()}
 """Volume of the Keystone pods that holds the projected files, by type of backend."""
 _NOTHING: Final = Mount(exists=False, carries=False, current=False, rolled_out=False)
 
 
-def mount_of(world: World, backend: KeystoneIdentityBackend, wanted: Projection) -> Mount:
+def mount_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend, desired: Projection) -> Mount:
     """What the pods run, in both Deployments where SAML has one of its own: their template is the same (ADR 0012)."""
     keystone, namespace = backend.spec.keystone_ref.name, backend.metadata.namespace
-    deployment = world.cache.get(DEPLOYMENTS, Key(namespace, keystone))
+    deployment = ctx.cache.get(DEPLOYMENTS, Key(namespace, keystone))
     if deployment is None:
         return _NOTHING
-    twin = world.cache.get(DEPLOYMENTS, Key(namespace, f"{keystone}{SAML_SUFFIX}"))
+    twin = ctx.cache.get(DEPLOYMENTS, Key(namespace, f"{keystone}{SAML_SUFFIX}"))
     if twin is not None and not _is_of(twin, keystone):
         twin = None
-    found = [_mount(world, backend, wanted, item) for item in (deployment, twin) if item is not None]
+    found = [_mount(ctx, backend, desired, item) for item in (deployment, twin) if item is not None]
     return Mount(
         exists=True,
         carries=any(item.carries for item in found),
@@ -59,12 +59,14 @@ def _twin_is_missing(backend: KeystoneIdentityBackend, deployment: JsonObject, t
     return twin is None and backend.spec.type == "SAML" and replicas > 1
 
 
-def _mount(world: World, backend: KeystoneIdentityBackend, wanted: Projection, deployment: JsonObject) -> Mount:
+def _mount(
+    ctx: ReconcileContext, backend: KeystoneIdentityBackend, desired: Projection, deployment: JsonObject
+) -> Mount:
     secret = mounted_secret(deployment, VOLUMES[backend.spec.type])
-    files = wanted.files if isinstance(wanted, Projected) else {}
+    files = desired.files if isinstance(desired, Projected) else {}
     signs = _signs(backend)
-    data = data_of(world, backend.metadata.namespace, secret, {*signs, *files}) if secret else {}
-    current = data is not None and isinstance(wanted, Projected) and wanted.stands_in(data)
+    data = data_of(ctx, backend.metadata.namespace, secret, {*signs, *files}) if secret else {}
+    current = data is not None and isinstance(desired, Projected) and desired.stands_in(data)
     carries = data is None or any(name in data for name in signs)
     return Mount(True, carries, current, rolled_out(deployment), replaced(deployment))
 
@@ -87,9 +89,9 @@ def mounted_secret(deployment: JsonObject, volume: str) -> str:
 # --- Secrets
 
 
-def data_of(world: World, namespace: str, name: str, only: Iterable[str] | None = None) -> Data | None:
+def data_of(ctx: ReconcileContext, namespace: str, name: str, only: Iterable[str] | None = None) -> Data | None:
     """The decoded data of a Secret, or these keys of it; None when there is none."""
-    secret = world.cache.get(SECRETS, Key(namespace, name))
+    secret = ctx.cache.get(SECRETS, Key(namespace, name))
     return None if secret is None else decoded(secret, only)
 
 

@@ -9,7 +9,12 @@ from __future__ import annotations
 
 from typing import Final, TypeAlias
 
-from .types import CONFIG_PROJECTED, DOMAIN_READY, FEDERATION_OBJECTS_READY, KeystoneIdentityBackend
+from moorage.keystone.types.backend import (
+    CONFIG_PROJECTED,
+    DOMAIN_READY,
+    FEDERATION_OBJECTS_READY,
+    KeystoneIdentityBackend,
+)
 
 SERVED: Final = 0
 """The pods run this backend as it is declared, or are about to."""

@@ -13,12 +13,15 @@ from dataclasses import dataclass, field
 from typing import Final, TypeAlias
 
 from moorage.core.digest import content_hash
+from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.render.apache import UnsafeText
 
-from . import federation, ldap, oidc, saml
-from .federation import Part
-from .materials import Fault, Materials
-from .types import KeystoneIdentityBackend
+from .federation import sidecar as federation
+from .federation.sidecar import Part
+from .ldap import variant as ldap
+from .oidc import variant as oidc
+from .render_inputs import Fault, Materials
+from .saml import variant as saml
 from .variant import Rendered, Skip, Variant
 
 __all__ = ["SIZE_LIMIT", "VARIANTS", "Fault", "Projected", "Projection", "project", "secret_names"]

@@ -14,20 +14,7 @@ from moorage.core import conditions
 from moorage.core.conditions import Condition
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
-from moorage.runtime.room import Event, Report
-
-from .applied import applied_after, released_groups
-from .aside import moment
-from .decide import DOMAIN_RULES
-from .decide_config import CONFIG_RULES, nobody_comes_first
-from .decide_deletion import is_closed
-from .decide_federation import OBJECT_RULES
-from .decide_mappings import MAPPING_RULES
-from .owned import foreign
-from .render import Fault
-from .rule import Answer, Rule, first_answer
-from .seen import Seen
-from .types import (
+from moorage.keystone.types.backend import (
     CHANGE_HELD_BACK,
     CONFIG_PROJECTED,
     DIRECTORY_REACHABLE,
@@ -36,6 +23,19 @@ from .types import (
     MAPPINGS_READY,
     READY,
 )
+from moorage.runtime.spec import Event, Report
+
+from .decide import DOMAIN_RULES
+from .decide_config import CONFIG_RULES, nobody_comes_first
+from .decide_deletion import is_closed
+from .federation.applied import applied_after, released_groups
+from .federation.decide import OBJECT_RULES
+from .federation.decide_mappings import MAPPING_RULES
+from .federation.ownership import foreign
+from .federation.status_details import moment
+from .render import Fault
+from .rule import Answer, Rule, first_answer
+from .state import BackendState
 
 _CONSEQUENCES: Final = frozenset(
     {
@@ -95,26 +95,26 @@ _TELLING: Final = frozenset(
 """Reasons of federated conditions that need a person's eye."""
 
 
-def report(seen: Seen, outcome: Outcome) -> Report:
+def report(state: BackendState, outcome: Outcome) -> Report:
     """Conditions, status fields and events of one pass."""
-    if seen.terminating:
-        return _leaving(seen, outcome)
-    domain = _domain(seen)
-    config = _config(seen)
-    federated = _federated(seen, domain)
+    if state.terminating:
+        return _leaving(state, outcome)
+    domain = _domain(state)
+    config = _config(state)
+    federated = _federated(state, domain)
     required = (domain, *federated, config)
-    ready = _disabled(seen, domain) or conditions.aggregate(required, _causes_first(required))
-    if ready.is_true and seen.directory is not None and seen.directory.status == "False":
-        ready = replace(ready, message=f"configured, but the directory probe fails: {seen.directory.message}")
-    found = (*required, ready, *_directory(seen))
-    status = {**_status(seen, domain), **_aside(seen), **_applied(seen), **_rejection(seen)}
-    return Report(found, status, _events(seen, outcome, found))
+    ready = _disabled(state, domain) or conditions.aggregate(required, _causes_first(required))
+    if ready.is_true and state.directory is not None and state.directory.status == "False":
+        ready = replace(ready, message=f"configured, but the directory probe fails: {state.directory.message}")
+    found = (*required, ready, *_directory(state))
+    status = {**_status(state, domain), **_aside(state), **_applied(state), **_rejection(state)}
+    return Report(found, status, _events(state, outcome, found))
 
 
-def _rejection(seen: Seen) -> JsonObject:
-    if seen.rejection is not None:
-        return {"directoryRejection": seen.rejection.model_dump(by_alias=True, exclude_none=True)}
-    return {"directoryRejection": None} if seen.backend.status.directory_rejection else {}
+def _rejection(state: BackendState) -> JsonObject:
+    if state.rejection is not None:
+        return {"directoryRejection": state.rejection.model_dump(by_alias=True, exclude_none=True)}
+    return {"directoryRejection": None} if state.backend.status.directory_rejection else {}
 
 
 def _causes_first(found: Sequence[Condition]) -> Sequence[str]:
@@ -122,102 +122,104 @@ def _causes_first(found: Sequence[Condition]) -> Sequence[str]:
     return [item.type for item in sorted(found, key=lambda item: item.reason in _CONSEQUENCES)]
 
 
-def _domain(seen: Seen) -> Condition:
+def _domain(state: BackendState) -> Condition:
     """DomainReady; a stored True outlives a failed look as it stands."""
-    answer = first_answer(DOMAIN_RULES, seen)
+    answer = first_answer(DOMAIN_RULES, state)
     if answer is None:
-        if seen.adopts:
-            return conditions.true(DOMAIN_READY, "DomainAdopted", _adopted(seen))
-        return conditions.true(DOMAIN_READY, "DomainProvisioned", f"domain {seen.domain_name!r} exists")
-    stored = seen.stored(DOMAIN_READY)
+        if state.adopts:
+            return conditions.true(DOMAIN_READY, "DomainAdopted", _adopted(state))
+        return conditions.true(DOMAIN_READY, "DomainProvisioned", f"domain {state.domain_name!r} exists")
+    stored = state.stored(DOMAIN_READY)
     if isinstance(answer, Waiting | Failed) and answer.keep and stored is not None and stored.is_true:
         return stored
     return _false(DOMAIN_READY, answer)
 
 
-def _adopted(seen: Seen) -> str:
-    asleep = seen.found is not None and not seen.found.enabled
+def _adopted(state: BackendState) -> str:
+    asleep = state.found is not None and not state.found.enabled
     note = _DISABLED if asleep else ""
-    return f"domain {seen.domain_name!r} exists{note}"
+    return f"domain {state.domain_name!r} exists{note}"
 
 
-def _disabled(seen: Seen, domain: Condition) -> Condition | None:
+def _disabled(state: BackendState, domain: Condition) -> Condition | None:
     """Ready of an adopted domain that is disabled. DomainReady stays True, so nothing is taken away, and outlives a failed look."""
     if not domain.message.endswith(_DISABLED):
         return None
-    cure = f"openstack domain set --enable {seen.domain_name}"
+    cure = f"openstack domain set --enable {state.domain_name}"
     return conditions.false(READY, "DomainDisabled", f"{domain.message}. To let people log in: {cure}")
 
 
-def _config(seen: Seen) -> Condition:
-    answer = first_answer(CONFIG_RULES, seen)
+def _config(state: BackendState) -> Condition:
+    answer = first_answer(CONFIG_RULES, state)
     if answer is None:
         return conditions.true(
-            CONFIG_PROJECTED, "ConfigProjected", f"every replica runs this backend's configuration{_stale(seen)}"
+            CONFIG_PROJECTED, "ConfigProjected", f"every replica runs this backend's configuration{_stale(state)}"
         )
     return _false(CONFIG_PROJECTED, answer)
 
 
-def _stale(seen: Seen) -> str:
+def _stale(state: BackendState) -> str:
     """That the provider does not answer: nothing is taken away for it, and people should know before they cannot log in."""
-    document = seen.aside.document
+    document = state.aside.document
     return f", with the last good metadata of its provider: {document.why}" if document and document.stale else ""
 
 
 # --- FederationObjectsReady, MappingsReady
 
 
-def _federated(seen: Seen, domain: Condition) -> tuple[Condition, ...]:
+def _federated(state: BackendState, domain: Condition) -> tuple[Condition, ...]:
     """Of a federated backend only. While its domain is not known to be ready, a stored condition stands unless that is a fact."""
-    if seen.wanted_objects is None:
+    if state.wanted_objects is None:
         return ()
-    answer = first_answer(DOMAIN_RULES, seen)
-    if answer is not None or seen.objects is None:
-        return tuple(_unasked(seen, type_, domain, answer) for type_ in (FEDERATION_OBJECTS_READY, MAPPINGS_READY))
+    answer = first_answer(DOMAIN_RULES, state)
+    if answer is not None or state.objects is None:
+        return tuple(_unasked(state, type_, domain, answer) for type_ in (FEDERATION_OBJECTS_READY, MAPPINGS_READY))
     objects = _judged(
-        seen, FEDERATION_OBJECTS_READY, OBJECT_RULES, ("FederationObjectsProvisioned", _objects_say(seen))
+        state, FEDERATION_OBJECTS_READY, OBJECT_RULES, ("FederationObjectsProvisioned", _objects_say(state))
     )
     return objects, _cautioned(
-        seen, _judged(seen, MAPPINGS_READY, MAPPING_RULES, ("MappingsApplied", _mappings_say(seen)))
+        state, _judged(state, MAPPINGS_READY, MAPPING_RULES, ("MappingsApplied", _mappings_say(state)))
     )
 
 
-def _unasked(seen: Seen, type_: str, domain: Condition, answer: Answer) -> Condition:
-    stored = seen.stored(type_)
+def _unasked(state: BackendState, type_: str, domain: Condition, answer: Answer) -> Condition:
+    stored = state.stored(type_)
     transient = answer is None or (isinstance(answer, Waiting | Failed) and answer.keep)
     if transient and stored is not None:
         return stored
     return conditions.false(type_, "DomainNotReady", f"{DOMAIN_READY}: {domain.reason}")
 
 
-def _judged(seen: Seen, type_: str, rules: Sequence[Rule], good: tuple[str, str]) -> Condition:
-    answer = first_answer(rules, seen)
+def _judged(state: BackendState, type_: str, rules: Sequence[Rule], good: tuple[str, str]) -> Condition:
+    answer = first_answer(rules, state)
     if answer is None:
         return conditions.true(type_, *good)
-    stored = seen.stored(type_)
+    stored = state.stored(type_)
     if isinstance(answer, Waiting | Failed) and answer.keep and stored is not None and stored.is_true:
         return stored
     return _false(type_, answer)
 
 
-def _cautioned(seen: Seen, mappings: Condition) -> Condition:
+def _cautioned(state: BackendState, mappings: Condition) -> Condition:
     """What about the rules will not work, although Keystone took them (case B36)."""
-    if not seen.aside.cautions or not mappings.is_true:
+    if not state.aside.cautions or not mappings.is_true:
         return mappings
-    said = "; ".join(seen.aside.cautions[:3])
+    said = "; ".join(state.aside.cautions[:3])
     return replace(mappings, message=f"{mappings.message}. Caution: {said}")
 
 
-def _objects_say(seen: Seen) -> str:
-    wanted = seen.wanted_objects
-    return f"people log in through identity provider {wanted.provider}, protocol {wanted.protocol}" if wanted else ""
+def _objects_say(state: BackendState) -> str:
+    desired = state.wanted_objects
+    return f"people log in through identity provider {desired.provider}, protocol {desired.protocol}" if desired else ""
 
 
-def _mappings_say(seen: Seen) -> str:
-    wanted = seen.wanted_objects
-    if wanted is None:
+def _mappings_say(state: BackendState) -> str:
+    desired = state.wanted_objects
+    if desired is None:
         return ""
-    return f"{len(wanted.rules)} rules, {len(wanted.groups)} groups, {len(wanted.shares)} role assignments are applied"
+    return (
+        f"{len(desired.rules)} rules, {len(desired.groups)} groups, {len(desired.shares)} role assignments are applied"
+    )
 
 
 def _false(type_: str, answer: Answer) -> Condition:
@@ -227,26 +229,26 @@ def _false(type_: str, answer: Answer) -> Condition:
     return conditions.false(type_, "IdentityAPIError", "the pass ended before the domain was settled")
 
 
-def _directory(seen: Seen) -> tuple[Condition, ...]:
-    found = seen.directory
+def _directory(state: BackendState) -> tuple[Condition, ...]:
+    found = state.directory
     return (Condition(DIRECTORY_REACHABLE, found.status, found.reason, found.message),) if found else ()
 
 
-def _status(seen: Seen, domain: Condition) -> JsonObject:
+def _status(state: BackendState, domain: Condition) -> JsonObject:
     """`domainID` is recorded once the domain is known to be the one; it is never taken back. A renewal is counted in the same write."""
-    status = seen.backend.status
-    if seen.found is None or seen.lost or not domain.is_true:
-        return {"domainLost": True} if seen.lost else {}
-    if seen.renewed:
-        return {"domainID": seen.found.id, "domainLost": None, "domainRenewals": (status.domain_renewals or 0) + 1}
-    return {} if seen.found.id == status.domain_id else {"domainID": seen.found.id}
+    status = state.backend.status
+    if state.found is None or state.lost or not domain.is_true:
+        return {"domainLost": True} if state.lost else {}
+    if state.renewed:
+        return {"domainID": state.found.id, "domainLost": None, "domainRenewals": (status.domain_renewals or 0) + 1}
+    return {} if state.found.id == status.domain_id else {"domainID": state.found.id}
 
 
-def _aside(seen: Seen) -> JsonObject:
+def _aside(state: BackendState) -> JsonObject:
     """What is shown of metadata and certificate; a field without a value goes."""
-    if seen.wanted_objects is None:
+    if state.wanted_objects is None:
         return {}
-    document, aside = seen.aside.document, seen.aside
+    document, aside = state.aside.document, state.aside
     shown: JsonObject = {}
     if document is not None and document.fetched is not None:
         shown["fetchedAt"] = moment(document.fetched)
@@ -261,13 +263,13 @@ def _aside(seen: Seen) -> JsonObject:
     }
 
 
-def _applied(seen: Seen) -> JsonObject:
+def _applied(state: BackendState) -> JsonObject:
     """Names and ids of what is, or is about to be, in Keystone because of us; unknown while Keystone was not asked."""
-    if seen.wanted_objects is None or seen.objects is None:
+    if state.wanted_objects is None or state.objects is None:
         return {}
-    settled = first_answer(DOMAIN_RULES, seen) is None
-    making = settled and bool(seen.wanted_objects.rules) and not foreign(seen) and not seen.objects.taken_by
-    record = applied_after(seen, making=making)
+    settled = first_answer(DOMAIN_RULES, state) is None
+    making = settled and bool(state.wanted_objects.rules) and not foreign(state) and not state.objects.taken_by
+    record = applied_after(state, making=making)
     kept = record.model_dump(by_alias=True, exclude_none=True)
     return {"applied": kept if any(kept.values()) else None}
 
@@ -275,14 +277,16 @@ def _applied(seen: Seen) -> JsonObject:
 # --- events
 
 
-def _events(seen: Seen, outcome: Outcome, found: Sequence[Condition]) -> tuple[Event, ...]:
+def _events(state: BackendState, outcome: Outcome, found: Sequence[Condition]) -> tuple[Event, ...]:
     """What happened, and what needs a person's eye: failures, dead ends, and failed looks that no condition shows."""
-    events = list(seen.happened)
+    events = list(state.happened)
     domain = found[0]
-    if seen.adopts and domain.is_true and seen.found is not None and not seen.backend.status.domain_id:
-        events.append(Event("Normal", "DomainAdopted", f"attached to domain {seen.domain_name!r} (id {seen.found.id})"))
-    events += [Event("Normal", "FederationGroupReleased", _released(name)) for name in released_groups(seen)]
-    warnings = _warnings(seen, outcome, found)
+    if state.adopts and domain.is_true and state.found is not None and not state.backend.status.domain_id:
+        events.append(
+            Event("Normal", "DomainAdopted", f"attached to domain {state.domain_name!r} (id {state.found.id})")
+        )
+    events += [Event("Normal", "FederationGroupReleased", _released(name)) for name in released_groups(state)]
+    warnings = _warnings(state, outcome, found)
     return (*events, *(Event("Warning", reason, message) for reason, message in dict.fromkeys(warnings)))
 
 
@@ -290,28 +294,28 @@ def _released(name: str) -> str:
     return f"group {name!r} is declared no more; it stays in Keystone, without role assignments of this backend"
 
 
-def _warnings(seen: Seen, outcome: Outcome, found: Sequence[Condition]) -> Iterator[tuple[str, str]]:
+def _warnings(state: BackendState, outcome: Outcome, found: Sequence[Condition]) -> Iterator[tuple[str, str]]:
     if isinstance(outcome, Stalled | Failed) or (isinstance(outcome, Waiting) and _is_hidden(outcome, found[0])):
         yield outcome.reason, outcome.message
     if found[0].reason == "DomainAlreadyExists":
         yield found[0].reason, found[0].message
-    if why := _skipped(seen):
+    if why := _skipped(state):
         yield "IdentityBackendSkipped", why
-    if seen.directory is not None and seen.directory.status == "False":
-        yield "DirectoryProbeFailed", f"{seen.directory.reason}: {seen.directory.message}"
+    if state.directory is not None and state.directory.status == "False":
+        yield "DirectoryProbeFailed", f"{state.directory.reason}: {state.directory.message}"
     yield from ((item.reason, item.message) for item in found if item.reason == CHANGE_HELD_BACK)
-    if seen.wanted_objects is None:
+    if state.wanted_objects is None:
         return
     federated = (FEDERATION_OBJECTS_READY, MAPPINGS_READY)
     yield from ((item.reason, item.message) for item in found if item.type in federated and item.reason in _TELLING)
-    yield from (("MappingCaution", caution) for caution in seen.aside.cautions)
+    yield from (("MappingCaution", caution) for caution in state.aside.cautions)
 
 
-def _skipped(seen: Seen) -> str:
+def _skipped(state: BackendState) -> str:
     """Why nothing of this backend is projected, when that needs a person; "" otherwise."""
-    if isinstance(seen.wanted, Fault):
-        return "" if seen.wanted.pending else seen.wanted.message
-    answer = nobody_comes_first(seen)
+    if isinstance(state.wanted, Fault):
+        return "" if state.wanted.pending else state.wanted.message
+    answer = nobody_comes_first(state)
     return answer.message if isinstance(answer, Waiting) else ""
 
 
@@ -320,26 +324,26 @@ def _is_hidden(outcome: Waiting, domain: Condition) -> bool:
     return outcome.keep and domain.is_true and outcome.after != 0.0
 
 
-def _leaving(seen: Seen, outcome: Outcome) -> Report:
+def _leaving(state: BackendState, outcome: Outcome) -> Report:
     """While deleting, what was reached stays as it was and Ready says what deletion waits for."""
-    events = list(seen.happened)
-    kept = tuple(item for item in _closing(seen) if item.type != READY)
+    events = list(state.happened)
+    kept = tuple(item for item in _closing(state) if item.type != READY)
     if isinstance(outcome, Waiting | Failed):
         ready = conditions.false(READY, outcome.reason, outcome.message)
         if isinstance(outcome, Failed):
             events.append(Event("Warning", outcome.reason, outcome.message))
     else:
         ready = conditions.false(READY, "Deleting", "deletion is under way")
-    return Report((*kept, ready), _applied(seen), tuple(events))
+    return Report((*kept, ready), _applied(state), tuple(events))
 
 
-def _closing(seen: Seen) -> Sequence[Condition]:
+def _closing(state: BackendState) -> Sequence[Condition]:
     """That the identity provider is closed is told at once: the Keystone's controller waits for it before it changes the pods."""
-    if seen.wanted_objects is None or not is_closed(seen):
-        return seen.stored_conditions
+    if state.wanted_objects is None or not is_closed(state):
+        return state.stored_conditions
     closed = conditions.false(FEDERATION_OBJECTS_READY, "IdentityProviderDisabled", "nobody can log in any more")
-    if seen.admin_fault:
-        why = f"{seen.admin_fault}, so the identity provider cannot be disabled"
+    if state.admin_fault:
+        why = f"{state.admin_fault}, so the identity provider cannot be disabled"
         closed = conditions.false(FEDERATION_OBJECTS_READY, "AdminSecretUnavailable", why)
-    others = [item for item in seen.stored_conditions if item.type != FEDERATION_OBJECTS_READY]
+    others = [item for item in state.stored_conditions if item.type != FEDERATION_OBJECTS_READY]
     return [*others, closed]

@@ -9,13 +9,13 @@ from collections.abc import Callable, Sequence
 from typing import Final, TypeAlias
 
 from moorage.core.outcome import Failed, Outcome, Stalled
-from moorage.runtime.room import Released
+from moorage.runtime.spec import Finalized
 
-from .seen import Failure, Plan, Seen
+from .state import BackendState, Failure, Plan
 
-Answer: TypeAlias = Plan | Outcome | Released | None
+Answer: TypeAlias = Plan | Outcome | Finalized | None
 """The next plan, what a condition came to, or None for "go on"."""
-Rule: TypeAlias = Callable[[Seen], Answer]
+Rule: TypeAlias = Callable[[BackendState], Answer]
 
 POLL: Final = 15.0
 """Seconds until another look where no watch wakes us reliably."""
@@ -23,10 +23,10 @@ OBJECT_POLL: Final = 30.0
 """Seconds until another look at what only Keystone knows: domains, roles, projects, objects of others."""
 
 
-def first_answer(rules: Sequence[Rule], seen: Seen) -> Answer:
+def first_answer(rules: Sequence[Rule], state: BackendState) -> Answer:
     """What the first rule says that says anything."""
     for rule in rules:
-        if (answer := rule(seen)) is not None:
+        if (answer := rule(state)) is not None:
             return answer
     return None
 

@@ -5,12 +5,11 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Final
 
-from pydantic_core import ValidationError
+from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend, Status
 from moorage.schema.model import StoredCondition
-
-from .types import KIND, KeystoneIdentityBackend, Status
 
 _PLACEHOLDER: Final = {"keystoneRef": {"name": "unknown"}, "domain": {"name": "unknown"}, "type": "LDAP"}
 

@@ -10,13 +10,13 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.schema.fielderror import FieldError
 
-from . import federation
-from .federation import Base, Part
+from .federation import sidecar as federation
+from .federation.sidecar import Base, Part
 from .finding import control_characters
-from .materials import Data, Document, Fault, Materials
-from .types import KeystoneIdentityBackend
+from .render_inputs import Data, Document, Fault, Materials
 
 
 class Skip(Exception):

@@ -1,24 +1,15 @@
-"""Kind Keystone: an OpenStack Identity service.
+"""The Keystone kind: an OpenStack Identity service."""
 
-`KIND` and `ADMISSION` are light; `ROOM` loads the controller. Each is loaded when it is asked for.
-"""
+from functools import partial
+from typing import TYPE_CHECKING
 
-from __future__ import annotations
-
-from typing import TYPE_CHECKING, Any
+from moorage.keystone import SYSTEM
 
 if TYPE_CHECKING:
+    from moorage.keystone.types.service import KIND
+
     from .admission import ADMISSION
-    from .room import ROOM
-    from .types import KIND
+    from .controller import CONTROLLER
 
-__all__ = ["ADMISSION", "KIND", "ROOM"]
-_HOMES = {"ADMISSION": "admission", "KIND": "types", "ROOM": "room"}
-
-
-def __getattr__(name: str) -> Any:
-    if name not in _HOMES:
-        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from importlib import import_module
-
-    return getattr(import_module(f"{__name__}.{_HOMES[name]}"), name)
+__all__ = ["ADMISSION", "CONTROLLER", "KIND", "ROOM"]
+__getattr__ = partial(SYSTEM.kind_constant, "Keystone")

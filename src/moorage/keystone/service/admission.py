@@ -18,16 +18,16 @@ from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
 from moorage.core.urls import url_fault, without_user
+from moorage.keystone.types.service import KIND, Keystone
+from moorage.keystone.types.service_settings import MEMORY_CACHE
 from moorage.runtime.parsing import value_at
 from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid, not_supported, required
 from moorage.schema.review import Admission, Review, Verdict
 
-from . import support
-from .blocks import MEMORY_CACHE
+from . import unsupported
 from .catalogue import release_known, unknown_options
 from .conf import Facts, overridden
 from .pods import selector
-from .types import KIND, Keystone
 
 _CONTROL: Final = "must not contain newline, carriage-return or other control characters"
 _MAX_DASHBOARD: Final = 512
@@ -117,26 +117,26 @@ def _storage(size: str) -> Iterator[FieldError]:
 
 def strategy(keystone: Keystone) -> Iterator[FieldError]:
     """Recreate has no rolling parameters; another type does not exist."""
-    wanted = keystone.spec.pods.strategy
-    if wanted is None:
+    desired = keystone.spec.pods.strategy
+    if desired is None:
         return
-    kind = wanted.get("type", "RollingUpdate")
+    kind = desired.get("type", "RollingUpdate")
     if kind not in ("Recreate", "RollingUpdate"):
         yield not_supported("spec.deployment.strategy.type", kind, ("Recreate", "RollingUpdate"))
-    elif kind == "Recreate" and wanted.get("rollingUpdate") is not None:
+    elif kind == "Recreate" and desired.get("rollingUpdate") is not None:
         yield forbidden("spec.deployment.strategy.rollingUpdate", "may not be specified when strategy type is Recreate")
 
 
 def spread(keystone: Keystone) -> Iterator[FieldError]:
     """A constraint that selects other pods than ours would spread nothing."""
-    wanted = {"matchLabels": selector(keystone.metadata.name)}
+    desired = {"matchLabels": selector(keystone.metadata.name)}
     for i, item in enumerate(keystone.spec.pods.topology_spread_constraints or ()):
         path = f"spec.deployment.topologySpreadConstraints[{i}]"
         for name in ("maxSkew", "topologyKey", "whenUnsatisfiable"):
             if not item.get(name):
                 yield required(f"{path}.{name}")
-        if item.get("labelSelector") != wanted:
-            labels = ", ".join(f"{name}={value}" for name, value in wanted["matchLabels"].items())
+        if item.get("labelSelector") != desired:
+            labels = ", ".join(f"{name}={value}" for name, value in desired["matchLabels"].items())
             yield invalid(
                 f"{path}.labelSelector", item.get("labelSelector"), f"must have the matchLabels {labels}, no more"
             )
@@ -243,8 +243,8 @@ def policy(keystone: Keystone) -> Iterator[FieldError]:
 
 
 def _support(keystone: Keystone) -> Iterator[FieldError]:
-    yield from support.not_supported(keystone.spec)
-    yield from support.bad_schedules(keystone.spec)
+    yield from unsupported.not_supported(keystone.spec)
+    yield from unsupported.bad_schedules(keystone.spec)
 
 
 RULES: Final[tuple[Callable[[Keystone], Iterator[FieldError]], ...]] = (
@@ -281,7 +281,7 @@ def _unserved(keystone: Keystone) -> Iterator[str]:
     url = keystone.spec.bootstrap.public_endpoint
     if keystone.spec.federation is None or url is None or url_fault(url):
         return
-    from moorage.keystone.backend.federation import endpoint_doubt  # brings the types of backends
+    from moorage.keystone.backend.federation.sidecar import endpoint_doubt  # brings the types of backends
 
     if why := endpoint_doubt(url):
         yield f"spec.bootstrap.publicEndpoint: {why}: OIDC and SAML backends are not served, those that are attached get closed"
@@ -300,7 +300,7 @@ def _taken_away(keystone: Keystone, old: JsonObject | None) -> Iterator[str]:
 def _short_rotation(keystone: Keystone, now: datetime) -> Iterator[str]:
     """Tokens die early when their key is dropped before they expire."""
     spec = keystone.spec
-    if spec.fernet.suspend or support.cron_fault(spec.fernet.rotation_schedule):
+    if spec.fernet.suspend or unsupported.cron_fault(spec.fernet.rotation_schedule):
         return
     life = (spec.extra_config or {}).get("token", {}).get("expiration", "")
     seconds = int(life) if life.isdecimal() else TOKEN_LIFE

@@ -16,10 +16,12 @@ from typing import Final
 from moorage.core.meta import JsonObject, controlled_by, is_terminating, key_of
 from moorage.keystone.key_pair import make_pair
 from moorage.kube.errors import AlreadyExists, BadRequest, Forbidden, Invalid, TooLarge
+from moorage.runtime.context import ForeignObject, ReconcileContext
 from moorage.runtime.projection import ensure_bundle, prune
-from moorage.runtime.world import ForeignObject, World
 
-from . import federation_secrets, keys, manifests, metrics, observe
+from . import manifests, metrics, observe
+from .federation import secrets as federation_secrets
+from .keys import repository
 from .plan import (
     Action,
     CommitKeys,
@@ -38,7 +40,7 @@ from .plan import (
     Tell,
 )
 from .render import PASSPHRASE, wanted
-from .seen import SECRET, Health, Note, Refusal, Seen
+from .state import SECRET, Health, KeystoneState, Note, Refusal
 
 _KEY_BYTES: Final = 32
 
@@ -55,7 +57,7 @@ class _Answers:
         self.written[obj["kind"], obj["metadata"]["name"]] = obj
 
 
-async def apply(memory: observe.Memory, world: World, seen: Seen, plan: Plan) -> Seen:
+async def apply(memory: observe.Memory, ctx: ReconcileContext, state: KeystoneState, plan: Plan) -> KeystoneState:
     """Perform a plan.
 
     Raises:
@@ -65,73 +67,73 @@ async def apply(memory: observe.Memory, world: World, seen: Seen, plan: Plan) ->
     started, answers = time.monotonic(), _Answers()
     try:
         for action in plan.actions:
-            await _perform(world, seen, action, answers)
+            await _perform(ctx, state, action, answers)
     except ForeignObject as error:
-        return _refused(seen, plan, "ForeignObject", str(error))
+        return _refused(state, plan, "ForeignObject", str(error))
     except (Forbidden, Invalid, BadRequest, TooLarge) as error:
         if error.namespace_ends:
-            return replace(seen, namespace_ends=True)
-        return _refused(seen, plan, "WriteRefused", error.message)
+            return replace(state, namespace_ends=True)
+        return _refused(state, plan, "WriteRefused", error.message)
     finally:
         metrics.DURATION.labels(plan.step).observe(time.monotonic() - started)
     if answers.health is not None:
-        memory.health[seen.keystone.metadata.uid] = answers.health
-    done = _informed(seen.after(plan.step, answers.written))
+        memory.health[state.keystone.metadata.uid] = answers.health
+    done = _informed(state.after(plan.step, answers.written))
     return replace(done, health=answers.health or done.health, notes=(*done.notes, *answers.notes))
 
 
-def _informed(seen: Seen) -> Seen:
+def _informed(state: KeystoneState) -> KeystoneState:
     """With what was just written among the inputs: what is made from a Secret follows in the same pass."""
-    inputs = federation_secrets.renewed(seen)
-    return seen if inputs is seen.inputs else replace(seen, inputs=inputs, wanted=wanted(inputs))
+    inputs = federation_secrets.renewed(state)
+    return state if inputs is state.inputs else replace(state, inputs=inputs, wanted=wanted(inputs))
 
 
-def _refused(seen: Seen, plan: Plan, reason: str, message: str) -> Seen:
+def _refused(state: KeystoneState, plan: Plan, reason: str, message: str) -> KeystoneState:
     metrics.ERRORS.labels(plan.step, reason).inc()
-    return replace(seen, refusal=Refusal(plan.step, reason, message))
+    return replace(state, refusal=Refusal(plan.step, reason, message))
 
 
-async def _perform(world: World, seen: Seen, action: Action, answers: _Answers) -> None:
+async def _perform(ctx: ReconcileContext, state: KeystoneState, action: Action, answers: _Answers) -> None:
     match action:
         case Ensure(resource, manifest):
-            answers.note({**await world.ensure(resource, manifest), "kind": resource.kind})
+            answers.note({**await ctx.ensure(resource, manifest), "kind": resource.kind})
         case Project(_, manifest):
-            await ensure_bundle(world, manifest)
+            await ensure_bundle(ctx, manifest)
         case Create(resource, manifest):
-            answers.note({**await _create(world, action), "kind": resource.kind})
+            answers.note({**await _create(ctx, action), "kind": resource.kind})
         case Remove():
-            await _remove(world, action, answers)
+            await _remove(ctx, action, answers)
         case Prune(resource, base, current, keep, ends):
-            owner = seen.keystone.ref
-            await prune(world, resource, base, current or None, owner=owner, keep=keep, confidential=ends)
+            owner = state.keystone.ref
+            await prune(ctx, resource, base, current or None, owner=owner, keep=keep, confidential=ends)
         case MakeKeys(name):
-            await _make_keys(world, seen, name, answers)
+            await _make_keys(ctx, state, name, answers)
         case StageKeys():
-            await _stage(world, seen, action, answers)
+            await _stage(ctx, state, action, answers)
         case CommitKeys():
-            await _commit(world, seen, action, answers)
+            await _commit(ctx, state, action, answers)
         case MakePassphrase(name):
             data = {PASSPHRASE: base64.urlsafe_b64encode(secrets.token_bytes(32)).decode()}
-            await _make_once(world, manifests.secret(seen.keystone, name.removeprefix(f"{seen.name}-"), data), answers)
+            await _make_once(ctx, manifests.secret(state.keystone, name.removeprefix(f"{state.name}-"), data), answers)
         case MakePair(name):
-            pair = await asyncio.to_thread(make_pair, f"{seen.name}-saml-sp", seen.now)
+            pair = await asyncio.to_thread(make_pair, f"{state.name}-saml-sp", state.now)
             await _make_once(
-                world, manifests.key_pair(seen.keystone, name.removeprefix(f"{seen.name}-"), pair), answers
+                ctx, manifests.key_pair(state.keystone, name.removeprefix(f"{state.name}-"), pair), answers
             )
         case SwitchPair():
-            await _switch(world, action, answers)
+            await _switch(ctx, action, answers)
         case Tell(reason, message):
             answers.notes.append(Note(reason, message, warning=True))
         case Probe():
-            answers.health = await observe.probe(world, action)
+            answers.health = await observe.probe(ctx, action)
 
 
-async def _create(world: World, action: Create) -> JsonObject:
+async def _create(ctx: ReconcileContext, action: Create) -> JsonObject:
     """The created object; one that a pass before made, whose answer was lost, is taken when it is ours."""
     try:
-        return await world.create(action.resource, action.manifest)
+        return await ctx.create(action.resource, action.manifest)
     except AlreadyExists:
-        live = await world.refresh(action.resource, key_of(action.manifest))
+        live = await ctx.refresh(action.resource, key_of(action.manifest))
         if live is None:
             raise
     uid = action.manifest["metadata"]["ownerReferences"][0]["uid"]
@@ -140,11 +142,11 @@ async def _create(world: World, action: Create) -> JsonObject:
     return live
 
 
-async def _remove(world: World, action: Remove, answers: _Answers) -> None:
+async def _remove(ctx: ReconcileContext, action: Remove, answers: _Answers) -> None:
     """Delete; what finalizers hold stays in the snapshot, marked as ending."""
     key = key_of(action.live)
-    await world.delete(action.resource, action.live, propagation=action.propagation)
-    left = world.cache.get(action.resource, key)
+    await ctx.delete(action.resource, action.live, propagation=action.propagation)
+    left = ctx.cache.get(action.resource, key)
     if left is not None and is_terminating(left):
         answers.note({**left, "kind": action.resource.kind})
     else:
@@ -156,52 +158,55 @@ def _fresh() -> str:
     return base64.urlsafe_b64encode(secrets.token_bytes(_KEY_BYTES)).decode()
 
 
-async def _make_keys(world: World, seen: Seen, name: str, answers: _Answers) -> None:
+async def _make_keys(ctx: ReconcileContext, state: KeystoneState, name: str, answers: _Answers) -> None:
     """Create the repository, never over one that exists."""
-    data = keys.initial(_fresh(), _fresh())
-    await _make_once(world, manifests.secret(seen.keystone, name.removeprefix(f"{seen.name}-"), data), answers)
+    data = repository.initial(_fresh(), _fresh())
+    await _make_once(ctx, manifests.secret(state.keystone, name.removeprefix(f"{state.name}-"), data), answers)
 
 
-async def _make_once(world: World, manifest: JsonObject, answers: _Answers) -> None:
+async def _make_once(ctx: ReconcileContext, manifest: JsonObject, answers: _Answers) -> None:
     """Create a Secret of random content; one that is there already is taken as it is."""
     try:
-        made = await world.create(SECRET, manifest)
+        made = await ctx.create(SECRET, manifest)
     except AlreadyExists:
-        found = await world.refresh(SECRET, key_of(manifest))
+        found = await ctx.refresh(SECRET, key_of(manifest))
         if found is None:
             raise
         made = found
     answers.note({**made, "kind": SECRET.kind})
 
 
-async def _switch(world: World, action: SwitchPair, answers: _Answers) -> None:
+async def _switch(ctx: ReconcileContext, action: SwitchPair, answers: _Answers) -> None:
     """The staged pair becomes the present one. Killed in between, both Secrets hold it, and the next pass removes the staged one."""
     present, staged = action.present, action.staged
     if present["data"] != staged["data"]:
         body = {**present, "apiVersion": "v1", "kind": "Secret", "data": staged["data"]}
-        answers.note({**await world.replace(SECRET, body), "kind": SECRET.kind})
+        answers.note({**await ctx.replace(SECRET, body), "kind": SECRET.kind})
         text = f'Secret "{present["metadata"]["name"]}" holds the staged key pair now; the SP metadata names it alone'
         answers.notes.append(Note("SAMLKeyPairSwitched", text))
-    await _remove(world, Remove(SECRET, staged), answers)
+    await _remove(ctx, Remove(SECRET, staged), answers)
 
 
-async def _stage(world: World, seen: Seen, action: StageKeys, answers: _Answers) -> None:
-    rotated = keys.rotate(keys.keys_of(action.repository), _fresh(), action.most)
-    suffix = f"{action.name.removeprefix(f'{seen.name}-')}-rotation"
-    manifest = manifests.secret(seen.keystone, suffix, rotated)
-    manifest["metadata"]["annotations"] = {keys.ROTATES: keys.version_of(action.repository)}
-    answers.note({**await _create(world, Create(SECRET, manifest)), "kind": SECRET.kind})
+async def _stage(ctx: ReconcileContext, state: KeystoneState, action: StageKeys, answers: _Answers) -> None:
+    rotated = repository.rotate(repository.keys_of(action.repository), _fresh(), action.most)
+    suffix = f"{action.name.removeprefix(f'{state.name}-')}-rotation"
+    manifest = manifests.secret(state.keystone, suffix, rotated)
+    manifest["metadata"]["annotations"] = {repository.ROTATES: repository.version_of(action.repository)}
+    answers.note({**await _create(ctx, Create(SECRET, manifest)), "kind": SECRET.kind})
 
 
-async def _commit(world: World, seen: Seen, action: CommitKeys, answers: _Answers) -> None:
+async def _commit(ctx: ReconcileContext, state: KeystoneState, action: CommitKeys, answers: _Answers) -> None:
     """Replace the repository as a whole, guarded by its resourceVersion, then remove the staging Secret."""
     live = action.repository
     data = {index: base64.b64encode(action.keys[index].encode()).decode() for index in sorted(action.keys, key=int)}
-    annotations = {**(live["metadata"].get("annotations") or {}), keys.ROTATED_AT: f"{seen.now:%Y-%m-%dT%H:%M:%SZ}"}
+    annotations = {
+        **(live["metadata"].get("annotations") or {}),
+        repository.ROTATED_AT: f"{state.now:%Y-%m-%dT%H:%M:%SZ}",
+    }
     body = {**live, "apiVersion": "v1", "kind": "Secret", "data": data}
     body["metadata"] = {**live["metadata"], "annotations": annotations}
-    answers.note({**await world.replace(SECRET, body), "kind": SECRET.kind})
-    await _remove(world, Remove(SECRET, action.staging), answers)
+    answers.note({**await ctx.replace(SECRET, body), "kind": SECRET.kind})
+    await _remove(ctx, Remove(SECRET, action.staging), answers)
     name = live["metadata"]["name"]
     word = "FernetKeysRotated" if name.endswith("-fernet-keys") else "CredentialKeysRotated"
-    answers.notes.append(Note(word, f'Secret "{name}": {len(data)} keys, primary {keys.primary(action.keys)}'))
+    answers.notes.append(Note(word, f'Secret "{name}": {len(data)} keys, primary {repository.primary(action.keys)}'))

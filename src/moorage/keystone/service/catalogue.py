@@ -11,7 +11,7 @@ from functools import lru_cache
 from importlib.resources import files
 from typing import Final
 
-from .types import Keystone
+from moorage.keystone.types.service import Keystone
 
 RELEASES: Final = ("30",)
 """Major releases that the catalogue holds for."""

@@ -15,10 +15,9 @@ from typing import Final
 import yaml
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.types.service import Keystone
+from moorage.keystone.types.service_settings import MEMORY_CACHE, Cache, Logging, Middleware
 from moorage.render.ini import UnsafeValue, render_ini
-
-from .blocks import MEMORY_CACHE, Cache, Logging, Middleware
-from .types import Keystone
 
 CONFIG_DIR: Final = "/etc/keystone/keystone.conf.d/"
 FERNET_KEYS: Final = "/etc/keystone/fernet-keys"

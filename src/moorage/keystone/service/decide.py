@@ -19,30 +19,33 @@ from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.keystone.addresses import PORT, SAML_SUFFIX
 from moorage.runtime.projection import rolled_out
 
-from . import federated_pods, federation_secrets, repositories, support
-from .federation import CONFIG_VOLUME
-from .gathering import closing, pause
+from . import unsupported
+from .federation import pods
+from .federation import secrets as federation_secrets
+from .federation.projection import CONFIG_VOLUME
 from .jobs import job_step
+from .keys import decide as repositories
 from .manifests import bootstrap, database_name, db_sync, trust_flush
-from .met import Met
+from .met import Satisfied
 from .network import Serving, allowed_ports, network_policy
 from .plan import Action, Ensure, Plan, Probe, Prune, Remove
+from .pod_failures import API
 from .render import CONFIG_BASE, DOMAINS_BASE, FEDERATION_BASE, base_children, bundles, workload
-from .seen import (
+from .rollout_batching import closing, pause
+from .state import (
     CONFIG_MAP,
     CRON_JOB,
     DEPLOYMENT,
     NETWORK_POLICY,
     SECRET,
     SERVICE,
+    KeystoneState,
     SecretFault,
-    Seen,
     Step,
     mounted,
 )
-from .troubles import API
 
-Answer: TypeAlias = Met | Plan | Outcome
+Answer: TypeAlias = Satisfied | Plan | Outcome
 RETAIN: Final = 3
 CONFIDENTIAL: Final = (".client", "sp-key.pem")
 """Ends of the data keys of the sidecar's files that hold a client secret or a private key."""
@@ -57,74 +60,76 @@ class Rule:
     """One part of the service: the condition it shows in, and the question. `blocking`: later groups wait for it."""
 
     condition: str
-    ask: Callable[[Seen], Answer]
+    ask: Callable[[KeystoneState], Answer]
     blocking: bool = True
 
 
-def supported(seen: Seen) -> Answer:
+def supported(state: KeystoneState) -> Answer:
     """What this release cannot do is refused here too: the webhook may have been down."""
-    found = support.complaints(seen.keystone)
-    return Stalled("ConfigError", "; ".join(found)) if found else Met("SecretsAvailable")
+    found = unsupported.complaints(state.keystone)
+    return Stalled("ConfigError", "; ".join(found)) if found else Satisfied("SecretsAvailable")
 
 
-def secrets(seen: Seen) -> Answer:
+def secrets(state: KeystoneState) -> Answer:
     """The credentials that a person brings."""
-    if isinstance(seen.wanted.connection, SecretFault):
-        return Waiting("WaitingForDBCredentials", str(seen.wanted.connection), after=15)
-    if seen.child(DEPLOYMENT, seen.name) is None:
-        return administrator(seen)
-    return Met("SecretsAvailable")
+    if isinstance(state.wanted.connection, SecretFault):
+        return Waiting("WaitingForDBCredentials", str(state.wanted.connection), after=15)
+    if state.child(DEPLOYMENT, state.name) is None:
+        return administrator(state)
+    return Satisfied("SecretsAvailable")
 
 
-def administrator(seen: Seen) -> Answer:
+def administrator(state: KeystoneState) -> Answer:
     """The administrator's password. Without it nothing is begun; what runs already goes on, since pods take nothing from it: above all
     a backend that is being deleted has to lose its place in them."""
-    if isinstance(seen.wanted.password, SecretFault) and seen.wanted.password.missing:
-        return Waiting("WaitingForAdminCredentials", str(seen.wanted.password), after=15)
-    return Met("SecretsAvailable")
+    if isinstance(state.wanted.password, SecretFault) and state.wanted.password.missing:
+        return Waiting("WaitingForAdminCredentials", str(state.wanted.password), after=15)
+    return Satisfied("SecretsAvailable")
 
 
-def connection(seen: Seen) -> Answer:
+def connection(state: KeystoneState) -> Answer:
     """The Secrets that pods take their environment from."""
-    return _ensured(seen, "DBConnectionSecret", base_children(seen.keystone, seen.wanted)) or Met("SecretsAvailable")
+    return _ensured(state, "DBConnectionSecret", base_children(state.keystone, state.wanted)) or Satisfied(
+        "SecretsAvailable"
+    )
 
 
-def identity_backends(seen: Seen) -> Answer:
+def identity_backends(state: KeystoneState) -> Answer:
     """Which backends are projected, and whether every replica runs just that. It stops nothing.
 
     Source: spec/keystone.md 4.5; both directions wait for the rollout.
     """
-    found = seen.wanted
+    found = state.wanted
     stale = "".join(f"; {text}" for text in found.stale[:SHOWN])
-    if held := sorted(item.name for item in seen.inputs.backends if item.held is not None):
+    if held := sorted(item.name for item in state.inputs.backends if item.held is not None):
         stale += f"; changes are held back for {_listed(tuple(held))}"
-    if seen.inputs.unparseable:
-        message = f"Correct the backends that cannot be parsed: {_listed(seen.inputs.unparseable, '; ')}"
-        return Waiting("WaitingForBackends", message + (f". {waiting_for(seen)}" if found.left else "") + stale)
+    if state.inputs.unparseable:
+        message = f"Correct the backends that cannot be parsed: {_listed(state.inputs.unparseable, '; ')}"
+        return Waiting("WaitingForBackends", message + (f". {waiting_for(state)}" if found.left else "") + stale)
     if found.left:
-        return Waiting("WaitingForBackends", waiting_for(seen) + stale)
-    if why := _not_rolled_out(seen):
+        return Waiting("WaitingForBackends", waiting_for(state) + stale)
+    if why := _not_rolled_out(state):
         return Waiting("WaitingForRollout", why + stale)
     if not found.total and found.sidecar:
         return Waiting(
             "WaitingForRollout", "the sidecar stays, and denies, until the backends that are being deleted are closed"
         )
     if not found.total:
-        return Met("IdentityBackendsNotRequired", "no backend names this Keystone")
-    return Met("AllBackendsProjected", f"{len(found.attached)} projected: {_listed(found.attached)}{stale}")
+        return Satisfied("IdentityBackendsNotRequired", "no backend names this Keystone")
+    return Satisfied("AllBackendsProjected", f"{len(found.attached)} projected: {_listed(found.attached)}{stale}")
 
 
-def _not_rolled_out(seen: Seen) -> str:
+def _not_rolled_out(seen: KeystoneState) -> str:
     """What keeps the pods from running just what is projected; "" when nothing does."""
     files, live = seen.wanted, seen.child(DEPLOYMENT, seen.name)
-    wanted = {"domains": files.domain_files, "federation": files.federation_files}
+    desired = {"domains": files.domain_files, "federation": files.federation_files}
     for what, volume in (("domains", "domains"), ("federation", CONFIG_VOLUME)):
-        bundle = wanted[what]
+        bundle = desired[what]
         if mounted(live, volume) != (bundle.name if bundle else None):
             state = "has not reached the Deployment yet" if bundle else "is still mounted by the Deployment"
             return f"the {what} projection {state}"
     if not rolled_out(live):
-        held = [what for what, bundle in wanted.items() if bundle]
+        held = [what for what, bundle in desired.items() if bundle]
         return (
             f"not every replica runs the {' and '.join(held)} projection yet"
             if held
@@ -133,24 +138,24 @@ def _not_rolled_out(seen: Seen) -> str:
     return _saml_not_rolled_out(seen)
 
 
-def _saml_not_rolled_out(seen: Seen) -> str:
+def _saml_not_rolled_out(state: KeystoneState) -> str:
     """The same of the Deployment that answers SAML for all replicas."""
-    name, files = seen.name + SAML_SUFFIX, seen.wanted.federation_files
-    live = seen.child(DEPLOYMENT, name)
-    if not _forwards(seen):
-        return f'Deployment "{name}" is still there' if live is not None and seen.owns(live) else ""
+    name, files = state.name + SAML_SUFFIX, state.wanted.federation_files
+    live = state.child(DEPLOYMENT, name)
+    if not _forwards(state):
+        return f'Deployment "{name}" is still there' if live is not None and state.owns(live) else ""
     if mounted(live, CONFIG_VOLUME) != (files.name if files else None):
         return f'the federation projection has not reached Deployment "{name}" yet'
     return "" if rolled_out(live) else f'Deployment "{name}", which answers SAML, has not rolled out yet'
 
 
-def _forwards(seen: Seen) -> bool:
-    return seen.wanted.sidecar is not None and seen.wanted.sidecar.elsewhere
+def _forwards(state: KeystoneState) -> bool:
+    return state.wanted.sidecar is not None and state.wanted.sidecar.elsewhere
 
 
-def waiting_for(seen: Seen) -> str:
+def waiting_for(state: KeystoneState) -> str:
     """The sentence that names every backend that is left out, and why."""
-    reasons = [str(left) for left in seen.wanted.left]
+    reasons = [str(left) for left in state.wanted.left]
     return f"Waiting for identity backends: {_listed(reasons, '; ')}"
 
 
@@ -159,61 +164,61 @@ def _listed(names: Sequence[str], between: str = ", ") -> str:
     return between.join(names[:SHOWN]) + (f"{between}and {more} more" if more > 0 else "")
 
 
-def gathered(seen: Seen) -> Answer:
+def gathered(state: KeystoneState) -> Answer:
     """Backends that are attached at once roll the pods once: who is ready first waits a moment for those that come with it. One that
     leaves is closed before its files do.
     """
-    if not (wait := pause(seen)):
-        return Met("BackendsGathered")
-    leaving = _listed(closing(seen))
-    why = f"{leaving} is being closed before it leaves the pods" if leaving else waiting_for(seen)
+    if not (wait := pause(state)):
+        return Satisfied("BackendsGathered")
+    leaving = _listed(closing(state))
+    why = f"{leaving} is being closed before it leaves the pods" if leaving else waiting_for(state)
     return Waiting("WaitingForBackends", why, after=wait)
 
 
-def config(seen: Seen) -> Answer:
+def config(state: KeystoneState) -> Answer:
     """Configuration and domain files under content-hashed names."""
-    if isinstance(seen.wanted.config, ValueError):
-        return Stalled("ConfigError", str(seen.wanted.config))
-    return _ensured(seen, "Config", bundles(seen.keystone, seen.wanted)) or Met("SecretsAvailable")
+    if isinstance(state.wanted.config, ValueError):
+        return Stalled("ConfigError", str(state.wanted.config))
+    return _ensured(state, "Config", bundles(state.keystone, state.wanted)) or Satisfied("SecretsAvailable")
 
 
-def network(seen: Seen) -> Answer:
+def network(state: KeystoneState) -> Answer:
     """The NetworkPolicy, and its removal."""
-    live = seen.child(NETWORK_POLICY, seen.name)
-    kept = allowed_ports(live) if live and seen.inputs.held_federation else frozenset()
-    wanted = network_policy(seen.keystone, seen.inputs.backends, Serving(_ports(seen), _forwards(seen), kept))
-    if wanted is not None:
-        return _ensured(seen, "NetworkPolicy", (Ensure(NETWORK_POLICY, wanted),)) or Met("NetworkPolicyReady")
-    if live is not None and seen.owns(live):
+    live = state.child(NETWORK_POLICY, state.name)
+    kept = allowed_ports(live) if live and state.inputs.held_federation else frozenset()
+    desired = network_policy(state.keystone, state.inputs.backends, Serving(_ports(state), _forwards(state), kept))
+    if desired is not None:
+        return _ensured(state, "NetworkPolicy", (Ensure(NETWORK_POLICY, desired),)) or Satisfied("NetworkPolicyReady")
+    if live is not None and state.owns(live):
         return Plan("NetworkPolicy", (Remove(NETWORK_POLICY, live),))
-    return Met("NetworkPolicyNotRequired")
+    return Satisfied("NetworkPolicyNotRequired")
 
 
-def _ports(seen: Seen) -> tuple[int, ...]:
+def _ports(state: KeystoneState) -> tuple[int, ...]:
     """Numbers at which pods serve: until a roll between plain and federated pods has ended, those of both."""
-    wanted = federated_pods.PORT if seen.wanted.sidecar else PORT
-    live = seen.child(DEPLOYMENT, seen.name)
-    same = (mounted(live, CONFIG_VOLUME) is not None) == (seen.wanted.sidecar is not None)
-    return (wanted,) if live is None or (same and rolled_out(live)) else (PORT, federated_pods.PORT)
+    desired = pods.PORT if state.wanted.sidecar else PORT
+    live = state.child(DEPLOYMENT, state.name)
+    same = (mounted(live, CONFIG_VOLUME) is not None) == (state.wanted.sidecar is not None)
+    return (desired,) if live is None or (same and rolled_out(live)) else (PORT, pods.PORT)
 
 
-def database(seen: Seen) -> Answer:
+def database(state: KeystoneState) -> Answer:
     """The schema, brought up to date by a Job."""
-    job = db_sync(seen.keystone, seen.wanted.mounts.config)
-    return job_step(seen, "Database", job, ("DBSyncInProgress", "DBSyncFailed", 30)) or Met("DatabaseSynced")
+    job = db_sync(state.keystone, state.wanted.mounts.config)
+    return job_step(state, "Database", job, ("DBSyncInProgress", "DBSyncFailed", 30)) or Satisfied("DatabaseSynced")
 
 
-def serving(seen: Seen) -> Answer:
+def serving(state: KeystoneState) -> Answer:
     """Service, Deployment and disruption budget, until every replica runs the newest template."""
-    if plan := _ensured(seen, "Deployment", workload(seen.keystone, seen.wanted)):
+    if plan := _ensured(state, "Deployment", workload(state.keystone, state.wanted)):
         return plan
-    live = seen.child(DEPLOYMENT, seen.name)
+    live = state.child(DEPLOYMENT, state.name)
     if rolled_out(live):
-        return Met("DeploymentReady", f"{seen.keystone.spec.replicas} replicas run")
+        return Satisfied("DeploymentReady", f"{state.keystone.spec.replicas} replicas run")
     status = (live or {}).get("status") or {}
     updated = status.get("updatedReplicas", 0)
     text = (
-        f"{updated} of {seen.keystone.spec.replicas} replicas are updated, {status.get('readyReplicas', 0)} are ready"
+        f"{updated} of {state.keystone.spec.replicas} replicas are updated, {status.get('readyReplicas', 0)} are ready"
     )
     if (before := status.get("replicas", 0) - updated) > 0:
         text += f", {before} of before have not ended"
@@ -221,75 +226,77 @@ def serving(seen: Seen) -> Answer:
         stuck = item["type"] == "Progressing" and item["status"] == "False"
         if stuck or (item["type"] == "ReplicaFailure" and item["status"] == "True"):
             text += f"; {item.get('message') or item.get('reason')}"
-    if said := seen.troubles.get(API):
+    if said := state.troubles.get(API):
         text += f"; {said}"
     return Waiting("WaitingForDeployment", text, after=10)
 
 
-def single(seen: Seen) -> Answer:
+def single(state: KeystoneState) -> Answer:
     """The workload that answers SAML for all replicas: it runs, or it goes once no pod hands anything on to it."""
-    said = f"{seen.keystone.spec.replicas} replicas run"
-    if _forwards(seen):
-        if why := _saml_not_rolled_out(seen):
+    said = f"{state.keystone.spec.replicas} replicas run"
+    if _forwards(state):
+        if why := _saml_not_rolled_out(state):
             return Waiting("WaitingForDeployment", why, after=10)
-        return Met("DeploymentReady", f"{said}, and one pod that answers SAML for all of them")
-    found = [(kind, seen.child(kind, seen.name + SAML_SUFFIX)) for kind in (DEPLOYMENT, SERVICE)]
-    ours = [(kind, live) for kind, live in found if live and seen.owns(live) and not is_terminating(live)]
+        return Satisfied("DeploymentReady", f"{said}, and one pod that answers SAML for all of them")
+    found = [(kind, state.child(kind, state.name + SAML_SUFFIX)) for kind in (DEPLOYMENT, SERVICE)]
+    ours = [(kind, live) for kind, live in found if live and state.owns(live) and not is_terminating(live)]
     if ours:
         return Plan("SAMLWorkload", tuple(Remove(kind, live, "Foreground") for kind, live in ours))
-    return Met("DeploymentReady", said)
+    return Satisfied("DeploymentReady", said)
 
 
-def pruned(seen: Seen) -> Answer:
+def pruned(state: KeystoneState) -> Answer:
     """Older generations: three stay; of a type that is not projected any more none does, since they hold secrets (B08).
 
     Of the sidecar's files a generation with another client secret or another private key goes at once (S8): a roll back to it could not
     log anybody in, and a secret that was changed because it leaked is not to be read here.
     """
-    found = seen.wanted
-    if _forwards(seen) and _saml_not_rolled_out(seen):
-        return Met("SecretsAvailable", "older generations stay until every pod runs the present one")
+    found = state.wanted
+    if _forwards(state) and _saml_not_rolled_out(state):
+        return Satisfied("SecretsAvailable", "older generations stay until every pod runs the present one")
     domains, federation = (bundle.name if bundle else "" for bundle in (found.domain_files, found.federation_files))
     actions = (
-        Prune(CONFIG_MAP, f"{seen.name}-{CONFIG_BASE}", found.mounts.config, RETAIN),
-        Prune(SECRET, f"{seen.name}-{DOMAINS_BASE}", domains, RETAIN if domains else 0),
-        Prune(SECRET, f"{seen.name}-{FEDERATION_BASE}", federation, RETAIN if federation else 0, CONFIDENTIAL),
+        Prune(CONFIG_MAP, f"{state.name}-{CONFIG_BASE}", found.mounts.config, RETAIN),
+        Prune(SECRET, f"{state.name}-{DOMAINS_BASE}", domains, RETAIN if domains else 0),
+        Prune(SECRET, f"{state.name}-{FEDERATION_BASE}", federation, RETAIN if federation else 0, CONFIDENTIAL),
     )
-    return _ensured(seen, "Prune", actions) or Met("SecretsAvailable")
+    return _ensured(state, "Prune", actions) or Satisfied("SecretsAvailable")
 
 
-def api(seen: Seen) -> Answer:
+def api(state: KeystoneState) -> Answer:
     """Whether the Identity API answers. The first time it also waits for the administrator: nobody could log in before."""
-    before = find(seen.stored, "KeystoneAPIReady")
-    if (before is None or not before.is_true) and not isinstance(bootstrapped(seen), Met):
+    before = find(state.stored, "KeystoneAPIReady")
+    if (before is None or not before.is_true) and not isinstance(bootstrapped(state), Satisfied):
         return Waiting("EndpointNotReady", "the administrator is not made yet", after=10)
-    health = seen.health
-    fresh = health is not None and health.ok and (seen.now - health.at).total_seconds() < HEALTHY_FOR
-    if not fresh and "HealthCheck" not in seen.done:
-        return Plan("HealthCheck", (Probe(seen.keystone.internal_endpoint, database_name(seen.keystone)),))
+    health = state.health
+    fresh = health is not None and health.ok and (state.now - health.at).total_seconds() < HEALTHY_FOR
+    if not fresh and "HealthCheck" not in state.done:
+        return Plan("HealthCheck", (Probe(state.keystone.internal_endpoint, database_name(state.keystone)),))
     assert health is not None
-    return Met("APIHealthy") if health.ok else Waiting(health.reason, health.message, after=10)
+    return Satisfied("APIHealthy") if health.ok else Waiting(health.reason, health.message, after=10)
 
 
-def bootstrapped(seen: Seen) -> Answer:
+def bootstrapped(state: KeystoneState) -> Answer:
     """Administrator, region and endpoints, made by a Job that may run again."""
-    held, password = seen.child(SECRET, f"{seen.name}-bootstrap"), seen.wanted.password
+    held, password = state.child(SECRET, f"{state.name}-bootstrap"), state.wanted.password
     if isinstance(password, SecretFault) and not (password.missing and held):
         return Stalled("AdminSecretInvalid", str(password))
     assert held is not None
-    job = bootstrap(seen.keystone, seen.wanted.mounts.config, repositories.version_of(held))
-    return job_step(seen, "Bootstrap", job, ("BootstrapInProgress", "BootstrapFailed", 60)) or Met("BootstrapComplete")
+    job = bootstrap(state.keystone, state.wanted.mounts.config, repositories.version_of(held))
+    return job_step(state, "Bootstrap", job, ("BootstrapInProgress", "BootstrapFailed", 60)) or Satisfied(
+        "BootstrapComplete"
+    )
 
 
-def trusts(seen: Seen) -> Answer:
+def trusts(state: KeystoneState) -> Answer:
     """The CronJob that removes expired trusts, and its removal."""
-    wanted = trust_flush(seen.keystone, seen.wanted.mounts.config)
-    live = seen.child(CRON_JOB, f"{seen.name}-trust-flush")
-    if wanted is not None:
-        return _ensured(seen, "TrustFlush", (Ensure(CRON_JOB, wanted),)) or Met("TrustFlushReady")
-    if live is not None and seen.owns(live):
+    desired = trust_flush(state.keystone, state.wanted.mounts.config)
+    live = state.child(CRON_JOB, f"{state.name}-trust-flush")
+    if desired is not None:
+        return _ensured(state, "TrustFlush", (Ensure(CRON_JOB, desired),)) or Satisfied("TrustFlushReady")
+    if live is not None and state.owns(live):
         return Plan("TrustFlush", (Remove(CRON_JOB, live),))
-    return Met("TrustFlushNotRequired")
+    return Satisfied("TrustFlushNotRequired")
 
 
 GROUPS: Final = (
@@ -315,34 +322,34 @@ GROUPS: Final = (
 )
 
 
-def decide(seen: Seen) -> Plan | Outcome:
+def decide(state: KeystoneState) -> Plan | Outcome:
     """The next plan of this pass, or what it came to."""
-    if seen.keystone.metadata.deletion_timestamp or seen.namespace_ends:
+    if state.keystone.metadata.deletion_timestamp or state.namespace_ends:
         return Done()  # garbage collection takes the children; nothing new is made
-    if seen.refusal is not None:
-        return Failed(seen.refusal.reason, seen.refusal.message)
+    if state.refusal is not None:
+        return Failed(state.refusal.reason, state.refusal.message)
     open_: list[Outcome] = []
     for group in GROUPS:
         blocked = False
         for rule in group:
-            answer = rule.ask(seen)
+            answer = rule.ask(state)
             if isinstance(answer, Plan):
                 return answer
-            if not isinstance(answer, Met):
+            if not isinstance(answer, Satisfied):
                 open_.append(answer)
                 blocked = blocked or rule.blocking
         if blocked:
             return min(open_, key=_urgency)
-    return min([Done(after=min(HEALTHY_FOR, _until_rotation(seen))), *open_], key=_urgency)
+    return min([Done(after=min(HEALTHY_FOR, _until_rotation(state))), *open_], key=_urgency)
 
 
-def answers(seen: Seen) -> Iterator[tuple[Rule, Answer | None]]:
+def answers(state: KeystoneState) -> Iterator[tuple[Rule, Answer | None]]:
     """What each rule says of a snapshot; None for the rules that the pass does not reach."""
     reached = True
     for group in GROUPS:
-        found = [(rule, rule.ask(seen) if reached else None) for rule in group]
+        found = [(rule, rule.ask(state) if reached else None) for rule in group]
         yield from found
-        reached = reached and all(isinstance(answer, Met) or not rule.blocking for rule, answer in found)
+        reached = reached and all(isinstance(answer, Satisfied) or not rule.blocking for rule, answer in found)
 
 
 def _urgency(outcome: Outcome) -> float:
@@ -355,10 +362,10 @@ def _urgency(outcome: Outcome) -> float:
     return float("inf")
 
 
-def _until_rotation(seen: Seen) -> float:
-    times = [at for at in repositories.rotations(seen) if at is not None]
-    return max(1.0, (min(times) - seen.now.astimezone(UTC)).total_seconds()) if times else float("inf")
+def _until_rotation(state: KeystoneState) -> float:
+    times = [at for at in repositories.rotations(state) if at is not None]
+    return max(1.0, (min(times) - state.now.astimezone(UTC)).total_seconds()) if times else float("inf")
 
 
-def _ensured(seen: Seen, step: Step, actions: Sequence[Action]) -> Plan | None:
-    return None if step in seen.done else Plan(step, tuple(actions))
+def _ensured(state: KeystoneState, step: Step, actions: Sequence[Action]) -> Plan | None:
+    return None if step in state.done else Plan(step, tuple(actions))

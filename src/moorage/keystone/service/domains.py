@@ -13,14 +13,14 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.authorities import readable
-from moorage.keystone.backend.ldap import CA_SUFFIX
-from moorage.keystone.backend.ldap_trust import is_proven, is_secured, own_trust, trusts_the_system
+from moorage.keystone.backend.ca_bundles import readable
+from moorage.keystone.backend.ldap.trust import is_proven, is_secured, own_trust, trusts_the_system
+from moorage.keystone.backend.ldap.variant import CA_SUFFIX
 from moorage.keystone.backend.render import Fault, project
+from moorage.keystone.types.service import LONGEST_CAUSE
 
-from .collisions import collisions, ranked
-from .seen import Attached
-from .types import LONGEST_CAUSE
+from .federation.collisions import collisions, ranked
+from .state import Attached
 
 AUTHORITIES: Final = "authorities.pem"
 """Data key of the authorities of all directories, where they differ; no domain's file is called so."""

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from .types import KeystoneSpec
+from moorage.keystone.types.service import KeystoneSpec
 
 SHARED: Final = "/run/keystone"
 """A folder of the pod that both containers of a federated pod see."""

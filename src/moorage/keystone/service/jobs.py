@@ -14,7 +14,7 @@ from moorage.core.outcome import Stalled, Waiting
 
 from .manifests import gate_of
 from .plan import Create, Plan, Remove
-from .seen import JOB, Seen, Step, failed_since, job_state
+from .state import JOB, KeystoneState, Step, failed_since, job_state
 
 RETRY: Final = 60.0
 """Seconds between a failed Job and the next attempt."""
@@ -23,7 +23,7 @@ Reasons: TypeAlias = tuple[str, str, float]
 """Reason while it runs, reason when it failed, seconds between looks."""
 
 
-def job_step(seen: Seen, step: Step, job: JsonObject, reasons: Reasons) -> Plan | Waiting | Stalled | None:
+def job_step(seen: KeystoneState, step: Step, job: JsonObject, reasons: Reasons) -> Plan | Waiting | Stalled | None:
     """What is still to be done for a Job; None once it is complete."""
     running, failed, poll = reasons
     name = job["metadata"]["name"]
@@ -45,11 +45,11 @@ def job_step(seen: Seen, step: Step, job: JsonObject, reasons: Reasons) -> Plan 
     return None
 
 
-def _failed(seen: Seen, step: Step, live: JsonObject, reasons: Reasons) -> Plan | Waiting:
+def _failed(state: KeystoneState, step: Step, live: JsonObject, reasons: Reasons) -> Plan | Waiting:
     name, since = live["metadata"]["name"], failed_since(live)
-    left = RETRY - (seen.now - since).total_seconds() if since is not None else 0.0
+    left = RETRY - (state.now - since).total_seconds() if since is not None else 0.0
     if left <= 0:
         return Plan(step, (Remove(JOB, live, "Foreground"),))
-    said = seen.troubles.get(name)
-    why = f"failed: {said}" if said else f"failed; see `kubectl logs -n {seen.key.namespace} job/{name}`"
+    said = state.troubles.get(name)
+    why = f"failed: {said}" if said else f"failed; see `kubectl logs -n {state.key.namespace} job/{name}`"
     return Waiting(reasons[1], f'Job "{name}" {why}. It is tried again within a minute', after=left)

@@ -15,10 +15,11 @@ from moorage.core.digest import json_digest
 from moorage.core.meta import JsonObject, owner_reference
 from moorage.keystone.addresses import PORT, SAML_SUFFIX
 from moorage.keystone.key_pair import CERTIFICATE, KEY, Pair
+from moorage.keystone.types.service import Keystone
 
-from . import federated_pods, pods
-from .sp_metadata import SpMetadata
-from .types import Keystone
+from . import pods
+from .federation import pods as federated_pods
+from .federation.sp_metadata import SpMetadata
 
 GATE: Final = "cobaltcore.c5c3.io/pod-spec-hash"
 """Annotation of a Job: what it was run for. A Job of another gate is deleted and made anew."""
@@ -172,13 +173,13 @@ def bootstrap(keystone: Keystone, config: str, version: str) -> JsonObject:
 
 def trust_flush(keystone: Keystone, config: str) -> JsonObject | None:
     """The CronJob that removes expired trusts, None when none is declared."""
-    wanted = keystone.spec.trust_flush
-    if wanted is None:
+    desired = keystone.spec.trust_flush
+    if desired is None:
         return None
-    template = pods.manage_template(keystone, config, ["trust_flush", *(wanted.args or ())])
+    template = pods.manage_template(keystone, config, ["trust_flush", *(desired.args or ())])
     spec = {
-        "schedule": wanted.schedule,
-        "suspend": wanted.suspend,
+        "schedule": desired.schedule,
+        "suspend": desired.suspend,
         "concurrencyPolicy": "Forbid",
         "successfulJobsHistoryLimit": 1,
         "failedJobsHistoryLimit": 1,

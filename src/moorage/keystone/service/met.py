@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
-class Met:
+class Satisfied:
     """The condition is True, with this reason and sentence."""
 
     reason: str

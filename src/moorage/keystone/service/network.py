@@ -14,12 +14,13 @@ from urllib.parse import urlsplit
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.addresses import PORT
-from moorage.keystone.backend.materials import Document
+from moorage.keystone.backend.render_inputs import Document
+from moorage.keystone.types.service import Keystone
 
-from . import federated_pods, pods
+from . import pods
+from .federation import pods as federated_pods
 from .manifests import child
-from .seen import Attached
-from .types import Keystone
+from .state import Attached
 
 OPERATOR_NAMESPACE: Final = "moorage-system"
 _LDAP_PORTS: Final = {"ldap": 389, "ldaps": 636}
@@ -42,12 +43,12 @@ class Serving:
 
 def network_policy(keystone: Keystone, backends: Iterable[Attached], serving: Serving = Serving()) -> JsonObject | None:
     """The policy around all pods, those of Jobs included."""
-    wanted = keystone.spec.network_policy
-    if wanted is None:
+    desired = keystone.spec.network_policy
+    if desired is None:
         return None
     operator = {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": OPERATOR_NAMESPACE}}}
     ours = {"matchLabels": pods.selector(keystone.metadata.name)}
-    sources = [peer.to_wire() for peer in wanted.ingress]
+    sources = [peer.to_wire() for peer in desired.ingress]
     siblings = [{"from": [{"podSelector": ours}], "ports": [_tcp(federated_pods.PORT)]}]
     reached = _egress_ports(keystone, backends) | ({federated_pods.PORT} if serving.forwards else set())
     spec = {
@@ -60,7 +61,7 @@ def network_policy(keystone: Keystone, backends: Iterable[Attached], serving: Se
         "egress": [
             {"ports": [{"protocol": "UDP", "port": 53}, _tcp(53)]},
             {"ports": [_tcp(port) for port in sorted(reached | serving.kept_egress)]},
-            *(wanted.additional_egress or ()),
+            *(desired.additional_egress or ()),
         ],
     }
     return {**child(keystone, "networking.k8s.io/v1", "NetworkPolicy"), "spec": spec}

@@ -13,34 +13,37 @@ from datetime import datetime
 from typing import Final
 
 import aiohttp
-from pydantic_core import ValidationError
+from pydantic import ValidationError
 
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.keystone.addresses import SAML_SUFFIX
-from moorage.keystone.backend import rollout_gate
-from moorage.keystone.backend.federation import METADATA_SUFFIX, PAIR_SUFFIX
-from moorage.keystone.backend.ldap import conf_key
-from moorage.keystone.backend.observe_materials import materials_of
+from moorage.keystone.backend.federation.sidecar import METADATA_SUFFIX, PAIR_SUFFIX
+from moorage.keystone.backend.ldap import rollout_gate
+from moorage.keystone.backend.ldap.variant import conf_key
+from moorage.keystone.backend.observe_inputs import materials_of
 from moorage.keystone.backend.precedence import precedence
 from moorage.keystone.backend.render import secret_names
-from moorage.keystone.backend.saml import pair_secret
-from moorage.keystone.backend.types import KIND as BACKEND
+from moorage.keystone.backend.saml.variant import pair_secret
 from moorage.keystone.key_pair import CERTIFICATE, not_after
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.service import KIND, Keystone
 from moorage.kube.errors import Forbidden
+from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
-from moorage.runtime.room import Caches, Index, Watch, by_index, owned
-from moorage.runtime.world import World
+from moorage.runtime.spec import Caches, Index, Watch, by_index, owned
 
-from . import federated_pods, metrics
+from . import metrics
 from .domains import data_of
-from .federation_secrets import PASSPHRASE_SECRET, STAGED_SECRET
-from .keys import rotated_at
+from .federation import pods
+from .federation.proxy import ABSENT
+from .federation.secrets import PASSPHRASE_SECRET, STAGED_SECRET
+from .keys.repository import rotated_at
 from .plan import Probe
+from .pod_failures import troubles
 from .pods import selector
-from .proxy import ABSENT
 from .render import wanted
-from .seen import (
+from .state import (
     CONFIG_MAP,
     CRON_JOB,
     DEPLOYMENT,
@@ -55,12 +58,10 @@ from .seen import (
     Attached,
     Health,
     Inputs,
-    Seen,
+    KeystoneState,
     job_state,
     mounted,
 )
-from .troubles import troubles
-from .types import KIND, Keystone
 from .unparseable import with_unparseable
 
 TIMEOUT: Final = 10.0
@@ -102,78 +103,78 @@ class Memory:
         self.health.pop(self.names.pop(key, ""), None)
 
 
-async def observe(memory: Memory, world: World, key: Key) -> Seen | None:
+async def observe(memory: Memory, ctx: ReconcileContext, key: Key) -> KeystoneState | None:
     """The snapshot of one Keystone, None when it is gone."""
-    obj = world.cache.get(KIND.resource, key)
+    obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         memory.forget(key)
         metrics.forget(key)
         return None
     keystone = KIND.parse(obj)
     memory.names[key] = keystone.metadata.uid
-    inputs = await _with_holds(world, _inputs(world, keystone))
-    live = _live(world, key)
-    seen = Seen(
+    inputs = await _with_holds(ctx, _inputs(ctx, keystone))
+    live = _live(ctx, key)
+    state = KeystoneState(
         inputs=inputs,
         wanted=wanted(inputs),
-        now=world.now(),
+        now=ctx.now(),
         stored=conditions.from_wire((obj.get("status") or {}).get("conditions")),
         live=live,
         health=memory.health.get(keystone.metadata.uid),
-        troubles=await _troubles(world, key, inputs) if _struggles(live) else {},
+        troubles=await _troubles(ctx, key, inputs) if _struggles(live) else {},
     )
-    _measure(seen)
-    return seen
+    _measure(state)
+    return state
 
 
-def _inputs(world: World, keystone: Keystone) -> Inputs:
+def _inputs(ctx: ReconcileContext, keystone: Keystone) -> Inputs:
     spec, namespace = keystone.spec, keystone.metadata.namespace
     overrides = spec.policy_overrides
     policy = overrides.config_map_ref.name if overrides and overrides.config_map_ref else None
-    found = world.cache.list(BACKEND.resource, index=BACKENDS_OF, value=f"{namespace}/{keystone.metadata.name}")
-    domains = _secret(world, namespace, mounted(world.cache.get(DEPLOYMENT, keystone.key), "domains")) or {}
+    found = ctx.cache.list(BACKEND.resource, index=BACKENDS_OF, value=f"{namespace}/{keystone.metadata.name}")
+    domains = _secret(ctx, namespace, mounted(ctx.cache.get(DEPLOYMENT, keystone.key), "domains")) or {}
     backends, unparseable = [], []
     for obj in found:
         try:
-            backends.append(_attached(world, obj, domains.get("data") or {}))
+            backends.append(_attached(ctx, obj, domains.get("data") or {}))
         except ValidationError as error:
             unparseable.append((obj, error))
     inputs = Inputs(
         keystone=keystone,
-        database=_secret(world, namespace, spec.database.secret_ref.name if spec.database.secret_ref else None),
-        admin=_secret(world, namespace, spec.bootstrap.admin_password_secret_ref.name),
-        policy=world.cache.get(CONFIG_MAP, Key(namespace, policy)) if policy else None,
+        database=_secret(ctx, namespace, spec.database.secret_ref.name if spec.database.secret_ref else None),
+        admin=_secret(ctx, namespace, spec.bootstrap.admin_password_secret_ref.name),
+        policy=ctx.cache.get(CONFIG_MAP, Key(namespace, policy)) if policy else None,
         backends=tuple(backends),
-        passphrase=_secret(world, namespace, keystone.metadata.name + PASSPHRASE_SECRET),
-        pair=_secret(world, namespace, keystone.metadata.name + PAIR_SUFFIX),
-        staged=_secret(world, namespace, keystone.metadata.name + STAGED_SECRET),
-        running=federated_pods.image_of(world.cache.get(DEPLOYMENT, keystone.key)),
+        passphrase=_secret(ctx, namespace, keystone.metadata.name + PASSPHRASE_SECRET),
+        pair=_secret(ctx, namespace, keystone.metadata.name + PAIR_SUFFIX),
+        staged=_secret(ctx, namespace, keystone.metadata.name + STAGED_SECRET),
+        running=pods.image_of(ctx.cache.get(DEPLOYMENT, keystone.key)),
     )
     for obj, problem in unparseable:
-        inputs = with_unparseable(world, inputs, obj, problem)
+        inputs = with_unparseable(ctx, inputs, obj, problem)
     return inputs
 
 
-def _attached(world: World, obj: JsonObject, files: Mapping[str, str]) -> Attached:
+def _attached(ctx: ReconcileContext, obj: JsonObject, files: Mapping[str, str]) -> Attached:
     backend = BACKEND.parse(obj)
-    return Attached(backend, materials_of(world, backend), mounted=conf_key(backend.spec.domain.name) in files)
+    return Attached(backend, materials_of(ctx, backend), mounted=conf_key(backend.spec.domain.name) in files)
 
 
-async def _with_holds(world: World, inputs: Inputs) -> Inputs:
+async def _with_holds(ctx: ReconcileContext, inputs: Inputs) -> Inputs:
     """Probe changed LDAP backends, and substitute the mounted configuration for each change that is held back."""
     checks = []
     for item in inputs.backends:
         if not item.mounted or item.recovered:
             continue
-        candidate = rollout_gate.candidate_of(world, item.backend, item.materials)
+        candidate = rollout_gate.candidate_of(ctx, item.backend, item.materials)
         if isinstance(candidate, rollout_gate.Candidate) and candidate.replaces is not None:
-            checks.append(_with_hold(world, item, candidate))
+            checks.append(_with_hold(ctx, item, candidate))
     checked = {item.name: item for item in await asyncio.gather(*checks)}
     return replace(inputs, backends=tuple(checked.get(item.name, item) for item in inputs.backends))
 
 
-async def _with_hold(world: World, item: Attached, candidate: rollout_gate.Candidate) -> Attached:
-    verdict = await rollout_gate.evaluate(world, candidate, await rollout_gate.start(world, candidate))
+async def _with_hold(ctx: ReconcileContext, item: Attached, candidate: rollout_gate.Candidate) -> Attached:
+    verdict = await rollout_gate.evaluate(ctx, candidate, await rollout_gate.start(ctx, candidate))
     kept = candidate.replaces
     if verdict.hold is None or kept is None:
         return item
@@ -182,15 +183,15 @@ async def _with_hold(world: World, item: Attached, candidate: rollout_gate.Candi
     return replace(item, backend=item.backend.model_copy(update={"spec": spec}), held=kept.files)
 
 
-def _secret(world: World, namespace: str, name: str | None) -> JsonObject | None:
-    return world.cache.get(SECRET, Key(namespace, name)) if name else None
+def _secret(ctx: ReconcileContext, namespace: str, name: str | None) -> JsonObject | None:
+    return ctx.cache.get(SECRET, Key(namespace, name)) if name else None
 
 
-def _live(world: World, key: Key) -> dict[tuple[str, str], JsonObject]:
+def _live(ctx: ReconcileContext, key: Key) -> dict[tuple[str, str], JsonObject]:
     found = {}
     for kind, suffixes in _SUFFIXES:
         for suffix in suffixes:
-            obj = world.cache.get(kind, Key(key.namespace, key.name + suffix))
+            obj = ctx.cache.get(kind, Key(key.namespace, key.name + suffix))
             if obj is not None:
                 found[kind.kind, key.name + suffix] = obj
     return found
@@ -205,11 +206,11 @@ def _struggles(live: Mapping[tuple[str, str], JsonObject]) -> bool:
     )
 
 
-async def _troubles(world: World, key: Key, inputs: Inputs) -> dict[str, str]:
+async def _troubles(ctx: ReconcileContext, key: Key, inputs: Inputs) -> dict[str, str]:
     """What our pods say; nothing when we may not read them."""
     chosen = ",".join(f"{name}={value}" for name, value in selector(key.name).items())
     try:
-        found = await world.client.list(POD, key.namespace, labels=chosen)
+        found = await ctx.client.list(POD, key.namespace, labels=chosen)
     except Forbidden:
         return {}
     secrets = [data_of(secret) or {} for secret in (inputs.database, inputs.admin, inputs.passphrase)]
@@ -218,7 +219,7 @@ async def _troubles(world: World, key: Key, inputs: Inputs) -> dict[str, str]:
     return troubles(found.items, [value.decode(errors="replace").rstrip("\r\n") for value in held])
 
 
-def _measure(seen: Seen) -> None:
+def _measure(seen: KeystoneState) -> None:
     _measure_pair(seen)
     for key_type in ("fernet", "credential"):
         live = seen.child(SECRET, f"{seen.name}-{key_type}-keys")
@@ -234,12 +235,12 @@ def _measure(seen: Seen) -> None:
         metrics.db_sync_ended(seen.key, "failure", None)
 
 
-def _measure_pair(seen: Seen) -> None:
+def _measure_pair(state: KeystoneState) -> None:
     """When the certificate of the service provider ends: the consumed one, else ours while a SAML backend uses it."""
-    found = [item for item in seen.inputs.backends if item.backend.spec.type == "SAML" and not item.terminating]
+    found = [item for item in state.inputs.backends if item.backend.spec.type == "SAML" and not item.terminating]
     first = min(found, key=lambda item: precedence(item.backend), default=None)
     data = (first.materials.secrets.get(pair_secret(first.backend)) or {}) if first else {}
-    metrics.certificate_ends(seen.key, not_after(data.get(CERTIFICATE, b"")) if first else None)
+    metrics.certificate_ends(state.key, not_after(data.get(CERTIFICATE, b"")) if first else None)
 
 
 def _seconds(job: JsonObject) -> float | None:
@@ -252,18 +253,18 @@ def _seconds(job: JsonObject) -> float | None:
     return (end - start).total_seconds()
 
 
-async def probe(world: World, ask: Probe) -> Health:
+async def probe(ctx: ReconcileContext, ask: Probe) -> Health:
     """Two looks at the Identity API, at most 10 s each. Sentences are the same as long as the state is.
 
     `GET /v3` needs no database. The second question is about an identity provider that nobody has: a 404 that the database gave. It
     needs no token, and Keystone logs nothing about it.
     """
-    session = world.http.get("keystone-health")
+    session = ctx.http.get("keystone-health")
     ok, reason, message = await _look(session, ask.url)
     if ok and not await _finds_nothing(session, ask.url.removesuffix("/v3") + ABSENT):
         reason = "DatabaseUnavailable"
         ok, message = False, f"Keystone answers, but nothing that needs its database ({ask.database})"
-    return Health(ok, reason, message, world.now())
+    return Health(ok, reason, message, ctx.now())
 
 
 async def _finds_nothing(session: aiohttp.ClientSession, url: str) -> bool:

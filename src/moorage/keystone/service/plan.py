@@ -10,8 +10,8 @@ from typing import TypeAlias
 
 from moorage.core.meta import JsonObject, ResourceType
 
-from .keys import Keys
-from .seen import Step
+from .keys.repository import Keys
+from .state import Step
 
 
 @dataclass(frozen=True, slots=True)

@@ -15,12 +15,12 @@ from moorage.core.digest import content_hash
 from moorage.core.expansion import literal
 from moorage.core.meta import JsonObject
 from moorage.keystone.addresses import PORT
-from moorage.keystone.backend.ldap_trust import SYSTEM_AUTHORITIES
+from moorage.keystone.backend.ldap.trust import SYSTEM_AUTHORITIES
+from moorage.keystone.types.service import Keystone, KeystoneSpec
 
 from . import database_check, draining
 from .conf import CONFIG_DIR, CREDENTIAL_KEYS, DOMAINS, FERNET_KEYS
 from .domains import AUTHORITIES
-from .types import Keystone, KeystoneSpec
 
 PUBLIC: Final = "public"
 """Name of the port that clients are served at. Plain and federated pods carry it under their own numbers, so a Service that asks for the
@@ -197,8 +197,8 @@ def _checked(keystone: Keystone) -> JsonObject:
 
 
 def _resources(keystone: Keystone) -> JsonObject:
-    wanted = keystone.spec.pods.resources
-    return wanted.to_wire() if wanted is not None else _DEFAULT_RESOURCES
+    desired = keystone.spec.pods.resources
+    return desired.to_wire() if desired is not None else _DEFAULT_RESOURCES
 
 
 def _connection_env(keystone: Keystone) -> JsonObject:

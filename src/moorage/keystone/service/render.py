@@ -11,20 +11,21 @@ from dataclasses import dataclass, field
 
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
-from moorage.keystone.backend.materials import Document, Fault
+from moorage.keystone.backend.render_inputs import Document, Fault
 from moorage.keystone.key_pair import Pair, read_pair
+from moorage.keystone.types.service import Keystone
 from moorage.render import apache
 from moorage.render.bundle import Bundle
 
-from . import federated_pods, manifests, pods
+from . import manifests, pods
 from .conf import ConfigFault, Facts, config_files, overridden
 from .domains import Domains, Left, data_of
 from .domains import project_all as domains_of
-from .federation import Federation, Ground, held_back
-from .federation import project_all as federation_of
+from .federation import pods as federated_pods
+from .federation.projection import Federation, Ground, held_back
+from .federation.projection import project_all as federation_of
 from .plan import Ensure, Project
-from .seen import CONFIG_MAP, DEPLOYMENT, PDB, PVC, SECRET, SERVICE, Attached, Inputs, SecretFault, secret_text
-from .types import Keystone
+from .state import CONFIG_MAP, DEPLOYMENT, PDB, PVC, SECRET, SERVICE, Attached, Inputs, SecretFault, secret_text
 
 CONFIG_BASE = "config"
 DOMAINS_BASE = "domains"

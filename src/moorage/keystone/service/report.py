@@ -14,16 +14,16 @@ from moorage.core import conditions
 from moorage.core.conditions import Condition, false, find, true
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Failed, Outcome
+from moorage.keystone.types.service import LONGEST_CAUSE, MOST_SKIPPED
 from moorage.runtime.projection import rolled_out
-from moorage.runtime.room import Event, Report
+from moorage.runtime.spec import Event, Report
 
 from .catalogue import unknown_options
 from .decide import GROUPS, SHOWN, Answer, answers
-from .met import Met
+from .met import Satisfied
 from .plan import Plan
-from .seen import DEPLOYMENT, Seen
-from .troubles import API
-from .types import LONGEST_CAUSE, MOST_SKIPPED
+from .pod_failures import API
+from .state import DEPLOYMENT, KeystoneState
 
 REQUIRED: Final = (
     "SecretsReady", "FernetKeysReady", "CredentialKeysReady", "NetworkPolicyReady", "DatabaseReady",
@@ -78,50 +78,50 @@ _STEPS: Final = {
 }  # fmt: skip
 
 
-def report(seen: Seen, outcome: Outcome) -> Report:
+def report(state: KeystoneState, outcome: Outcome) -> Report:
     """Conditions, status and events of one pass. A terminating Keystone keeps what was said."""
-    if seen.keystone.metadata.deletion_timestamp or seen.namespace_ends:
-        return Report(conditions=seen.stored)
-    found = [*_parts(seen, outcome), _extra_config(seen)]
+    if state.keystone.metadata.deletion_timestamp or state.namespace_ends:
+        return Report(conditions=state.stored)
+    found = [*_parts(state, outcome), _extra_config(state)]
     ready = conditions.aggregate(found, REQUIRED)
     told = (*found, ready)
-    return Report(conditions=told, status=_status(seen), events=tuple(_events(seen, told)))
+    return Report(conditions=told, status=_status(state), events=tuple(_events(state, told)))
 
 
-def _parts(seen: Seen, outcome: Outcome) -> list[Condition]:
+def _parts(state: KeystoneState, outcome: Outcome) -> list[Condition]:
     """One condition for each part, in the order of the rules."""
     asked: dict[str, list[Answer | None]] = {}
-    for rule, answer in answers(seen):
+    for rule, answer in answers(state):
         asked.setdefault(rule.condition, []).append(answer)
     order = [rule.condition for group in GROUPS for rule in group]
-    refused = _STEPS[seen.refusal.step] if seen.refusal is not None and isinstance(outcome, Failed) else ""
+    refused = _STEPS[state.refusal.step] if state.refusal is not None and isinstance(outcome, Failed) else ""
     found = []
     for type_ in dict.fromkeys(order):
         if type_ == refused and isinstance(outcome, Failed):
             found.append(false(type_, outcome.reason, outcome.message))
-        elif condition := _condition(type_, asked[type_], _standing(seen, type_)):
+        elif condition := _condition(type_, asked[type_], _standing(state, type_)):
             found.append(condition)
     return sorted(found, key=lambda item: REQUIRED.index(item.type))
 
 
-def _standing(seen: Seen, type_: str) -> Condition | None:
+def _standing(state: KeystoneState, type_: str) -> Condition | None:
     """What counts where the pass does not come: what was said before, but an API is not healthy whose every pod is in trouble."""
-    before = find(seen.stored, type_)
+    before = find(state.stored, type_)
     if type_ != "KeystoneAPIReady" or before is None or not (before.is_true or before.reason == "NoReplicaReady"):
         return before
-    if ((seen.child(DEPLOYMENT, seen.name) or {}).get("status") or {}).get("readyReplicas"):
+    if ((state.child(DEPLOYMENT, state.name) or {}).get("status") or {}).get("readyReplicas"):
         return before if before.is_true else true(type_, "APIHealthy")
-    said = seen.troubles.get(API)
+    said = state.troubles.get(API)
     return false(type_, "NoReplicaReady", f"no replica is ready; {said}") if said else before
 
 
 def _condition(type_: str, said: list[Answer | None], before: Condition | None) -> Condition | None:
     """The first rule that is not met speaks; the last one that is met speaks when all are; else what was said before."""
-    met: Met | None = None
+    met: Satisfied | None = None
     for answer in said:
         if answer is None or isinstance(answer, Plan):
             return before if before is not None or met is None else true(type_, met.reason, met.message)
-        if not isinstance(answer, Met):
+        if not isinstance(answer, Satisfied):
             return _held(type_, answer)
         met = answer
     assert met is not None
@@ -133,9 +133,9 @@ def _held(type_: str, answer: Outcome) -> Condition:
     return false(type_, answer.reason, answer.message)
 
 
-def _extra_config(seen: Seen) -> Condition:
+def _extra_config(state: KeystoneState) -> Condition:
     """Informational: what of ours extraConfig overrides, and options that Keystone does not know."""
-    overrides, unknown = seen.wanted.overridden, unknown_options(seen.keystone)
+    overrides, unknown = state.wanted.overridden, unknown_options(state.keystone)
     if overrides:
         return false(EXTRA_CONFIG, "OwnedKeyOverridden", f"extraConfig overrides {', '.join(overrides)}")
     if unknown:
@@ -143,62 +143,62 @@ def _extra_config(seen: Seen) -> Condition:
     return true(EXTRA_CONFIG, "ExtraConfigHealthy")
 
 
-def _status(seen: Seen) -> JsonObject:
-    stored, live = seen.keystone.status, seen.child(DEPLOYMENT, seen.name)
-    target = seen.keystone.spec.image.tag
-    current = _runs_wanted_image(seen, live)
+def _status(state: KeystoneState) -> JsonObject:
+    stored, live = state.keystone.status, state.child(DEPLOYMENT, state.name)
+    target = state.keystone.spec.image.tag
+    current = _runs_wanted_image(state, live)
     installed = target if current and rolled_out(live) else stored.installed_release
     rolling = target is not None and installed is not None and installed != target
     return {
-        "endpoint": seen.keystone.public_endpoint if live is not None else stored.endpoint,
+        "endpoint": state.keystone.public_endpoint if live is not None else stored.endpoint,
         "installedRelease": installed,
         "targetRelease": target if rolling else None,
         "upgradePhase": "RollingUpdate" if rolling and current else None,
-        "skippedBackends": _skipped(seen) or None,
+        "skippedBackends": _skipped(state) or None,
     }
 
 
-def _skipped(seen: Seen) -> list[JsonObject]:
+def _skipped(state: KeystoneState) -> list[JsonObject]:
     """For the backends to read: only their Keystone sees that their trust or their sizes do not go together."""
-    generations = {item.name: item.backend.metadata.generation for item in seen.inputs.backends}
+    generations = {item.name: item.backend.metadata.generation for item in state.inputs.backends}
     return [
         {"name": left.name, "observedGeneration": generations[left.name], "message": left.why[:LONGEST_CAUSE]}
-        for left in seen.wanted.left
+        for left in state.wanted.left
         if left.fault
     ][:MOST_SKIPPED]
 
 
-def _runs_wanted_image(seen: Seen, live: JsonObject | None) -> bool:
+def _runs_wanted_image(state: KeystoneState, live: JsonObject | None) -> bool:
     if live is None:
         return False
     containers = live["spec"]["template"]["spec"]["containers"]
-    return any(c["name"] == "keystone" and c["image"] == seen.keystone.spec.image.reference for c in containers)
+    return any(c["name"] == "keystone" and c["image"] == state.keystone.spec.image.reference for c in containers)
 
 
-def _backend_events(seen: Seen) -> Iterator[Event]:
+def _backend_events(state: KeystoneState) -> Iterator[Event]:
     """What a person should know of backends. The message of the condition remembers what was said; what it does not show is not said."""
-    before = find(seen.stored, "IdentityBackendsReady")
+    before = find(state.stored, "IdentityBackendsReady")
     said = before.message if before else ""
-    for left in seen.wanted.left[:SHOWN]:
+    for left in state.wanted.left[:SHOWN]:
         own = left.reason if left.reason in EVENTS else ""
         if (left.fault or own) and str(left) not in said:
             yield Event(
                 "Warning", own or "IdentityBackendSkipped", f"identity backend {left.name} is skipped: {left.why}"
             )
-    for text in seen.wanted.stale[:SHOWN]:
+    for text in state.wanted.stale[:SHOWN]:
         if text not in said:
             yield Event("Warning", "FederationMetadataStale", text)
 
 
-def _events(seen: Seen, told: tuple[Condition, ...]) -> Iterator[Event]:
+def _events(state: KeystoneState, told: tuple[Condition, ...]) -> Iterator[Event]:
     """What changed since the stored status, each once."""
-    yield from _backend_events(seen)
-    extra, known = find(told, EXTRA_CONFIG), find(seen.stored, EXTRA_CONFIG)
+    yield from _backend_events(state)
+    extra, known = find(told, EXTRA_CONFIG), find(state.stored, EXTRA_CONFIG)
     if extra and extra.reason == "OwnedKeyOverridden" and (known is None or known.message != extra.message):
         yield Event("Warning", "ExtraConfigOwnedKeyOverride", extra.message)
     for item in told:
-        old = find(seen.stored, item.type)
+        old = find(state.stored, item.type)
         if item.reason in _WARNED and (old is None or old.reason != item.reason):
             yield Event("Warning", item.reason, item.message)
-    for note in seen.notes:
+    for note in state.notes:
         yield Event("Warning" if note.warning else "Normal", note.reason, note.message)

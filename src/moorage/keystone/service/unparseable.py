@@ -10,33 +10,35 @@ import configparser
 from collections.abc import Iterator
 from dataclasses import replace
 
-from pydantic_core import ValidationError
+from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.backend.ldap import ca_key, conf_key
-from moorage.keystone.backend.ldap_mounted import mounted_config
+from moorage.keystone.backend.ldap.mounted import mounted_config
+from moorage.keystone.backend.ldap.variant import ca_key, conf_key
 from moorage.keystone.backend.observe_mount import data_of, mounted_secret
-from moorage.keystone.backend.types import (
-    CONFIG_PROJECTED,
-    FEDERATION_OBJECTS_READY,
-    Domain,
-    KeystoneRef,
-    Spec,
-)
 from moorage.keystone.backend.unparseable import without_spec
+from moorage.keystone.types.backend import CONFIG_PROJECTED, FEDERATION_OBJECTS_READY, Domain, KeystoneRef, Spec
+from moorage.runtime.context import ReconcileContext
 from moorage.runtime.parsing import describe, text_at
-from moorage.runtime.world import World
 
 from .conf import FederationFacts
-from .federation import BASE_KEY, CONFIG_VOLUME, MELLON_VOLUME, METADATA_VOLUME, Federation, Mount, digest_key
-from .seen import CONFIG_MAP, DEPLOYMENT, Attached, Inputs
+from .federation.projection import (
+    BASE_KEY,
+    CONFIG_VOLUME,
+    MELLON_VOLUME,
+    METADATA_VOLUME,
+    Federation,
+    Mount,
+    digest_key,
+)
+from .state import CONFIG_MAP, DEPLOYMENT, Attached, Inputs
 
 
 class _NotRecoverable(Exception):
     """The mounted files are missing or were not rendered by this operator."""
 
 
-def with_unparseable(world: World, inputs: Inputs, obj: JsonObject, error: ValidationError) -> Inputs:
+def with_unparseable(ctx: ReconcileContext, inputs: Inputs, obj: JsonObject, error: ValidationError) -> Inputs:
     """Add a backend that failed to parse with `error`.
 
     Raises:
@@ -44,31 +46,31 @@ def with_unparseable(world: World, inputs: Inputs, obj: JsonObject, error: Valid
     """
     problem = f"{obj['metadata']['name']} ({describe(error)})"
     inputs = replace(inputs, unparseable=tuple(sorted((*inputs.unparseable, problem))))
-    deployment = world.cache.get(DEPLOYMENT, inputs.keystone.key)
+    deployment = ctx.cache.get(DEPLOYMENT, inputs.keystone.key)
     if deployment is None:
         return inputs
     declared = text_at(obj, "spec", "type")
     try:
-        if declared not in ("OIDC", "SAML") and (kept := _mounted_ldap(world, deployment, obj)):
+        if declared not in ("OIDC", "SAML") and (kept := _mounted_ldap(ctx, deployment, obj)):
             return replace(inputs, backends=(*inputs.backends, kept))
-        if declared != "LDAP" and (federation := _mounted_federation(world, deployment, obj)):
+        if declared != "LDAP" and (federation := _mounted_federation(ctx, deployment, obj)):
             return replace(inputs, held_federation=federation)
     except _NotRecoverable:
         raise error from None
     return inputs
 
 
-def _files(world: World, deployment: JsonObject, volume: str) -> dict[str, bytes]:
+def _files(ctx: ReconcileContext, deployment: JsonObject, volume: str) -> dict[str, bytes]:
     name = mounted_secret(deployment, volume)
-    files = data_of(world, deployment["metadata"]["namespace"], name) if name else {}
+    files = data_of(ctx, deployment["metadata"]["namespace"], name) if name else {}
     if files is None:
         raise _NotRecoverable
     return dict(files)
 
 
-def _mounted_ldap(world: World, deployment: JsonObject, obj: JsonObject) -> Attached | None:
+def _mounted_ldap(ctx: ReconcileContext, deployment: JsonObject, obj: JsonObject) -> Attached | None:
     domain = text_at(obj, "spec", "domain", "name")
-    mounted = _files(world, deployment, "domains")
+    mounted = _files(ctx, deployment, "domains")
     if not domain and _was_served(obj):
         raise _NotRecoverable
     if conf_key(domain) not in mounted:
@@ -95,8 +97,8 @@ def _was_served(obj: JsonObject) -> bool:
     )
 
 
-def _mounted_federation(world: World, deployment: JsonObject, obj: JsonObject) -> Federation | None:
-    files = _files(world, deployment, CONFIG_VOLUME)
+def _mounted_federation(ctx: ReconcileContext, deployment: JsonObject, obj: JsonObject) -> Federation | None:
+    files = _files(ctx, deployment, CONFIG_VOLUME)
     # A provider that may be enabled in Keystone needs the proxy to strip its claim headers, even without files.
     if not files or not (digest_key(obj["metadata"]["name"]) in files or _was_served(obj)):
         return None
@@ -104,7 +106,7 @@ def _mounted_federation(world: World, deployment: JsonObject, obj: JsonObject) -
         raise _NotRecoverable
     volumes = {volume["name"]: volume for volume in deployment["spec"]["template"]["spec"]["volumes"]}
     name = text_at(volumes, "config", "configMap", "name")
-    config = world.cache.get(CONFIG_MAP, Key(deployment["metadata"]["namespace"], name))
+    config = ctx.cache.get(CONFIG_MAP, Key(deployment["metadata"]["namespace"], name))
     return Federation(files, tuple(_mounts(volumes)), facts=_facts(text_at(config, "data", "keystone.conf")))
 
 

@@ -10,7 +10,7 @@ from moorage.core.meta import JsonObject, is_terminating
 from moorage.kube.resources import PODS
 from moorage.node.api import Api
 from moorage.node.controllers.loop import Controller
-from moorage.runtime.room import Event
+from moorage.runtime.spec import Event
 
 _OURS = (None, "", "default-scheduler")
 

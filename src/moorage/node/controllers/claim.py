@@ -14,7 +14,7 @@ from moorage.kube.resources import PODS, PVCS
 from moorage.node.api import Api
 from moorage.node.controllers.loop import Controller
 from moorage.node.controllers.templates import is_active
-from moorage.node.pods.folders import remove
+from moorage.node.pods.directories import remove
 from moorage.node.pods.volumes import claim_folder
 
 FINALIZER = "kubernetes.io/pvc-protection"

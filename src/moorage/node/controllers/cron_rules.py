@@ -14,7 +14,7 @@ from moorage.core import cron as schedules
 from moorage.core.meta import JsonObject, ref_of
 from moorage.node.controllers.job_rules import finished
 from moorage.node.times import parse, stamp
-from moorage.runtime.room import Event
+from moorage.runtime.spec import Event
 
 _TOO_MANY = 100
 

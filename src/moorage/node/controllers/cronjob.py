@@ -16,7 +16,7 @@ from moorage.node.api import Api
 from moorage.node.controllers.cron_rules import Verdict, job_name, judge, scheduled
 from moorage.node.controllers.loop import Controller
 from moorage.node.times import now, stamp
-from moorage.runtime.room import Event
+from moorage.runtime.spec import Event
 
 
 def controller() -> Controller:

@@ -13,7 +13,7 @@ from moorage.node.api import Api
 from moorage.node.controllers import progress, rollout, scaling
 from moorage.node.controllers.loop import Controller
 from moorage.node.times import now
-from moorage.runtime.room import Event
+from moorage.runtime.spec import Event
 
 
 def controller() -> Controller:

@@ -12,7 +12,7 @@ from moorage.node.controllers.job_rules import Verdict, free_indexes, judge
 from moorage.node.controllers.loop import Controller
 from moorage.node.controllers.templates import pod_from
 from moorage.node.times import now
-from moorage.runtime.room import Event
+from moorage.runtime.spec import Event
 
 _INDEX = "batch.kubernetes.io/job-completion-index"
 

@@ -15,7 +15,7 @@ from moorage.core.meta import JsonObject, is_terminating
 from moorage.node.controllers.templates import is_active
 from moorage.node.network.services import is_ready
 from moorage.node.times import age, parse, stamp
-from moorage.runtime.room import Event
+from moorage.runtime.spec import Event
 
 _FIRST_BACKOFF, _LONGEST_BACKOFF = 10.0, 600.0
 

@@ -17,7 +17,7 @@ from moorage.node.controllers.loop import Controller
 from moorage.node.controllers.templates import is_active, pod_from
 from moorage.node.network.services import is_ready
 from moorage.node.times import age, now
-from moorage.runtime.room import Event
+from moorage.runtime.spec import Event
 
 _BURST = 500
 

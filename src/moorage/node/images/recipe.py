@@ -18,11 +18,10 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal
 
-from pydantic_core import ValidationError
+from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from moorage.core.digest import json_digest
 from moorage.core.errors import InputError
-from moorage.schema.declared import Structure, declare
 
 _BUILDER_VERSION = 1
 """Part of every digest: raise it when the builder makes a different tree from the same recipe."""
@@ -34,8 +33,8 @@ _SHAPES = {
 }
 
 
-class _Part(Structure):
-    unknown = "forbid"
+class _Part(BaseModel):
+    model_config = ConfigDict(extra="forbid", frozen=True)
 
 
 class PythonPart(_Part):
@@ -69,8 +68,8 @@ class RecipeFile(_Part):
     users: tuple[UserPart, ...] = ()
     working_directory: str = "/"
     entrypoint: tuple[str, ...] = ()
-    environment: dict[str, str] = declare(factory=dict)
-    files: dict[str, str] = declare(factory=dict)
+    environment: dict[str, str] = Field(default_factory=dict)
+    files: dict[str, str] = Field(default_factory=dict)
     directories: tuple[str, ...] = ()
 
 
@@ -120,7 +119,7 @@ def _digest(parsed: RecipeFile, requirements: str) -> str:
     facts: Mapping[str, Any] = {
         "builder": _BUILDER_VERSION,
         "machine": platform.machine(),
-        "recipe": parsed.model_dump(),
+        "recipe": parsed.model_dump(mode="json"),
         "requirements": requirements,
     }
     return json_digest(facts)

@@ -10,7 +10,7 @@ import asyncio
 from collections.abc import Callable, Sequence
 from typing import cast
 
-from moorage.serving.listener import create_server
+from moorage.http.server import create_server
 
 Backend = tuple[str, int]
 Choose = Callable[[str], Sequence[Backend]]

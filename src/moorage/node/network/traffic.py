@@ -30,7 +30,7 @@ from moorage.node.network.services import (
     targets,
     tcp_ports,
 )
-from moorage.runtime.room import Event
+from moorage.runtime.spec import Event
 
 _log = structlog.get_logger("moorage.node.traffic")
 _BIND_AGAIN = 5.0

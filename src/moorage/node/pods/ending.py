@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
 from moorage.core.meta import JsonObject
-from moorage.node.pods.asking import Asker, named_ports
+from moorage.node.pods.probe_actions import Asker, named_ports
 from moorage.node.pods.status import is_sidecar
 
 if TYPE_CHECKING:

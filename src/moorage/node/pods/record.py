@@ -17,7 +17,7 @@ from moorage.node.options import NodeOptions
 from moorage.node.pods.container import Exit, Run, adopt, lives, read_exit, read_running
 from moorage.node.pods.probes import Prober
 from moorage.node.pods.state_files import read_state
-from moorage.node.pods.status import CREATING, Seen
+from moorage.node.pods.status import CREATING, ContainerStatus
 
 _MESSAGE_LIMIT = 4096
 _KEPT_RUNS = 2
@@ -100,16 +100,16 @@ class Record:
         self.not_before = now + options.restart_backoff.delay(self.failures - 1, 0.0) if self.failures else now
         self.failures += 1
 
-    def seen(self, *, restarting: bool) -> Seen:
+    def seen(self, *, restarting: bool) -> ContainerStatus:
         """The container as the status shows it. `restarting`: it ended and is to start again."""
         base = {"restarts": max(self.attempt, 0), "image_id": self.image}
         if self.run is None:
-            return Seen(self.waiting, **base)  # type: ignore[arg-type]
+            return ContainerStatus(self.waiting, **base)  # type: ignore[arg-type]
         identity = f"bwrap://{self.run.running.pid}-{self.run.running.ticks}" if self.run.running else ""
         if self.running:
             started_at = self.run.running.started_at if self.run.running else ""
             prober = self.prober
-            return Seen(
+            return ContainerStatus(
                 {"running": {"startedAt": _seconds_of(started_at)}},
                 self.last,
                 ready=prober is not None and prober.ready,
@@ -119,8 +119,8 @@ class Record:
             )
         ended = _terminated(self.run_folder, self.container)
         if restarting and self.waiting is not CREATING:
-            return Seen(self.waiting, ended, container_id=identity, **base)  # type: ignore[arg-type]
-        return Seen(ended, self.last, container_id=identity, **base)  # type: ignore[arg-type]
+            return ContainerStatus(self.waiting, ended, container_id=identity, **base)  # type: ignore[arg-type]
+        return ContainerStatus(ended, self.last, container_id=identity, **base)  # type: ignore[arg-type]
 
 
 def _attempts(folder: Path) -> list[int]:

@@ -16,7 +16,7 @@ Phase = Literal["Pending", "Running", "Succeeded", "Failed"]
 
 
 @dataclass(frozen=True, slots=True)
-class Seen:
+class ContainerStatus:
     """One container as it is now. `state` and `last` have at most one of waiting, running, terminated."""
 
     state: JsonObject
@@ -38,7 +38,7 @@ class Seen:
 class View:
     """All that the status is made from. `failed`: (reason, message) when the node itself ended the pod."""
 
-    containers: Mapping[str, Seen]
+    containers: Mapping[str, ContainerStatus]
     pod_ip: str
     host_ip: str
     now: str
@@ -65,7 +65,7 @@ def restarts(pod: JsonObject, container: JsonObject, code: int) -> bool:
     return policy == "Always" or (policy == "OnFailure" and code != 0)
 
 
-def initialized(pod: JsonObject, containers: Mapping[str, Seen]) -> bool:
+def initialized(pod: JsonObject, containers: Mapping[str, ContainerStatus]) -> bool:
     """Whether every init container ended well, and every sidecar has started."""
     for container in pod["spec"].get("initContainers") or ():
         seen = containers.get(container["name"])
@@ -120,15 +120,18 @@ def _final_code(pod: JsonObject, container: JsonObject, view: View) -> int | Non
     return None if code is None or restarts(pod, container, code) else code
 
 
-def _never_ran(seen: Seen | None) -> bool:
+def _never_ran(seen: ContainerStatus | None) -> bool:
     return seen is None or ("waiting" in seen.state and not seen.last)
 
 
 def _statuses(containers: Sequence[JsonObject], view: View) -> list[JsonObject]:
-    return [_status(container, view.containers.get(container["name"]) or Seen(CREATING)) for container in containers]
+    return [
+        _status(container, view.containers.get(container["name"]) or ContainerStatus(CREATING))
+        for container in containers
+    ]
 
 
-def _status(container: JsonObject, seen: Seen) -> JsonObject:
+def _status(container: JsonObject, seen: ContainerStatus) -> JsonObject:
     return {
         "name": container["name"],
         "image": container.get("image", ""),
@@ -174,7 +177,7 @@ def _ready_condition(type_: str, pod: JsonObject, view: View, phase: Phase) -> J
     if phase in ("Succeeded", "Failed"):
         return {"type": type_, "status": "False", "reason": "PodCompleted" if phase == "Succeeded" else "PodFailed"}
     watched = [*pod["spec"]["containers"], *filter(is_sidecar, pod["spec"].get("initContainers") or ())]
-    unready = [item["name"] for item in watched if not (view.containers.get(item["name"]) or Seen({})).ready]
+    unready = [item["name"] for item in watched if not (view.containers.get(item["name"]) or ContainerStatus({})).ready]
     if unready or phase == "Pending":
         message = f"containers with unready status: [{' '.join(unready)}]"
         return {"type": type_, "status": "False", "reason": "ContainersNotReady", "message": message}

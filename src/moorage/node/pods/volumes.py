@@ -19,8 +19,8 @@ from moorage.core.digest import content_hash
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.files import create_directory, write_if_changed
+from moorage.node.pods.directories import give
 from moorage.node.pods.environment import Facts, Missing
-from moorage.node.pods.folders import give
 from moorage.node.pods.payload import PROJECTIONS, Content, Payload, payload
 
 _DATA = "..data"

@@ -22,13 +22,13 @@ from moorage.node import times
 from moorage.node.network.names import hosts_text, write_hosts
 from moorage.node.pods import container as containers
 from moorage.node.pods import status
-from moorage.node.pods.asking import Asker, named_ports
+from moorage.node.pods.directories import remove
 from moorage.node.pods.ending import Deadline, end_container, end_pod
 from moorage.node.pods.environment import Missing
-from moorage.node.pods.folders import remove
 from moorage.node.pods.host import Host
 from moorage.node.pods.orphans import end_orphans, live_runs
 from moorage.node.pods.plan import hostname
+from moorage.node.pods.probe_actions import Asker, named_ports
 from moorage.node.pods.probes import Events, Prober
 from moorage.node.pods.record import Record
 from moorage.node.pods.shim import write_json
@@ -36,7 +36,7 @@ from moorage.node.pods.starting import start_container
 from moorage.node.pods.state_files import read_state, report_damage
 from moorage.node.pods.users import user_of
 from moorage.node.pods.volumes import Place, Shelf
-from moorage.runtime.room import Event
+from moorage.runtime.spec import Event
 
 _log = structlog.get_logger("moorage.node.pod")
 _LOOK_AGAIN = 5.0
@@ -333,7 +333,7 @@ class Worker:
         seen = {name: self._seen(record) for name, record in self.records.items()}
         return status.View(seen, self.pod_ip, "127.0.0.1", times.stamp(times.now()), self.failed, self._notes())
 
-    def _seen(self, record: Record) -> status.Seen:
+    def _seen(self, record: Record) -> status.ContainerStatus:
         code = record.exit.code if record.exit is not None else 0
         again = record.exit is not None and self.failed is None and status.restarts(self.pod, record.container, code)
         return record.seen(restarting=again)

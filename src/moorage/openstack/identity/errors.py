@@ -42,13 +42,13 @@ class Unreachable(IdentityError):
     code = "identity_unreachable"
 
 
-class Nonsense(IdentityError):
+class InvalidResponse(IdentityError):
     """What answered is not the Identity API."""
 
     code = "identity_nonsense"
 
 
-class IncompleteList(Nonsense):
+class IncompleteList(InvalidResponse):
     """Keystone returned only part of a list, so a missing item proves nothing."""
 
 

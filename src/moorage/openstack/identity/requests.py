@@ -15,13 +15,13 @@ from datetime import UTC, datetime
 from typing import Any, Final
 from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 
-from moorage.calling import wire
 from moorage.calling.line import HttpError, NotConnected, TooLarge
+from moorage.core import json as wire
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
-from moorage.net.calls import Call, Calls
+from moorage.http.client import Call, Calls
 
-from .errors import IncompleteList, Nonsense, Unauthorized, Unreachable, clean, error_of
+from .errors import IncompleteList, InvalidResponse, Unauthorized, Unreachable, clean, error_of
 from .tokens import Login, Token, Tokens
 
 TIMEOUT: Final = 20.0
@@ -122,11 +122,13 @@ class Caller:
         if answer.status >= 400:
             raise error_of(f"{method} {path}", answer.status, answer.body, (*self._secrets(token), subject))
         if answer.status >= 300:
-            raise Nonsense(f"{method} {path}", f"Keystone answered with a redirect ({answer.status})", answer.status)
+            raise InvalidResponse(
+                f"{method} {path}", f"Keystone answered with a redirect ({answer.status})", answer.status
+            )
         if answer.status == 204:
             return {}
         if not isinstance(answer.body, dict):
-            raise Nonsense(f"{method} {path}", "the answer is no JSON object", answer.status)
+            raise InvalidResponse(f"{method} {path}", "the answer is no JSON object", answer.status)
         return answer.body
 
     async def _send(
@@ -152,11 +154,11 @@ class Caller:
         try:
             answer = await server.ask(call, TIMEOUT)
         except ValueError as error:
-            raise Nonsense(f"{method} {path}", str(error)) from None
+            raise InvalidResponse(f"{method} {path}", str(error)) from None
         except TimeoutError:
             raise Unreachable(f"{method} {path}", "Keystone did not answer in time") from None
         except TooLarge as error:
-            raise Nonsense(f"{method} {path}", str(error), error.status) from None
+            raise InvalidResponse(f"{method} {path}", str(error), error.status) from None
         except HttpError as error:
             where = f"{server.host}:{server.port}"
             raise Unreachable(f"{method} {path}", clean(_cause(error, where), self._secrets(token))) from None
@@ -171,12 +173,12 @@ class Caller:
         answer = await self._send("POST", "/auth/tokens", body=self._credentials())
         request = "login at Keystone"
         if answer.status == 404:  # as NotFound it would be read as "what was asked for is gone"
-            raise Nonsense(request, "Keystone answered 404", 404)
+            raise InvalidResponse(request, "Keystone answered 404", 404)
         if answer.status >= 400:
             raise error_of(request, answer.status, answer.body, self._secrets(None))
         text = answer.headers.get("x-subject-token")
         if answer.status != 201 or not text:
-            raise Nonsense(request, f"the answer ({answer.status}) holds no token", answer.status)
+            raise InvalidResponse(request, f"the answer ({answer.status}) holds no token", answer.status)
         return Token(SecretText(text), _expiry(request, answer.body), _grounds(answer.body["token"]))
 
     def _credentials(self) -> JsonObject:
@@ -204,7 +206,7 @@ def member(answer: JsonObject, name: str, *required: str) -> JsonObject:
     """
     item = answer.get(name)
     if not isinstance(item, dict) or not all(isinstance(item.get(key), str) for key in required):
-        raise Nonsense(name, f"the answer holds no {name}")
+        raise InvalidResponse(name, f"the answer holds no {name}")
     return item
 
 
@@ -231,7 +233,7 @@ def _expiry(request: str, body: Any) -> datetime:
         end = datetime.fromisoformat(body["token"]["expires_at"])
         return end if end.tzinfo else end.replace(tzinfo=UTC)
     except (KeyError, TypeError, ValueError, AttributeError):
-        raise Nonsense(request, "the answer does not say when the token ends") from None
+        raise InvalidResponse(request, "the answer does not say when the token ends") from None
 
 
 def _decoded(body: bytes) -> Any:

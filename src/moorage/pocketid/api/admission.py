@@ -10,10 +10,10 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
+from moorage.core.invisible import has_unseen
 from moorage.core.meta import JsonObject
-from moorage.core.unseen import has_unseen
-from moorage.pocketid.api.types import KIND, PocketIDAPI
-from moorage.pocketid.judgement import Check, Finding, admission, beside, limit, one_line, selector
+from moorage.pocketid.types.api import KIND, PocketIDAPI
+from moorage.pocketid.validation import Check, Finding, admission, beside, limit, one_line, selector
 from moorage.schema.fielderror import duplicate, invalid
 from moorage.schema.review import Review
 

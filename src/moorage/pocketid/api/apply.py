@@ -8,58 +8,58 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 
-from moorage.pocketid.reach import lists_of
-from moorage.pocketid.rest import AlreadyExists, Api, NotFound, PocketID
-from moorage.pocketid.sibling_apply import created, deleted, perform, updated
-from moorage.runtime.room import Event
-from moorage.runtime.world import World
+from moorage.pocketid.lifecycle.apply import created, deleted, perform, updated
+from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.rest.client import AlreadyExists, Api, NotFound, PocketID
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import Event
 
 from .observe import NOUN
-from .seen import Create, Delete, Plan, Rename, Revoke, Seen, SetCimdAccess, SetPermissions
+from .state import ApiState, Create, Delete, Plan, Rename, Revoke, SetCimdAccess, SetPermissions
 
 
-async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
+async def apply(ctx: ReconcileContext, state: ApiState, plan: Plan) -> ApiState:
     """Perform one plan; a refusal becomes a trouble of it."""
-    return await perform(world, NOUN, seen, plan, _act)
+    return await perform(ctx, NOUN, state, plan, _act)
 
 
-async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
-    client = seen.bond.client
+async def _act(ctx: ReconcileContext, state: ApiState, plan: Plan) -> ApiState:
+    client = state.bond.client
     assert client is not None, "decide plans nothing without a client"
-    apis = lists_of(world, client.url).apis
+    apis = lists_of(ctx, client.url).apis
     match plan:
         case Create():
-            return await created(world, NOUN, seen, partial(_create, client, plan))
+            return await created(ctx, NOUN, state, partial(_create, client, plan))
         case Rename(id, name):
-            return updated(NOUN, seen, apis, await client.update_api(id, name), f"named API {name!r}")
+            return updated(NOUN, state, apis, await client.update_api(id, name), f"named API {name!r}")
         case SetPermissions(id, permissions):
             answered = await client.update_api_permissions(id, permissions)
-            return updated(NOUN, seen, apis, answered, f"set permissions of API {answered.name!r}")
+            return updated(NOUN, state, apis, answered, f"set permissions of API {answered.name!r}")
         case SetCimdAccess(id, enabled, keys):
-            ids = seen.found.permission_ids() if seen.found else {}
+            ids = state.found.permission_ids() if state.found else {}
             answered = await client.set_api_cimd_access(id, enabled, [ids[key] for key in keys])
             what = "opened" if enabled else "closed"
             return updated(
-                NOUN, seen, apis, answered, f"{what} API {answered.name!r} for clients with a metadata document"
+                NOUN, state, apis, answered, f"{what} API {answered.name!r} for clients with a metadata document"
             )
         case Revoke():
-            return await _revoke(seen, client, plan)
+            return await _revoke(state, client, plan)
         case Delete(id):
-            return await deleted(world, NOUN, seen, id, client.delete_api)
+            return await deleted(ctx, NOUN, state, id, client.delete_api)
     raise AssertionError(f"no such plan: {plan!r}")
 
 
-async def _revoke(seen: Seen, client: PocketID, plan: Revoke) -> Seen:
+async def _revoke(state: ApiState, client: PocketID, plan: Revoke) -> ApiState:
     """A client that is gone holds nothing, either."""
-    left = tuple(item for item in seen.barred if item.id != plan.client_id)
+    left = tuple(item for item in state.barred if item.id != plan.client_id)
     try:
         await client.remove_api_client_grant(plan.id, plan.client_id)
     except NotFound:
-        return replace(seen, barred=left)
-    name = next((item.name for item in seen.barred if item.id == plan.client_id), "")
+        return replace(state, barred=left)
+    name = next((item.name for item in state.barred if item.id == plan.client_id), "")
     told = f"took back what client {name!r} (id {plan.client_id}) held: it is no client of a namespace that spec.allowedNamespaces admits"
     event = Event("Warning", "AccessRevoked", told)
-    return replace(seen, barred=left, happened=(*seen.happened, event))
+    return replace(state, barred=left, happened=(*state.happened, event))
 
 
 async def _create(client: PocketID, plan: Create) -> tuple[Api, bool]:

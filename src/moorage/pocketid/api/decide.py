@@ -10,9 +10,15 @@ from dataclasses import replace
 from typing import Final
 
 from moorage.core.outcome import Outcome, Stalled
-from moorage.pocketid.powers import first_name
-from moorage.pocketid.rest_types import Permission
-from moorage.pocketid.sibling import (
+from moorage.pocketid.lifecycle.deletion import (
+    instance_leaves_it,
+    no_client_refers,
+    no_heir_waits,
+    nothing_is_left_there,
+    retained,
+    what_was_begun_is_known,
+)
+from moorage.pocketid.lifecycle.state import (
     BEFORE,
     Answer,
     Rule,
@@ -24,69 +30,65 @@ from moorage.pocketid.sibling import (
     server_can_be_asked,
     within_limits,
 )
-from moorage.pocketid.sibling_deletion import (
-    instance_leaves_it,
-    no_client_refers,
-    no_heir_waits,
-    nothing_is_left_there,
-    retained,
-    what_was_begun_is_known,
-)
-from moorage.runtime.room import Released
+from moorage.pocketid.rest.models import Permission
+from moorage.pocketid.tenancy.authorization import first_name
+from moorage.pocketid.types.api import CLIENT_FINALIZER
+from moorage.runtime.spec import Finalized
 
 from .admission import limits
-from .powers import overreach
-from .seen import Create, Delete, Plan, Rename, Revoke, Seen, SetCimdAccess, SetPermissions
-from .types import CLIENT_FINALIZER
+from .authorization import overreach
+from .state import ApiState, Create, Delete, Plan, Rename, Revoke, SetCimdAccess, SetPermissions
 
 
-def decide(seen: Seen) -> Plan | Outcome | Released:
+def decide(state: ApiState) -> Plan | Outcome | Finalized:
     """The next plan, or what the pass came to."""
-    rules = DELETION if seen.resource.metadata.deletion_timestamp else RULES
-    answer: Plan | Outcome | Released = first_answer(rules, seen)
+    rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
+    answer: Plan | Outcome | Finalized = first_answer(rules, state)
     return answer
 
 
-def it_may_be_had(seen: Seen) -> Answer:
+def it_may_be_had(state: ApiState) -> Answer:
     """An API that exists is not for every namespace that the instance admits."""
-    why = overreach(seen)
+    why = overreach(state)
     return Stalled("NotPermitted", why) if why else None
 
 
-def the_barred_hold_nothing(seen: Seen) -> Answer:
+def the_barred_hold_nothing(state: ApiState) -> Answer:
     """Taken back here, since the pass of a client that is barred may never come: whoever has it can delete it, or select no instance."""
-    if seen.had is None:
+    if state.had is None:
         return None
-    plans = [Revoke(seen.had.id, item.id) for item in seen.barred]
-    refused = {plan for plan, trouble in seen.failed if not trouble.stops}
+    plans = [Revoke(state.had.id, item.id) for item in state.barred]
+    refused = {plan for plan, trouble in state.failed if not trouble.stops}
     return next((plan for plan in plans if plan not in refused), plans[0] if plans else None)
 
 
-def api_exists(seen: Seen) -> Answer:
+def api_exists(state: ApiState) -> Answer:
     """Created when no API has its audience; the one that has it is adopted."""
-    return Create(first_name(seen, seen.name), seen.audience) if seen.found is None else None
+    return Create(first_name(state, state.name), state.audience) if state.found is None else None
 
 
-def name_is_current(seen: Seen) -> Answer:
+def name_is_current(state: ApiState) -> Answer:
     """The name that people see."""
-    return None if seen.found is None or seen.found.name == seen.name else Rename(seen.found.id, seen.name)
+    return None if state.found is None or state.found.name == state.name else Rename(state.found.id, state.name)
 
 
-def permissions_are_exact(seen: Seen) -> Answer:
+def permissions_are_exact(state: ApiState) -> Answer:
     """Exactly the declared permissions; their order means nothing."""
-    if seen.found is None or _plain(seen.found.permissions) == seen.permissions:
+    if state.found is None or _plain(state.found.permissions) == state.permissions:
         return None
-    return SetPermissions(seen.found.id, seen.permissions)
+    return SetPermissions(state.found.id, state.permissions)
 
 
-def switch_is_set(seen: Seen) -> Answer:
+def switch_is_set(state: ApiState) -> Answer:
     """Clients with a metadata document have what is declared, once the permissions are there; an absent word leaves it as it is."""
-    api, wanted = seen.found, seen.resource.spec.cimd_access
-    if api is None or wanted is None or _plain(api.permissions) != seen.permissions:
+    api, desired = state.found, state.resource.spec.cimd_access
+    if api is None or desired is None or _plain(api.permissions) != state.permissions:
         return None
     opened = tuple(sorted(item.key for item in api.permissions if item.allowed_for_cimd))
     return (
-        None if (api.allow_cimd, opened) == (wanted, seen.open_keys) else SetCimdAccess(api.id, wanted, seen.open_keys)
+        None
+        if (api.allow_cimd, opened) == (desired, state.open_keys)
+        else SetCimdAccess(api.id, desired, state.open_keys)
     )
 
 
@@ -106,9 +108,9 @@ RULES: Final[tuple[Rule, ...]] = (
 # --- deletion
 
 
-def delete(seen: Seen) -> Answer:
+def delete(state: ApiState) -> Answer:
     """Its grants go with it."""
-    return Delete(seen.known) if seen.known else None
+    return Delete(state.known) if state.known else None
 
 
 DELETION: Final[tuple[Rule, ...]] = (

@@ -13,15 +13,8 @@ from typing import Final
 from moorage.core.meta import Key
 from moorage.core.outcome import Outcome
 from moorage.pocketid import metrics
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.oidcclient.rivals import BY_CLAIM
-from moorage.pocketid.oidcclient.types import KIND as CLIENT
-from moorage.pocketid.reach import lists_of
-from moorage.pocketid.rest import Api, NotFound, PocketID, PocketIDError, audience
-from moorage.pocketid.rest_types import Holder
-from moorage.pocketid.selection import admits, bound_instance
-from moorage.pocketid.settings import settings
-from moorage.pocketid.sibling_observe import (
+from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.lifecycle.observe import (
     Noun,
     Search,
     bond_of,
@@ -33,76 +26,83 @@ from moorage.pocketid.sibling_observe import (
     trouble_of,
     unfinished,
 )
-from moorage.runtime.room import Released
-from moorage.runtime.world import World
+from moorage.pocketid.rest.client import Api, NotFound, PocketID, PocketIDError, audience
+from moorage.pocketid.rest.models import Holder
+from moorage.pocketid.settings import settings
+from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM
+from moorage.pocketid.tenancy.selection import admits, bound_instance
+from moorage.pocketid.types.api import KIND
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import Finalized
 
-from .barring import Claimed, is_barred
+from .authorization import is_made_here, overreach
 from .decide import decide
-from .powers import is_made_here, overreach
-from .seen import Seen
-from .types import KIND
+from .namespace_allowlist import Claimed, is_barred
+from .state import ApiState
 
 BY_NAMED_API: Final = "pocketid-client-by-named-api"
 NOUN: Final = Noun(KIND, "API", "API", "apiID", lambda lists: lists.apis, purpose="resource")
 
 
-async def observe(world: World, key: Key) -> Seen | None:
+async def observe(ctx: ReconcileContext, key: Key) -> ApiState | None:
     """The snapshot of one API, None when it is gone."""
-    obj = world.cache.get(KIND.resource, key)
+    obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         metrics.forget(KIND.kind, key)
         return None
     api = KIND.parse(obj)
-    bond = bond_of(world, api)
-    naming = clients_naming(world, bond, BY_NAMED_API, key)
+    bond = bond_of(ctx, api)
+    naming = clients_naming(ctx, bond, BY_NAMED_API, key)
     admitted = tuple(name for name in naming if admits(obj, name.partition("/")[0]))
-    seen = Seen(api, bond, settings().resync, referring=admitted)
-    seen = remembered(seen, api.status.api_id, NOUN)
+    state = ApiState(api, bond, settings().resync, referring=admitted)
+    state = remembered(state, api.status.api_id, NOUN)
     if bond.client is None or not bond.ready:
-        return seen
-    search = _search(world, seen, bond.client)
+        return state
+    search = _search(ctx, state, bond.client)
     if api.metadata.deletion_timestamp:
-        return await unfinished(world, seen, search, NOUN, is_made_here)
-    return await _asked(world, seen, bond.client, search)
+        return await unfinished(ctx, state, search, NOUN, is_made_here)
+    return await _asked(ctx, state, bond.client, search)
 
 
-def _search(world: World, seen: Seen, client: PocketID) -> Search[Api]:
+def _search(ctx: ReconcileContext, state: ApiState, client: PocketID) -> Search[Api]:
     return Search(
-        lists_of(world, client.url).apis,
+        lists_of(ctx, client.url).apis,
         client.reader,
         client.list_apis,
         client.get_api,
-        lambda api: audience(api.resource) == seen.audience,
+        lambda api: audience(api.resource) == state.audience,
     )
 
 
-async def _asked(world: World, seen: Seen, client: PocketID, search: Search[Api]) -> Seen:
-    seen = await find(world, seen, search)
-    if overreach(seen):
-        return seen
-    seen = await _with_barred(world, recognised(world, seen, NOUN), client)
-    if isinstance(decide(seen), Outcome | Released):
-        return seen
-    return await look_again(seen, search)
+async def _asked(ctx: ReconcileContext, state: ApiState, client: PocketID, search: Search[Api]) -> ApiState:
+    state = await find(ctx, state, search)
+    if overreach(state):
+        return state
+    state = await _with_barred(ctx, recognised(ctx, state, NOUN), client)
+    if isinstance(decide(state), Outcome | Finalized):
+        return state
+    return await look_again(state, search)
 
 
-async def _with_barred(world: World, seen: Seen, client: PocketID) -> Seen:
+async def _with_barred(ctx: ReconcileContext, state: ApiState, client: PocketID) -> ApiState:
     """The snapshot with the clients that may hold nothing, while the API names its namespaces; an instance that leaves everything leaves that, too."""
-    if seen.found is None or seen.rival or seen.bond.leaves or seen.resource.spec.allowed_namespaces is None:
-        return seen
+    if state.found is None or state.rival or state.bond.leaves or state.resource.spec.allowed_namespaces is None:
+        return state
     try:
-        holders = await client.list_api_holders(seen.found.id)
+        holders = await client.list_api_holders(state.found.id)
     except NotFound:
-        return seen
+        return state
     except PocketIDError as error:
-        return replace(seen, look=trouble_of(error))
-    return replace(seen, barred=_barred(world, seen, holders))
+        return replace(state, look=trouble_of(error))
+    return replace(state, barred=_barred(ctx, state, holders))
 
 
-def _barred(world: World, seen: Seen, holders: tuple[Holder, ...]) -> tuple[Holder, ...]:
-    instances = world.cache.list(INSTANCE.resource)
-    api, here = world.cache.get(KIND.resource, seen.resource.key), bound_instance(seen.bond.instance, instances)
+def _barred(ctx: ReconcileContext, state: ApiState, holders: tuple[Holder, ...]) -> tuple[Holder, ...]:
+    instances = ctx.cache.list(INSTANCE.resource)
+    api, here = ctx.cache.get(KIND.resource, state.resource.key), bound_instance(state.bond.instance, instances)
     if api is None or here is None:
         return ()
-    claimed = Claimed(lambda claim: world.cache.list(CLIENT.resource, index=BY_CLAIM, value=claim), here, instances)
+    claimed = Claimed(lambda claim: ctx.cache.list(CLIENT.resource, index=BY_CLAIM, value=claim), here, instances)
     return tuple(item for item in holders if is_barred(api, item, claimed))

@@ -8,11 +8,11 @@ from __future__ import annotations
 from typing import Any, Final
 
 from moorage.core.outcome import Outcome
-from moorage.pocketid.references import READY
-from moorage.pocketid.sibling import SHARED_EVENTS, SHARED_REASONS, awaited, moment, said
-from moorage.runtime.room import Report
+from moorage.pocketid.lifecycle.state import SHARED_EVENTS, SHARED_REASONS, awaited, moment, said
+from moorage.pocketid.types.references import READY
+from moorage.runtime.spec import Report
 
-from .seen import Seen
+from .state import ApiState
 
 REASONS: Final = {READY: (*SHARED_REASONS, "NotPermitted")}
 """Every reason by condition type, for the reference."""
@@ -29,13 +29,13 @@ EVENTS: Final = (
 """Every event reason, for the reference."""
 
 
-def report(seen: Seen, outcome: Outcome) -> Report:
+def report(state: ApiState, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    return said(seen, outcome, awaited(seen) | ({} if seen.had is None else _status(seen)))
+    return said(state, outcome, awaited(state) | ({} if state.had is None else _status(state)))
 
 
-def _status(seen: Seen) -> dict[str, Any]:
-    api, stored = seen.found, seen.resource.status
+def _status(state: ApiState) -> dict[str, Any]:
+    api, stored = state.found, state.resource.status
     assert api is not None
     permissions = sorted(api.permissions, key=lambda item: item.key)
     return {

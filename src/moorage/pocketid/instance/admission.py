@@ -14,11 +14,11 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 from moorage.core import names
 from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
-from moorage.pocketid.instance.admission_deployment import children
-from moorage.pocketid.instance.types import DOWNGRADE, KIND, PocketIDInstance, Spec
-from moorage.pocketid.instance.types_deployment import EncryptionKey, Sensitive
-from moorage.pocketid.judgement import Check, Finding, admission, asked_by
-from moorage.pocketid.references import LEAVE
+from moorage.pocketid.instance.workload.admission import children
+from moorage.pocketid.types.instance import DOWNGRADE, KIND, PocketIDInstance, Spec
+from moorage.pocketid.types.instance_deployment import EncryptionKey, Sensitive
+from moorage.pocketid.types.references import LEAVE
+from moorage.pocketid.validation import Check, Finding, admission, asked_by
 from moorage.schema.fielderror import FieldError, invalid, required
 from moorage.schema.model import Model
 from moorage.schema.review import Review
@@ -96,7 +96,7 @@ def _unused(spec: Spec) -> Iterator[str]:
     for name in sorted(spec.model_fields_set - _SHARED):
         value = getattr(spec, name)
         info = Spec.model_fields[name]
-        if value is not None and value != info.any_default():
+        if value is not None and value != info.get_default(call_default_factory=True):
             yield f"spec.{info.alias}: has no effect on an external instance"
 
 

@@ -15,15 +15,15 @@ from moorage.core.meta import JsonObject, is_terminating, key_of
 from moorage.core.secret import SecretText
 from moorage.kube.errors import AlreadyExists, BadRequest, Forbidden, Invalid, NotFound, TooLarge
 from moorage.kube.resources import SECRETS
-from moorage.runtime.room import Event
-from moorage.runtime.world import ForeignObject, World
+from moorage.pocketid.types.instance import KEY_FINALIZER
+from moorage.runtime.context import ForeignObject, ReconcileContext
+from moorage.runtime.spec import Event
 
-from . import claims, render
-from .children import is_kept_by
-from .observe_deployed import HTTP_ROUTES, KINDS
 from .plan import Ensure, HoldKey, MakeApiKey, MakeEncryptionKey, Plan, Remove, RetainClaim, Step
-from .seen import Deployed, Refusal, Seen
-from .types import KEY_FINALIZER
+from .state import Deployed, InstanceState, Refusal
+from .workload import claims, render
+from .workload.children import is_kept_by
+from .workload.observe import HTTP_ROUTES, KINDS
 
 _LENGTH: Final = 32
 _LETTERS: Final = string.ascii_letters + string.digits
@@ -40,7 +40,7 @@ _UNSERVED: Final = {
 """What an instance may want and an API server may lack."""
 
 
-async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
+async def apply(ctx: ReconcileContext, state: InstanceState, plan: Plan) -> InstanceState:
     """Perform a plan.
 
     Raises:
@@ -48,14 +48,14 @@ async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
         MoorageError: a wire broke.
     """
     if isinstance(plan, HoldKey):
-        return await _hold(world, seen, plan)
-    here = seen.deployed
+        return await _hold(ctx, state, plan)
+    here = state.deployed
     assert here is not None
     if isinstance(plan, RetainClaim):
-        return replace(seen, deployed=await _retained(world, here, plan.claim))
+        return replace(state, deployed=await _retained(ctx, here, plan.claim))
     step = _step(plan)
     try:
-        return replace(seen, deployed=await _performed(world, seen, here, plan))
+        return replace(state, deployed=await _performed(ctx, state, here, plan))
     except ForeignObject as error:
         refusal = Refusal(step, "ForeignObject", str(error))
     except NotFound as error:
@@ -65,37 +65,37 @@ async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
         refusal = Refusal(step, *_UNSERVED[kind])
     except (Forbidden, Invalid, BadRequest, TooLarge) as error:
         if error.namespace_ends:
-            return replace(seen, deployed=replace(here, namespace_ends=True))
+            return replace(state, deployed=replace(here, namespace_ends=True))
         refusal = Refusal(step, "WriteRefused", error.message)
-    return replace(seen, deployed=replace(here, refusal=refusal))
+    return replace(state, deployed=replace(here, refusal=refusal))
 
 
-async def _retained(world: World, here: Deployed, claim: JsonObject) -> Deployed:
+async def _retained(ctx: ReconcileContext, here: Deployed, claim: JsonObject) -> Deployed:
     kind = "PersistentVolumeClaim"
-    live = {**here.live, (kind, key_of(claim).name): {**await claims.retain(world, claim), "kind": kind}}
+    live = {**here.live, (kind, key_of(claim).name): {**await claims.retain(ctx, claim), "kind": kind}}
     return replace(here, live=live, controlled_claims=tuple(item for item in here.controlled_claims if item != claim))
 
 
-async def _hold(world: World, seen: Seen, plan: HoldKey) -> Seen:
+async def _hold(ctx: ReconcileContext, state: InstanceState, plan: HoldKey) -> InstanceState:
     """The list is guarded by the resourceVersion, so that finalizers of others are neither lost nor brought back."""
-    meta, key, keys = plan.secret["metadata"], key_of(plan.secret), seen.keys
+    meta, key, keys = plan.secret["metadata"], key_of(plan.secret), state.keys
     others = [item for item in meta.get("finalizers") or () if item != KEY_FINALIZER]
-    wanted = {
+    desired = {
         "resourceVersion": meta["resourceVersion"],
         "finalizers": [*others, KEY_FINALIZER] if plan.held else others,
     }
     answer: JsonObject | None = None
     try:
-        answer = await world.patch(SECRETS, key, {"metadata": wanted})
+        answer = await ctx.patch(SECRETS, key, {"metadata": desired})
     except NotFound:
-        world.cache.forget(SECRETS, key, meta.get("uid", ""))
+        ctx.cache.forget(SECRETS, key, meta.get("uid", ""))
     except (Forbidden, Invalid):
         if not plan.held:
             raise
-        return replace(seen, keys=replace(keys, refused=True))
+        return replace(state, keys=replace(keys, refused=True))
     if keys.own is not None and key_of(keys.own) == key:
-        return replace(seen, keys=replace(keys, own=answer))
-    return replace(seen, keys=replace(keys, spare=tuple(item for item in keys.spare if key_of(item) != key)))
+        return replace(state, keys=replace(keys, own=answer))
+    return replace(state, keys=replace(keys, spare=tuple(item for item in keys.spare if key_of(item) != key)))
 
 
 def _step(plan: Ensure | Remove | MakeEncryptionKey | MakeApiKey) -> Step:
@@ -109,17 +109,20 @@ def _step(plan: Ensure | Remove | MakeEncryptionKey | MakeApiKey) -> Step:
 
 
 async def _performed(
-    world: World, seen: Seen, here: Deployed, plan: Ensure | Remove | MakeEncryptionKey | MakeApiKey
+    ctx: ReconcileContext,
+    state: InstanceState,
+    here: Deployed,
+    plan: Ensure | Remove | MakeEncryptionKey | MakeApiKey,
 ) -> Deployed:
     match plan:
         case MakeEncryptionKey(key):
-            return await _make_encryption_key(world, seen, here, key)
+            return await _make_encryption_key(ctx, state, here, key)
         case MakeApiKey(live):
-            return await _make_api_key(world, seen, here, live)
+            return await _make_api_key(ctx, state, here, live)
         case Ensure(step, manifest):
-            return await _ensured(world, seen, here, step, manifest)
+            return await _ensured(ctx, state, here, step, manifest)
         case Remove(step, live):
-            return await _removed(world, here, step, live)
+            return await _removed(ctx, here, step, live)
 
 
 def _fresh() -> SecretText:
@@ -127,15 +130,17 @@ def _fresh() -> SecretText:
     return SecretText("".join(secrets.choice(_LETTERS) for _ in range(_LENGTH)))
 
 
-async def _make_encryption_key(world: World, seen: Seen, here: Deployed, key: SecretText | None) -> Deployed:
+async def _make_encryption_key(
+    ctx: ReconcileContext, state: InstanceState, here: Deployed, key: SecretText | None
+) -> Deployed:
     """Create; one that a pass before made, whose answer was lost, is taken as it is. It has no owner yet: `Ensure` sees to that."""
-    manifest = render.encryption_key(seen.instance, key or _fresh())
+    manifest = render.encryption_key(state.instance, key or _fresh())
     manifest["metadata"].pop("ownerReferences", None)
     name = manifest["metadata"]["name"]
     try:
-        answer = await world.create(SECRETS, manifest)
+        answer = await ctx.create(SECRETS, manifest)
     except AlreadyExists:
-        found = await world.refresh(SECRETS, key_of(manifest))
+        found = await ctx.refresh(SECRETS, key_of(manifest))
         if found is None:
             raise
         return _held(here, found)
@@ -150,31 +155,35 @@ def _held(here: Deployed, secret: JsonObject) -> Deployed:
     return replace(here, live={**here.live, ("Secret", name): {**secret, "kind": "Secret"}})
 
 
-async def _make_api_key(world: World, seen: Seen, here: Deployed, live: JsonObject | None) -> Deployed:
-    manifest = render.api_key(seen.instance, _fresh())
+async def _make_api_key(
+    ctx: ReconcileContext, state: InstanceState, here: Deployed, live: JsonObject | None
+) -> Deployed:
+    manifest = render.api_key(state.instance, _fresh())
     name = manifest["metadata"]["name"]
     if live is not None:
         body = {**live, "apiVersion": "v1", "kind": "Secret", "data": manifest["data"]}
-        answer = await world.replace(SECRETS, body)
+        answer = await ctx.replace(SECRETS, body)
         note = Event("Warning", "APIKeyReplaced", f'Secret "{name}" held no usable API key; it holds a new one')
         return replace(_held(here, answer), notes=(*here.notes, note))
     try:
-        return _held(here, await world.create(SECRETS, manifest))
+        return _held(here, await ctx.create(SECRETS, manifest))
     except AlreadyExists:
-        found = await world.refresh(SECRETS, key_of(manifest))
+        found = await ctx.refresh(SECRETS, key_of(manifest))
         if found is None:
             raise
         return _held(here, found)
 
 
-async def _ensured(world: World, seen: Seen, here: Deployed, step: Step, manifest: JsonObject) -> Deployed:
+async def _ensured(
+    ctx: ReconcileContext, state: InstanceState, here: Deployed, step: Step, manifest: JsonObject
+) -> Deployed:
     """Applied. What no owner controls is looked for at the server before it is made: nobody's object is taken for ours."""
     kind, name, rt = manifest["kind"], manifest["metadata"]["name"], KINDS[manifest["kind"]]
     if here.child(kind, name) is None and not _is_owned(manifest):
-        found = await world.refresh(rt, key_of(manifest))
-        if found is not None and not is_kept_by(found, seen.instance):
+        found = await ctx.refresh(rt, key_of(manifest))
+        if found is not None and not is_kept_by(found, state.instance):
             raise ForeignObject(rt, key_of(manifest), None)
-    answer = await world.ensure(rt, manifest)
+    answer = await ctx.ensure(rt, manifest)
     return here.after(step, kind, name, {**answer, "kind": kind})
 
 
@@ -182,14 +191,10 @@ def _is_owned(manifest: JsonObject) -> bool:
     return any(item["controller"] for item in manifest["metadata"].get("ownerReferences") or ())
 
 
-async def _removed(world: World, here: Deployed, step: Step, live: JsonObject) -> Deployed:
+async def _removed(ctx: ReconcileContext, here: Deployed, step: Step, live: JsonObject) -> Deployed:
     kind, key = live["kind"], key_of(live)
-    await world.delete(KINDS[kind], live)
-    left = (
-        await world.refresh(KINDS[kind], key)
-        if not world.cache.holds(KINDS[kind])
-        else world.cache.get(KINDS[kind], key)
-    )
+    await ctx.delete(KINDS[kind], live)
+    left = await ctx.refresh(KINDS[kind], key) if not ctx.cache.holds(KINDS[kind]) else ctx.cache.get(KINDS[kind], key)
     ending = left is not None and is_terminating(left)
     after = here.after(step, kind, key.name, {**left, "kind": kind} if ending and left is not None else None)
     return replace(after, done=here.done)

@@ -13,12 +13,12 @@ from typing import Final, TypeAlias
 
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.core.outcome import Done, Outcome, Waiting
-from moorage.pocketid.references import LEAVE
-from moorage.runtime.room import Event, Released
+from moorage.pocketid.types.instance import FINALIZER, KEY_FINALIZER
+from moorage.pocketid.types.references import LEAVE
+from moorage.runtime.spec import Event, Finalized
 
 from .plan import HoldKey, Plan
-from .seen import Seen
-from .types import FINALIZER, KEY_FINALIZER
+from .state import InstanceState
 
 BLOCKED: Final = "DeletionBlocked"
 LONGEST: Final = 600.0
@@ -27,14 +27,14 @@ GRACE: Final = 30.0
 """Seconds in which the deletion of what belongs together reaches all of it: kubectl and the namespace controller go from kind to kind."""
 _POLL: Final = 5.0
 _SHOWN: Final = 6
-Answer: TypeAlias = Plan | Outcome | Released | None
+Answer: TypeAlias = Plan | Outcome | Finalized | None
 
 
-def objects_go_first(seen: Seen) -> Answer:
+def objects_go_first(state: InstanceState) -> Answer:
     """Those that are being deleted. For those that are not it waits a moment: their deletion may be on its way."""
-    if seen.server_is_gone or seen.instance.metadata.annotations.get(LEAVE) == "true":
+    if state.server_is_gone or state.instance.metadata.annotations.get(LEAVE) == "true":
         return None
-    passed, bound = _since(seen.instance.metadata.deletion_timestamp, seen.now), seen.bound
+    passed, bound = _since(state.instance.metadata.deletion_timestamp, state.now), state.bound
     if bound.leaving and passed < LONGEST:
         said = (
             f"deletion waits until these are deleted at the server: {_listed(bound.leaving)}; it waits ten minutes at most;"
@@ -47,57 +47,57 @@ def objects_go_first(seen: Seen) -> Answer:
     return None
 
 
-def keys_are_let_go(seen: Seen) -> Answer:
+def keys_are_let_go(state: InstanceState) -> Answer:
     """Before the instance: once it is gone, nobody would know that the Secret is held."""
-    own = seen.keys.own
-    if own is not None and _is_held(own) and not seen.keys.shared:
+    own = state.keys.own
+    if own is not None and _is_held(own) and not state.keys.shared:
         return HoldKey(own, held=False)
-    return spare_keys_are_let_go(seen)
+    return spare_keys_are_let_go(state)
 
 
-def it_is_let_go(seen: Seen) -> Answer:
+def it_is_let_go(state: InstanceState) -> Answer:
     """What is left at the server is told. After that it may still be held by others."""
-    if FINALIZER not in seen.instance.metadata.finalizers:
+    if FINALIZER not in state.instance.metadata.finalizers:
         return Done()
-    left = (*seen.bound.leaving, *seen.bound.staying)
+    left = (*state.bound.leaving, *state.bound.staying)
     if not left:
-        return Released()
+        return Finalized()
     said = f"the instance goes; these belong to it and cannot be deleted at the server any more: {_listed(left)}"
-    return Released((Event("Warning", "ObjectsLeft", said),))
+    return Finalized((Event("Warning", "ObjectsLeft", said),))
 
 
-DELETION: Final[tuple[Callable[[Seen], Answer], ...]] = (objects_go_first, keys_are_let_go, it_is_let_go)
+DELETION: Final[tuple[Callable[[InstanceState], Answer], ...]] = (objects_go_first, keys_are_let_go, it_is_let_go)
 
 
 # --- while the instance stays
 
 
-def key_is_held(seen: Seen) -> Answer:
+def key_is_held(state: InstanceState) -> Answer:
     """Of a server that runs already: the Secret outlives the moment in which it and all that needs it are deleted together.
 
     One that a person deletes alone goes after that moment: nothing is held for ever.
     """
-    own = seen.keys.own
-    if own is None or seen.keys.refused:
+    own = state.keys.own
+    if own is None or state.keys.refused:
         return None
     if not is_terminating(own):
         return None if _is_held(own) else HoldKey(own, held=True)
-    over = _since(own["metadata"]["deletionTimestamp"], seen.now) >= GRACE
+    over = _since(own["metadata"]["deletionTimestamp"], state.now) >= GRACE
     return HoldKey(own, held=False) if over and _is_held(own) else None
 
 
-def spare_keys_are_let_go(seen: Seen) -> Answer:
+def spare_keys_are_let_go(state: InstanceState) -> Answer:
     """Secrets that were named before."""
-    return HoldKey(seen.keys.spare[0], held=False) if seen.keys.spare else None
+    return HoldKey(state.keys.spare[0], held=False) if state.keys.spare else None
 
 
-def next_look(seen: Seen) -> float:
+def next_look(state: InstanceState) -> float:
     """Seconds: the resync, or sooner when the Secret is to be let go."""
-    own = seen.keys.own
+    own = state.keys.own
     if own is None or not is_terminating(own):
-        return seen.resync
-    left = GRACE - _since(own["metadata"]["deletionTimestamp"], seen.now)
-    return min(seen.resync, left) if left > 0 else seen.resync
+        return state.resync
+    left = GRACE - _since(own["metadata"]["deletionTimestamp"], state.now)
+    return min(state.resync, left) if left > 0 else state.resync
 
 
 def _is_held(secret: JsonObject) -> bool:

@@ -11,47 +11,47 @@ from datetime import datetime
 
 from moorage.core.meta import JsonObject, Key
 from moorage.pocketid import metrics
-from moorage.pocketid.reach import Lists, NotReachable, facts_of, forget_unnamed, lists_of, reach
-from moorage.pocketid.rest import Forbidden, PocketID, PocketIDError, RateLimited, ServerFailed, Unreachable
-from moorage.pocketid.rest_errors import Nonsense
+from moorage.pocketid.lifecycle.client_factory import Lists, NotReachable, facts_of, forget_unnamed, lists_of, reach
+from moorage.pocketid.rest.client import Forbidden, PocketID, PocketIDError, RateLimited, ServerFailed, Unreachable
+from moorage.pocketid.rest.errors import InvalidResponse
 from moorage.pocketid.settings import settings
+from moorage.pocketid.types.instance import KIND
+from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
-from moorage.runtime.world import World
 
-from .crowd import crowd_of
 from .observe_bound import bound_to, keys_for
-from .observe_deployed import children
-from .render import address
-from .seen import Bound, Look, Seen, Trouble, Unknown
-from .types import KIND
+from .oversized_clients import crowd_of
+from .state import Bound, InstanceState, Look, Trouble, Unknown
+from .workload.observe import children
+from .workload.render import address
 
 
-async def observe(world: World, key: Key) -> Seen | None:
+async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
     """The snapshot of one instance, None when it is gone."""
-    obj = world.cache.get(KIND.resource, key)
+    obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         metrics.forget(KIND.kind, key)
-        forget_unnamed(world)
+        forget_unnamed(ctx)
         return None
-    instance, resync, now = KIND.parse(obj), settings().resync, world.now()
-    bound = bound_to(world, key) if instance.metadata.deletion_timestamp else Bound()
-    keys = keys_for(world, obj)
+    instance, resync, now = KIND.parse(obj), settings().resync, ctx.now()
+    bound = bound_to(ctx, key) if instance.metadata.deletion_timestamp else Bound()
+    keys = keys_for(ctx, obj)
     if instance.spec.external is not None:
-        fault, look = await _asked(world, obj)
-        crowd = crowd_of(world, obj)
-        return Seen(instance, facts_of(obj).url, fault, look, resync, now, None, bound, keys, crowd)
-    here = await children(world, instance)
+        fault, look = await _asked(ctx, obj)
+        crowd = crowd_of(ctx, obj)
+        return InstanceState(instance, facts_of(obj).url, fault, look, resync, now, None, bound, keys, crowd)
+    here = await children(ctx, instance)
     runs = rolled_out(here.child(instance.spec.deployment_type, instance.metadata.name))
-    fault, look = await _asked(world, obj) if runs else ("", None)
-    return Seen(instance, address(instance), fault, look, resync, now, here, bound, keys, crowd_of(world, obj))
+    fault, look = await _asked(ctx, obj) if runs else ("", None)
+    return InstanceState(instance, address(instance), fault, look, resync, now, here, bound, keys, crowd_of(ctx, obj))
 
 
-async def _asked(world: World, obj: JsonObject) -> tuple[str, Look | None]:
+async def _asked(ctx: ReconcileContext, obj: JsonObject) -> tuple[str, Look | None]:
     """Why nobody could be asked, and what the server said."""
-    client = reach(world, obj)
+    client = reach(ctx, obj)
     if isinstance(client, NotReachable):
         return client.why, None
-    return "", await _look(client, lists_of(world, client.url), world.now())
+    return "", await _look(client, lists_of(ctx, client.url), ctx.now())
 
 
 async def _look(client: PocketID, lists: Lists, now: datetime) -> Look:
@@ -76,6 +76,6 @@ async def _shown(client: PocketID, lists: Lists, now: datetime) -> Unknown | Non
         await lists.clients.get(client.reader, client.outline_oidc_clients, now, settings().resync)
     except Forbidden as error:
         return Unknown(Trouble.FORBIDDEN, str(error))
-    except Nonsense:
+    except InvalidResponse:
         return None  # its first page was shown; that the whole is too much is told where it is needed
     return None

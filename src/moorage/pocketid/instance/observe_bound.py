@@ -10,16 +10,16 @@ from typing import Final
 
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.api.types import KIND as API
-from moorage.pocketid.oidcclient.types import KIND as CLIENT
-from moorage.pocketid.reach import key_source
-from moorage.pocketid.user.types import KIND as USER
-from moorage.pocketid.usergroup.types import KIND as USER_GROUP
-from moorage.runtime.room import Caches
-from moorage.runtime.world import World
+from moorage.pocketid.lifecycle.client_factory import key_source
+from moorage.pocketid.types.api import KIND as API
+from moorage.pocketid.types.instance import KEY_FINALIZER, KIND
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
+from moorage.pocketid.types.user import KIND as USER
+from moorage.pocketid.types.usergroup import KIND as USER_GROUP
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import Caches
 
-from .seen import Bound, Keys
-from .types import KEY_FINALIZER, KIND
+from .state import Bound, Keys
 
 OBJECTS: Final = (CLIENT, USER_GROUP, API, USER)
 """Kinds that belong to an instance."""
@@ -40,29 +40,29 @@ def held_in(secret: JsonObject) -> Iterable[str]:
         yield secret["metadata"]["namespace"]
 
 
-def bound_to(world: World, key: Key) -> Bound:
+def bound_to(ctx: ReconcileContext, key: Key) -> Bound:
     """All objects of all namespaces that are bound to the instance."""
     found = [
         (f"{kind.kind} {key_of(obj)}", is_terminating(obj))
         for kind in OBJECTS
-        for obj in world.cache.list(kind.resource, index=BY_INSTANCE, value=str(key))
+        for obj in ctx.cache.list(kind.resource, index=BY_INSTANCE, value=str(key))
     ]
     leaving = tuple(sorted(name for name, leaves in found if leaves))
     return Bound(leaving, tuple(sorted(name for name, leaves in found if not leaves)))
 
 
-def keys_for(world: World, instance: JsonObject) -> Keys:
+def keys_for(ctx: ReconcileContext, instance: JsonObject) -> Keys:
     """The Secret with the API key, when a person brings it, and those that are held for nobody."""
     key = key_of(instance)
     others = {
         key_source(item)[0]
-        for item in world.cache.list(KIND.resource, key.namespace)
+        for item in ctx.cache.list(KIND.resource, key.namespace)
         if item["spec"].get("external") is not None and key_of(item) != key
     }
     own = key_source(instance)[0] if instance["spec"].get("external") is not None else None
-    held = world.cache.list(SECRETS, index=HELD_KEYS, value=key.namespace)
+    held = ctx.cache.list(SECRETS, index=HELD_KEYS, value=key.namespace)
     spare = tuple(item for item in held if key_of(item) != own and key_of(item) not in others)
-    return Keys(world.cache.get(SECRETS, own) if own is not None else None, own in others, spare)
+    return Keys(ctx.cache.get(SECRETS, own) if own is not None else None, own in others, spare)
 
 
 def has_left(old: JsonObject | None, new: JsonObject | None) -> bool:

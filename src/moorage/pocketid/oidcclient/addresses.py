@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from typing import Final
 from urllib.parse import urlsplit
 
-from moorage.core.unseen import has_unseen
-from moorage.pocketid.judgement import Finding
-from moorage.pocketid.oidcclient.types import PocketIDOIDCClient, Spec
+from moorage.core.invisible import has_unseen
+from moorage.pocketid.types.oidcclient import PocketIDOIDCClient, Spec
+from moorage.pocketid.validation import Finding
 from moorage.schema.fielderror import FieldError, invalid
 from moorage.schema.review import Review
 

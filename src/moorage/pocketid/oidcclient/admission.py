@@ -13,13 +13,13 @@ from typing import Any, Final
 from moorage.core import cron, names
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, is_terminating
-from moorage.pocketid.judgement import Check, Finding, admission, asked_by, limit, lines, one_line, selector, twice
 from moorage.pocketid.oidcclient.addresses import addresses
 from moorage.pocketid.oidcclient.sizes import excess
-from moorage.pocketid.oidcclient.types import KIND, REFRESH, REGENERATE, SECRET_SUFFIX, PocketIDOIDCClient
-from moorage.pocketid.oidcclient.types_secret import SecretKeys
-from moorage.pocketid.references import ALLOW_WEAKER, MANAGED_BY, OPERATOR
-from moorage.pocketid.selection import same_instance
+from moorage.pocketid.tenancy.selection import same_instance
+from moorage.pocketid.types.client_secret import SecretKeys
+from moorage.pocketid.types.oidcclient import KIND, REFRESH, REGENERATE, SECRET_SUFFIX, PocketIDOIDCClient
+from moorage.pocketid.types.references import ALLOW_WEAKER, MANAGED_BY, OPERATOR
+from moorage.pocketid.validation import Check, Finding, admission, asked_by, limit, lines, one_line, selector, twice
 from moorage.schema.fielderror import ErrorType, FieldError, duplicate, forbidden, invalid
 from moorage.schema.review import Review
 
@@ -84,20 +84,20 @@ def apis(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
 
 def secret(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
     """The credentials Secret can be written, and is not the source of what it holds."""
-    spec, wanted, name = client.spec, client.spec.credentials, client.secret_name
+    spec, desired, name = client.spec, client.spec.credentials, client.secret_name
     if spec.client_secret_ref is not None and spec.client_secret_ref.name == name:
         detail = "is the credentials Secret of this client; the declared secret must come from another one"
         yield invalid("spec.clientSecretRef.name", name, detail)
-    if wanted.name is None and wanted.enabled and names.dns1123_subdomain(name):
+    if desired.name is None and desired.enabled and names.dns1123_subdomain(name):
         detail = f"with {SECRET_SUFFIX} appended it is no name of a Secret; set spec.secret.name"
         yield invalid("metadata.name", client.metadata.name, detail)
-    for key, value in (wanted.additional_labels or {}).items():
+    for key, value in (desired.additional_labels or {}).items():
         path = f"spec.secret.additionalLabels[{key}]"
         yield from (invalid(path, value, why) for why in (*names.qualified_name(key), *names.label_value(value)))
-    for key, value in (wanted.additional_annotations or {}).items():
+    for key, value in (desired.additional_annotations or {}).items():
         path = f"spec.secret.additionalAnnotations[{key}]"
         yield from (invalid(path, value, why) for why in names.qualified_name(key))
-    if (wanted.additional_labels or {}).get(MANAGED_BY, OPERATOR) != OPERATOR:
+    if (desired.additional_labels or {}).get(MANAGED_BY, OPERATOR) != OPERATOR:
         yield f"spec.secret.additionalLabels[{MANAGED_BY}]: the label stays {OPERATOR}"
 
 

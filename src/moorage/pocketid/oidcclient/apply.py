@@ -9,11 +9,14 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.kube.errors import ApiError, Conflict
-from moorage.pocketid.reach import lists_of
-from moorage.pocketid.rest import Forbidden, Nonsense, PocketIDError, RateLimited, Refused, Unauthorized
-from moorage.runtime.world import World
+from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.rest.client import Forbidden, InvalidResponse, PocketIDError, RateLimited, Refused, Unauthorized
+from moorage.runtime.context import ReconcileContext
 
-from . import apply_client, apply_features, apply_secret, metrics
+from . import metrics
+from .credentials import apply as apply_secret
+from .credentials.secrets import Mint
+from .features import apply as apply_features
 from .plans import (
     ChangeSecrets,
     DeleteClient,
@@ -23,62 +26,62 @@ from .plans import (
     Plan,
     TakeTurn,
 )
-from .secrets import Mint
-from .seen import Seen
-from .seen_parts import Failure
+from .registration import apply as apply_client
+from .state import ClientState
+from .state_parts import Failure
 
-PERMANENT: Final = (Refused, Forbidden, Unauthorized, Nonsense)
+PERMANENT: Final = (Refused, Forbidden, Unauthorized, InvalidResponse)
 """Answers that the same request gets again: the next try is at the resync."""
 
 
-async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
+async def apply(ctx: ReconcileContext, state: ClientState, plan: Plan) -> ClientState:
     """Perform one plan. The session of the client is fenced by leadership."""
     if not isinstance(plan, Look | LookThere | TakeTurn):
-        world.wrote()
-    seen = seen.after(done=(*seen.done, plan))
+        ctx.wrote()
+    state = state.after(done=(*state.done, plan))
     try:
-        return await _perform(world, seen, plan)
+        return await _perform(ctx, state, plan)
     except PocketIDError as error:
-        if seen.remote is not None and not isinstance(error, (RateLimited, Refused)):
-            lists_of(world, seen.remote.url).clients.expire()
+        if state.remote is not None and not isinstance(error, (RateLimited, Refused)):
+            lists_of(ctx, state.remote.url).clients.expire()
         if isinstance(plan, ChangeSecrets) and isinstance(plan.step, Mint):
-            metrics.rotated(seen.key, plan.step.trigger, "error")
-        return failed(seen, plan, _said(seen, plan, error), _wait(error, seen))
+            metrics.rotated(state.key, plan.step.trigger, "error")
+        return failed(state, plan, _said(state, plan, error), _wait(error, state))
     except Conflict:
         raise
     except ApiError as error:
         if plan.part is not plan.part.SECRET:
             raise
-        return failed(seen, plan, str(error), None)
+        return failed(state, plan, str(error), None)
 
 
-def failed(seen: Seen, plan: Plan, message: str, after: float | None) -> Seen:
+def failed(state: ClientState, plan: Plan, message: str, after: float | None) -> ClientState:
     """The snapshot in which the plan's part has ended."""
-    return seen.after(failures={**seen.failures, plan.part: Failure(message, after)})
+    return state.after(failures={**state.failures, plan.part: Failure(message, after)})
 
 
-def _said(seen: Seen, plan: Plan, error: PocketIDError) -> str:
+def _said(state: ClientState, plan: Plan, error: PocketIDError) -> str:
     """The answer; where something is held up that is to go, also at which instance, and the way out."""
     match plan:
         case LookThere(instance) | LeaveInstance(instance):
             at = instance
-        case DeleteClient() if seen.instance is not None:
-            at = seen.instance.key
+        case DeleteClient() if state.instance is not None:
+            at = state.instance.key
         case _:
             return str(error)
     return f"PocketIDInstance {at}: {error}; set deletionPolicy to Retain to leave the client in Pocket-ID"
 
 
-def _wait(error: PocketIDError, seen: Seen) -> float | None:
+def _wait(error: PocketIDError, state: ClientState) -> float | None:
     """Seconds; None leaves it to the queue's back-off, which begins with less than a second."""
     if isinstance(error, RateLimited):
         return error.wait
-    return seen.settings.resync if isinstance(error, PERMANENT) else None
+    return state.settings.resync if isinstance(error, PERMANENT) else None
 
 
-async def _perform(world: World, seen: Seen, plan: Plan) -> Seen:
+async def _perform(ctx: ReconcileContext, state: ClientState, plan: Plan) -> ClientState:
     if isinstance(plan, apply_client.ClientPlan):
-        return await apply_client.perform(world, seen, plan)
+        return await apply_client.perform(ctx, state, plan)
     if isinstance(plan, apply_secret.SecretPlan):
-        return await apply_secret.perform(world, seen, plan)
-    return await apply_features.perform(world, seen, plan)
+        return await apply_secret.perform(ctx, state, plan)
+    return await apply_features.perform(ctx, state, plan)

@@ -11,20 +11,20 @@ from datetime import datetime
 from typing import Final
 
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
-from moorage.runtime.room import Released
+from moorage.runtime.spec import Finalized
 
-from .decide_client import CLIENT_RULES, metadata_is_refreshed, other_instances_are_left, read_back
-from .decide_config import CONFIG_RULES, GROUP_RULES
+from .credentials.decide import SECRET_RULES
+from .credentials.rotation import Deferred, NotDue
+from .credentials.steps import next_retirement
 from .decide_deletion import DELETION_RULES, orphaned
-from .decide_features import ACCESS_RULES, SCIM_RULES
-from .decide_logos import LOGO_RULES
-from .decide_secret import SECRET_RULES
+from .features.decide import ACCESS_RULES, SCIM_RULES
+from .features.decide_logos import LOGO_RULES
 from .lookups import Found
 from .plans import NEEDS_LOOK, LeaveInstance, Look, LookThere, Part, Plan
-from .rotation import Deferred, NotDue
+from .registration.decide import CLIENT_RULES, metadata_is_refreshed, other_instances_are_left, read_back
+from .registration.decide_config import CONFIG_RULES, GROUP_RULES
 from .rule import Answer, Rule, first_answer, worked
-from .secret_steps import next_retirement
-from .seen import Seen
+from .state import ClientState
 
 SOONEST: Final = 1.0
 """Fewest seconds until a planned look: clocks differ a little."""
@@ -42,64 +42,64 @@ _PLACES: Final = {
 """Where among them the rules about a part stand."""
 
 
-def decide(seen: Seen) -> Plan | Outcome | Released:
+def decide(state: ClientState) -> Plan | Outcome | Finalized:
     """The next plan, or what the pass came to."""
-    if seen.terminating:
-        gone = first_answer(DELETION_RULES, seen) or Released(seen.happened)
-        return Released((*gone.events, *orphaned(seen))) if isinstance(gone, Released) else gone
-    answer = first_answer(CLIENT_RULES, seen)
+    if state.terminating:
+        gone = first_answer(DELETION_RULES, state) or Finalized(state.happened)
+        return Finalized((*gone.events, *orphaned(state))) if isinstance(gone, Finalized) else gone
+    answer = first_answer(CLIENT_RULES, state)
     if answer is not None:
         return answer
-    begun = _begun(seen)
-    if (plan := _next_plan(PARTS[begun:], seen)) is not None:
+    begun = _begun(state)
+    if (plan := _next_plan(PARTS[begun:], state)) is not None:
         return plan
-    if Part.LOOK not in seen.failures and (look := read_back(seen)) is not None:
+    if Part.LOOK not in state.failures and (look := read_back(state)) is not None:
         return look
-    if (plan := _next_plan(PARTS[:begun], seen)) is not None:
+    if (plan := _next_plan(PARTS[:begun], state)) is not None:
         return plan
-    answers = [first_answer(rules, seen) for rules in PARTS]
-    promised = any(first_answer(rules, seen) for rules in PROMISED)
-    left = None if promised else other_instances_are_left(seen)
-    return left if isinstance(left, LeaveInstance | LookThere) else _summed(answers, seen)
+    answers = [first_answer(rules, state) for rules in PARTS]
+    promised = any(first_answer(rules, state) for rules in PROMISED)
+    left = None if promised else other_instances_are_left(state)
+    return left if isinstance(left, LeaveInstance | LookThere) else _summed(answers, state)
 
 
-def _begun(seen: Seen) -> int:
+def _begun(state: ClientState) -> int:
     """Where to go on: a part that was begun is brought to its end before those in front of it are asked again, which is after the readback."""
-    return _PLACES.get(seen.done[-1].part, 0) if seen.done else 0
+    return _PLACES.get(state.done[-1].part, 0) if state.done else 0
 
 
-def _next_plan(parts: Sequence[Sequence[Rule]], seen: Seen) -> Plan | Outcome | None:
+def _next_plan(parts: Sequence[Sequence[Rule]], state: ClientState) -> Plan | Outcome | None:
     """The first plan of these parts, or the look that it needs."""
     for rules in parts:
-        answer = first_answer(rules, seen)
-        if answer is not None and not isinstance(answer, Outcome | Released):
-            return _with_fresh_eyes(answer, seen)
+        answer = first_answer(rules, state)
+        if answer is not None and not isinstance(answer, Outcome | Finalized):
+            return _with_fresh_eyes(answer, state)
     return None
 
 
-def _with_fresh_eyes(plan: Plan, seen: Seen) -> Plan | Outcome:
+def _with_fresh_eyes(plan: Plan, state: ClientState) -> Plan | Outcome:
     """A write of the client is made from the client as it is now: it is read first, unless this pass did."""
-    if not isinstance(plan, NEEDS_LOOK) or (isinstance(seen.look, Found) and seen.look.fresh):
+    if not isinstance(plan, NEEDS_LOOK) or (isinstance(state.look, Found) and state.look.fresh):
         return plan
-    failed = first_answer(LOOK_RULES, seen)
+    failed = first_answer(LOOK_RULES, state)
     return failed if isinstance(failed, Outcome) else Look()
 
 
-def first_fault(seen: Seen) -> Answer:
+def first_fault(state: ClientState) -> Answer:
     """The first part that is not as declared, for the condition."""
-    answer = first_answer(CLIENT_RULES, seen)
-    return answer if answer is not None else next(_faults(seen), None)
+    answer = first_answer(CLIENT_RULES, state)
+    return answer if answer is not None else next(_faults(state), None)
 
 
-def _faults(seen: Seen) -> Iterator[Answer]:
-    return (answer for rules in PARTS if (answer := first_answer(rules, seen)) is not None)
+def _faults(state: ClientState) -> Iterator[Answer]:
+    return (answer for rules in PARTS if (answer := first_answer(rules, state)) is not None)
 
 
-def _summed(answers: list[Answer], seen: Seen) -> Outcome:
+def _summed(answers: list[Answer], state: ClientState) -> Outcome:
     """One outcome for all parts: a failure first, since the queue backs off by itself, else the first, at the soonest time."""
     found = [item for item in answers if isinstance(item, Done | Waiting | Stalled | Failed)]
     if not found:
-        return Done(after=_next_look(seen))
+        return Done(after=_next_look(state))
     failed = next((item for item in found if isinstance(item, Failed)), None)
     if failed is not None:
         return failed
@@ -107,15 +107,15 @@ def _summed(answers: list[Answer], seen: Seen) -> Outcome:
     times = [item.after for item in found if isinstance(item, Waiting) and item.after is not None]
     if not isinstance(first, Waiting):
         return first
-    return Waiting(first.reason, first.message, after=min([*times, _next_look(seen)]))
+    return Waiting(first.reason, first.message, after=min([*times, _next_look(state)]))
 
 
-def _next_look(seen: Seen) -> float:
+def _next_look(state: ClientState) -> float:
     """Seconds: the resync, or sooner when a secret retires or a rotation comes.
 
     The resync counts from the shared list, not from this pass: else a change at the server could wait for two.
     """
-    secrets, resync = seen.secrets, seen.settings.resync - int(seen.list_age)
+    secrets, resync = state.secrets, state.settings.resync - int(state.list_age)
     if secrets is None:
         return resync
     times: list[float] = []
@@ -123,5 +123,5 @@ def _next_look(seen: Seen) -> float:
         times.append((retires - secrets.server_now).total_seconds())
     match secrets.rotation:
         case NotDue(datetime() as at) | Deferred(_, datetime() as at, _):
-            times.append((at - seen.now).total_seconds())
+            times.append((at - state.now).total_seconds())
     return max(SOONEST, min([resync, *times]))

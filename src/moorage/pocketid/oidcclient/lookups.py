@@ -9,11 +9,11 @@ from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, TypeAlias
 
 from moorage.core.meta import Key
-from moorage.pocketid.references import BoundInstance
-from moorage.pocketid.rest_types import Client
+from moorage.pocketid.rest.models import Client
+from moorage.pocketid.types.references import BoundInstance
 
 if TYPE_CHECKING:
-    from moorage.pocketid.reach import Facts
+    from moorage.pocketid.lifecycle.client_factory import Facts
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,13 +14,13 @@ from moorage.core.durations import parse_duration
 from moorage.core.meta import Key
 from moorage.pocketid import metrics as shared
 from moorage.pocketid.metrics import PREFIX
+from moorage.pocketid.types.oidcclient import KIND
 from moorage.runtime.series import Labels, Series
 
-from .powers import adopts
-from .rotation import Deferral, happened, opening
-from .secrets import Retired, Trigger
-from .seen import Seen
-from .types import KIND
+from .credentials.rotation import Deferral, happened, opening
+from .credentials.secrets import Retired, Trigger
+from .registration.authorization import adopts
+from .state import ClientState
 
 _CLIENT: Final = ("namespace", "name")
 ROTATIONS: Final = Series(
@@ -68,16 +68,16 @@ def retired(key: Key, reason: Retired) -> None:
     RETIRED.inc(_labels(key), reason)
 
 
-def observe(seen: Seen, *, ready: bool) -> None:
+def observe(state: ClientState, *, ready: bool) -> None:
     """What the pass found."""
-    key = seen.key
+    key = state.key
     shared.ready(KIND.kind, key, ready)
-    if adopts(seen):
+    if adopts(state):
         shared.operated(KIND.kind, "adopted")
     _begin(_labels(key))
-    if seen.secrets is not None and (waits := seen.secrets.deferred):
+    if state.secrets is not None and (waits := state.secrets.deferred):
         DEFERRED.inc(_labels(key), waits.reason)
-    for name, value in _values(seen).items():
+    for name, value in _values(state).items():
         if value is None:
             _GAUGES[name].drop(_labels(key))
         else:
@@ -95,25 +95,25 @@ def _begin(of: Labels) -> None:
         DEFERRED.begin(of, deferral)
 
 
-def _values(seen: Seen) -> dict[str, float | None]:
+def _values(state: ClientState) -> dict[str, float | None]:
     """The gauges; None for one that has no meaning for this client."""
-    found, secrets = seen.found, seen.secrets
-    rotated_at = happened(seen.history.rotated_at, seen.now)
+    found, secrets = state.found, state.secrets
+    rotated_at = happened(state.history.rotated_at, state.now)
     return {
         "secrets": len(secrets.held) if secrets is not None else None,
         "allowed_group_count": found.group_count if found is not None else None,
         "pkce_supported": float(found.pkce_supported) if found is not None else None,
         "last_rotation_timestamp_seconds": rotated_at.timestamp() if rotated_at else None,
-        **_rotation(seen, rotated_at),
+        **_rotation(state, rotated_at),
     }
 
 
-def _rotation(seen: Seen, rotated_at: datetime | None) -> dict[str, float | None]:
-    rotation = seen.client.spec.client_secret_rotation
-    active = rotation is not None and rotation.enabled and seen.client.spec.credentials.store_client_secret
+def _rotation(state: ClientState, rotated_at: datetime | None) -> dict[str, float | None]:
+    rotation = state.client.spec.client_secret_rotation
+    active = rotation is not None and rotation.enabled and state.client.spec.credentials.store_client_secret
     interval = _seconds(rotation.interval) if active and rotation is not None and rotation.interval else None
-    anchor = rotated_at or moment(seen.client.metadata.creation_timestamp)
-    window = opening(seen.now, rotation, seen.settings.zone) if active else None
+    anchor = rotated_at or moment(state.client.metadata.creation_timestamp)
+    window = opening(state.now, rotation, state.settings.zone) if active else None
     return {
         "rotation_enabled": float(active),
         "rotation_interval_seconds": interval,

@@ -13,69 +13,69 @@ from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.core.secret import SecretText
 from moorage.kube.errors import NotFound as NoObject
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.instance.types import KIND as INSTANCE
+from moorage.pocketid.lifecycle.client_factory import NotReachable, data_text, facts_of, keeper_of, lists_of, reach
 from moorage.pocketid.metrics import EXTERNAL_DELETIONS
-from moorage.pocketid.reach import NotReachable, data_text, facts_of, keeper_of, lists_of, reach
-from moorage.pocketid.rest import PocketID
-from moorage.pocketid.selection import NotSelected, bound_instance, is_bound_to, select, trusts
+from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.settings import settings
-from moorage.runtime.world import World
+from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, BY_HOLDER, claims, has_client, rival_of
+from moorage.pocketid.tenancy.selection import NotSelected, bound_instance, is_bound_to, select, trusts
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import KIND, PocketIDOIDCClient
+from moorage.runtime.context import ReconcileContext
 
 from . import metrics
+from .credentials.facts import with_secrets
+from .credentials.render import foreign, owned
+from .credentials.secrets import declared_fault, source_version
 from .lookups import Place, Unknown
-from .observe_keys import identities_of
 from .observe_references import apis_of, groups_of, listing_groups
-from .observe_server import look, look_aside
-from .powers import is_another, overreach
-from .render import foreign, owned
-from .rivals import BY_CLAIM, BY_HOLDER, claims, has_client, rival_of
-from .secret_facts import with_secrets
-from .secrets import declared_fault, source_version
-from .seen import Seen
-from .seen_parts import Declared, Kept
+from .registration.authorization import is_another, overreach
+from .registration.observe import look, look_aside
+from .registration.observe_keys import identities_of
 from .sizes import excess
-from .types import KIND, PocketIDOIDCClient
+from .state import ClientState
+from .state_parts import Declared, Kept
 
 
-async def observe(world: World, key: Key) -> Seen | None:
+async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
     """The snapshot of one client, None when it is gone."""
-    obj = world.cache.get(KIND.resource, key)
+    obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         metrics.forget(key)
         return None
     client = KIND.parse(obj)
-    seen = Seen(client, settings(), world.now(), annotations=client.metadata.annotations)
-    seen = _with_rival(world, _with_instance(world, seen), obj)
-    seen = seen.after(groups=listing_groups(world, seen))
-    if seen.terminating or seen.remote is None or seen.held_back:
-        return seen
-    if seen.instance is None or not seen.instance.ready or seen.client.spec.is_a_way_up or excess(seen.client.spec):
-        return seen
-    return await _asked(world, await _with_materials(world, seen), seen.remote)
+    state = ClientState(client, settings(), ctx.now(), annotations=client.metadata.annotations)
+    state = _with_rival(ctx, _with_instance(ctx, state), obj)
+    state = state.after(groups=listing_groups(ctx, state))
+    if state.terminating or state.remote is None or state.held_back:
+        return state
+    if state.instance is None or not state.instance.ready or state.client.spec.is_a_way_up or excess(state.client.spec):
+        return state
+    return await _asked(ctx, await _with_materials(ctx, state), state.remote)
 
 
 # --- Kubernetes
 
 
-def _with_instance(world: World, seen: Seen) -> Seen:
+def _with_instance(ctx: ReconcileContext, state: ClientState) -> ClientState:
     """The instance and the REST client; of a resource on its way out that to which it is bound."""
-    instances, bound = world.cache.list(INSTANCE.resource), seen.client.status.instance
-    if seen.terminating and bound is not None:
+    instances, bound = ctx.cache.list(INSTANCE.resource), state.client.status.instance
+    if state.terminating and bound is not None:
         held = bound_instance(bound, instances)
         if held is not None:
-            seen = _reached(world, seen, held).after(trusted=trusts(held, seen.key.namespace))
-        return _with_places(world, seen, Key(bound.namespace, bound.name))
-    chosen = select(seen.client.spec.instance_selector, seen.key.namespace, instances, bound)
+            state = _reached(ctx, state, held).after(trusted=trusts(held, state.key.namespace))
+        return _with_places(ctx, state, Key(bound.namespace, bound.name))
+    chosen = select(state.client.spec.instance_selector, state.key.namespace, instances, bound)
     if isinstance(chosen, NotSelected):
-        gone = seen.terminating and not instances
-        return seen if gone else seen.after(instance_fault=chosen.why)
-    seen = _reached(world, seen, chosen.instance).after(trusted=trusts(chosen.instance, seen.key.namespace))
-    return _with_places(world, seen.after(moved=chosen.left is not None), chosen.key)
+        gone = state.terminating and not instances
+        return state if gone else state.after(instance_fault=chosen.why)
+    state = _reached(ctx, state, chosen.instance).after(trusted=trusts(chosen.instance, state.key.namespace))
+    return _with_places(ctx, state.after(moved=chosen.left is not None), chosen.key)
 
 
-def _with_places(world: World, seen: Seen, here: Key) -> Seen:
+def _with_places(ctx: ReconcileContext, state: ClientState, here: Key) -> ClientState:
     """Where else the status knows of clients, and how to reach them."""
-    status, instances = seen.client.status, world.cache.list(INSTANCE.resource)
+    status, instances = state.client.status, ctx.cache.list(INSTANCE.resource)
     told = [(item.instance, item.client_id or "", bool(item.unproven), False) for item in status.moving or ()]
     if status.instance is not None:
         told.insert(0, (status.instance, status.client_id or "", bool(status.unproven), True))
@@ -88,112 +88,112 @@ def _with_places(world: World, seen: Seen, here: Key) -> Seen:
         facts = None if obj is None else facts_of(obj)
         if facts is not None and where.url.rstrip("/") not in ("", facts.url):
             facts = None
-        trusted = obj is not None and trusts(obj, seen.key.namespace)
+        trusted = obj is not None and trusts(obj, state.key.namespace)
         believed = selected is not None and trusts(selected, where.namespace)
-        doubted = unproven and not trusted and seen.client.spec.client_id is not None
+        doubted = unproven and not trusted and state.client.spec.client_id is not None
         believes = obj is not None and trusts(obj, here.namespace)
         places.append(Place(where, id, facts, home, trusted, believed, believes, doubted))
-        if obj is not None and not isinstance(remote := reach(world, obj), NotReachable):
+        if obj is not None and not isinstance(remote := reach(ctx, obj), NotReachable):
             elsewhere[places[-1].key] = remote
-    return seen.after(places=tuple(places), elsewhere=elsewhere)
+    return state.after(places=tuple(places), elsewhere=elsewhere)
 
 
-def _reached(world: World, seen: Seen, instance: JsonObject) -> Seen:
-    facts, remote = facts_of(instance), reach(world, instance)
-    lacks = lists_of(world, facts.url).lacking(facts.version, seen.now) if facts.ready else {}
+def _reached(ctx: ReconcileContext, state: ClientState, instance: JsonObject) -> ClientState:
+    facts, remote = facts_of(instance), reach(ctx, instance)
+    lacks = lists_of(ctx, facts.url).lacking(facts.version, state.now) if facts.ready else {}
     if isinstance(remote, NotReachable):
-        return seen.after(instance=facts, api_fault=f"PocketIDInstance {facts.key}: {remote.why}")
-    return seen.after(instance=facts, remote=remote, lacks=lacks)
+        return state.after(instance=facts, api_fault=f"PocketIDInstance {facts.key}: {remote.why}")
+    return state.after(instance=facts, remote=remote, lacks=lacks)
 
 
-def _with_rival(world: World, seen: Seen, obj: JsonObject) -> Seen:
+def _with_rival(ctx: ReconcileContext, state: ClientState, obj: JsonObject) -> ClientState:
     others = {
         item["metadata"]["uid"]: item
         for claim in claims(obj)
-        for item in world.cache.list(KIND.resource, index=BY_CLAIM, value=claim)
+        for item in ctx.cache.list(KIND.resource, index=BY_CLAIM, value=claim)
     }
-    rival = rival_of(obj, others.values(), world.cache.list(INSTANCE.resource))
-    seen = seen.after(claimed=partial(_claimant, world, seen, obj))
+    rival = rival_of(obj, others.values(), ctx.cache.list(INSTANCE.resource))
+    state = state.after(claimed=partial(_claimant, ctx, state, obj))
     if rival is None:
-        waiting = world.cache.list(KIND.resource, index=BY_HOLDER, value=str(seen.key))
-        return seen.after(rival=str(min(map(key_of, waiting)))) if waiting else seen
-    if rival.first and seen.instance is not None:
-        lists_of(world, seen.instance.url).release(seen.client.metadata.uid)
-    return seen.after(rival=str(rival.key), held_back=rival.first)
+        waiting = ctx.cache.list(KIND.resource, index=BY_HOLDER, value=str(state.key))
+        return state.after(rival=str(min(map(key_of, waiting)))) if waiting else state
+    if rival.first and state.instance is not None:
+        lists_of(ctx, state.instance.url).release(state.client.metadata.uid)
+    return state.after(rival=str(rival.key), held_back=rival.first)
 
 
-def _claimant(world: World, seen: Seen, obj: JsonObject, id: str, at: Key | None = None) -> str | None:
+def _claimant(ctx: ReconcileContext, state: ClientState, obj: JsonObject, id: str, at: Key | None = None) -> str | None:
     """The other resource that has the client of that id; of interest only while this one has none.
 
     Args:
         at: the instance; None: the selected one.
     """
-    if seen.known_id is not None or seen.instance is None:
+    if state.known_id is not None or state.instance is None:
         return None
-    instances = world.cache.list(INSTANCE.resource)
-    here = next(item for item in instances if key_of(item) == (at or seen.instance.key))
-    if at is None and (taker := _taker(world, seen, obj, id)) is not None:
+    instances = ctx.cache.list(INSTANCE.resource)
+    here = next(item for item in instances if key_of(item) == (at or state.instance.key))
+    if at is None and (taker := _taker(ctx, state, obj, id)) is not None:
         return taker
-    for item in world.cache.list(KIND.resource, index=BY_CLAIM, value=f"id:{id}"):
+    for item in ctx.cache.list(KIND.resource, index=BY_CLAIM, value=f"id:{id}"):
         if item["metadata"]["uid"] != obj["metadata"]["uid"] and has_client(item, here, instances, id):
             return str(key_of(item))
     return None
 
 
-def _taker(world: World, seen: Seen, obj: JsonObject, id: str) -> str | None:
+def _taker(ctx: ReconcileContext, state: ClientState, obj: JsonObject, id: str) -> str | None:
     """Another resource whose pass took the client and has not told yet."""
-    assert seen.instance is not None
-    uid, key = lists_of(world, seen.instance.url).takers.get(id, ("", seen.key))
-    item = world.cache.get(KIND.resource, key)
+    assert state.instance is not None
+    uid, key = lists_of(ctx, state.instance.url).takers.get(id, ("", state.key))
+    item = ctx.cache.get(KIND.resource, key)
     if item is None or item["metadata"]["uid"] != uid or uid == obj["metadata"]["uid"] or is_terminating(item):
         return None
     status = item.get("status") or {}
     bound = status.get("instance") or {}
-    told = (bound.get("namespace"), bound.get("name")) == (seen.instance.key.namespace, seen.instance.key.name)
+    told = (bound.get("namespace"), bound.get("name")) == (state.instance.key.namespace, state.instance.key.name)
     return str(key) if not told or status.get("clientID") in (None, id) else None
 
 
-async def _with_materials(world: World, seen: Seen) -> Seen:
+async def _with_materials(ctx: ReconcileContext, state: ClientState) -> ClientState:
     """What the resource refers to in Kubernetes."""
-    client = seen.client
-    apis, audiences = apis_of(world, seen)
-    return seen.after(
-        kept=_kept(world, client),
-        declared=await _declared(world, client),
-        identities=await identities_of(world, client),
+    client = state.client
+    apis, audiences = apis_of(ctx, state)
+    return state.after(
+        kept=_kept(ctx, client),
+        declared=await _declared(ctx, client),
+        identities=await identities_of(ctx, client),
         apis=apis,
         audiences=audiences,
     )
 
 
-def _kept(world: World, client: PocketIDOIDCClient) -> Kept:
+def _kept(ctx: ReconcileContext, client: PocketIDOIDCClient) -> Kept:
     """The Secret of the wanted name, and that of the recorded one; what is not ours is not looked at further."""
     namespace = client.metadata.namespace
-    live = world.cache.get(SECRETS, Key(namespace, client.secret_name))
+    live = ctx.cache.get(SECRETS, Key(namespace, client.secret_name))
     recorded = client.status.credentials
     former = None
     if recorded is not None and recorded.secret_name != client.secret_name:
-        former = world.cache.get(SECRETS, Key(namespace, recorded.secret_name))
+        former = ctx.cache.get(SECRETS, Key(namespace, recorded.secret_name))
     if former is not None and not owned(former, client):
         former = None
     if live is not None and not owned(live, client):
-        why = keeper_of(world, live)
+        why = keeper_of(ctx, live)
         return Kept(None, former, f"spec.secret.name: {why}" if why else foreign(client))
     return Kept(live, former)
 
 
-async def _declared(world: World, client: PocketIDOIDCClient) -> Declared | None:
+async def _declared(ctx: ReconcileContext, client: PocketIDOIDCClient) -> Declared | None:
     """The declared secret, read uncached."""
     ref = client.spec.client_secret_ref
     if ref is None:
         return None
     value, revision = None, ""
     try:
-        secret = await world.client.get(SECRETS, Key(client.metadata.namespace, ref.name))
+        secret = await ctx.client.get(SECRETS, Key(client.metadata.namespace, ref.name))
     except NoObject:
         secret = {"metadata": {}}
     else:
-        if why := keeper_of(world, secret):
+        if why := keeper_of(ctx, secret):
             return Declared(None, source_version(ref.name, ref.key, revision), f"clientSecretRef: {why}")
     if ref.key in (secret.get("data") or {}):
         value = SecretText(data_text(secret, ref.key, whole=True))
@@ -205,37 +205,37 @@ async def _declared(world: World, client: PocketIDOIDCClient) -> Declared | None
 # --- Pocket-ID
 
 
-async def _asked(world: World, seen: Seen, remote: PocketID) -> Seen:
+async def _asked(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> ClientState:
     """The snapshot with what the server says."""
-    lists = lists_of(world, remote.url)
-    refused = frozenset(url for url, until in lists.refused.items() if until > seen.now)
-    seen = seen.after(refused_logos=refused)
-    seen = seen.after(groups=await groups_of(world, seen, lists))
-    seen = seen.after(look=await look(seen, remote, lists), list_age=lists.clients.age(remote.reader, seen.now))
-    found = seen.found
+    lists = lists_of(ctx, remote.url)
+    refused = frozenset(url for url, until in lists.refused.items() if until > state.now)
+    state = state.after(refused_logos=refused)
+    state = state.after(groups=await groups_of(ctx, state, lists))
+    state = state.after(look=await look(state, remote, lists), list_age=lists.clients.age(remote.reader, state.now))
+    found = state.found
     if found is None:
-        return _doubting(world, seen)
-    if (other := seen.claimed(found.id)) is not None:
-        return seen.after(rival=other, held_back=True)
-    if is_another(seen):
-        if not seen.is_doubted:
+        return _doubting(ctx, state)
+    if (other := state.claimed(found.id)) is not None:
+        return state.after(rival=other, held_back=True)
+    if is_another(state):
+        if not state.is_doubted:
             EXTERNAL_DELETIONS.labels(KIND.kind).inc()
-        seen = seen.after(another=True)
-    if overreach(seen):
-        return seen
-    if seen.known_id == found.id:
-        lists.release(seen.client.metadata.uid)
+        state = state.after(another=True)
+    if overreach(state):
+        return state
+    if state.known_id == found.id:
+        lists.release(state.client.metadata.uid)
     else:
-        lists.takers[found.id] = seen.client.metadata.uid, seen.key
-    if seen.groups.restricted and found.group_ids != frozenset(seen.groups.ids):
-        seen = seen.after(groups=await groups_of(world, seen, lists, fresh=True))
-    seen = await look_aside(world, seen, remote)
-    seen = seen.after(last_pushed=lists.pushed.get(seen.client.metadata.uid, ""))
-    return with_secrets(seen, found, lists.clock(remote, seen.now))
+        lists.takers[found.id] = state.client.metadata.uid, state.key
+    if state.groups.restricted and found.group_ids != frozenset(state.groups.ids):
+        state = state.after(groups=await groups_of(ctx, state, lists, fresh=True))
+    state = await look_aside(ctx, state, remote)
+    state = state.after(last_pushed=lists.pushed.get(state.client.metadata.uid, ""))
+    return with_secrets(state, found, lists.clock(remote, state.now))
 
 
-def _doubting(world: World, seen: Seen) -> Seen:
+def _doubting(ctx: ReconcileContext, state: ClientState) -> ClientState:
     """A look that nobody answered: the instance is looked at at once, so that one asks for all while the server is down, and tells all when it is back."""
-    if isinstance(seen.look, Unknown) and seen.look.after is None and seen.instance is not None:
-        world.wake(INSTANCE.resource, seen.instance.key)
-    return seen
+    if isinstance(state.look, Unknown) and state.look.after is None and state.instance is not None:
+        ctx.wake(INSTANCE.resource, state.instance.key)
+    return state

@@ -12,19 +12,19 @@ from typing import Final
 
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
-from moorage.pocketid.api.types import KIND as API
-from moorage.pocketid.instance.types import KIND as INSTANCE
-from moorage.pocketid.reach import Facts, Lists
-from moorage.pocketid.rest import Access, Group, NotFound, PocketID, PocketIDError, nfc
-from moorage.pocketid.selection import admits, counts_at, trusts
-from moorage.pocketid.usergroup.types import KIND as USER_GROUP
-from moorage.runtime.world import World
+from moorage.pocketid.lifecycle.client_factory import Facts, Lists
+from moorage.pocketid.rest.client import Access, Group, NotFound, PocketID, PocketIDError, nfc
+from moorage.pocketid.tenancy.selection import admits, counts_at, trusts
+from moorage.pocketid.types.api import KIND as API
+from moorage.pocketid.types.client_access import ApiAccess, GroupRef
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import GROUP_FINALIZER
+from moorage.pocketid.types.usergroup import KIND as USER_GROUP
+from moorage.runtime.context import ReconcileContext
 
-from .observe_server import unknown
-from .seen import Seen
-from .seen_parts import ApiNeed, Apis, Fault, Groups
-from .types import GROUP_FINALIZER
-from .types_access import ApiAccess, GroupRef
+from .registration.observe import unknown
+from .state import ClientState
+from .state_parts import ApiNeed, Apis, Fault, Groups
 
 BY_LISTED: Final = "pocketid-group-by-client"
 NOT_FOUND: Final = "UserGroupNotFound"
@@ -34,90 +34,90 @@ GRACE: Final = 10.0
 """Seconds that a client stays restricted after its last group was taken away."""
 
 
-def listing_groups(world: World, seen: Seen) -> Groups:
+def listing_groups(ctx: ReconcileContext, state: ClientState) -> Groups:
     """The groups that list the client, stay, and may: what others list is none of its business."""
-    here = None if seen.instance is None else world.cache.get(INSTANCE.resource, seen.instance.key)
-    listing = world.cache.list(USER_GROUP.resource, index=BY_LISTED, value=str(seen.key))
-    found = [item for item in listing if _may_list(item, seen, here)]
-    vanished = not found and seen.client.spec.allowed_user_groups is None and _are_gone(world, seen, here)
+    here = None if state.instance is None else ctx.cache.get(INSTANCE.resource, state.instance.key)
+    listing = ctx.cache.list(USER_GROUP.resource, index=BY_LISTED, value=str(state.key))
+    found = [item for item in listing if _may_list(item, state, here)]
+    vanished = not found and state.client.spec.allowed_user_groups is None and _are_gone(ctx, state, here)
     return Groups(lists_us=tuple(sorted(str(key_of(item)) for item in found)), vanished=vanished)
 
 
-def _may_list(group: JsonObject, seen: Seen, here: JsonObject | None) -> bool:
+def _may_list(group: JsonObject, state: ClientState, here: JsonObject | None) -> bool:
     """Whether a group stays, is of this instance, and of a namespace that may let people into the client: its own, or one that the instance trusts."""
     if here is None or is_terminating(group) or not counts_at(group, here):
         return False
     space = group["metadata"]["namespace"]
-    return bool(space == seen.key.namespace or trusts(here, space))
+    return bool(space == state.key.namespace or trusts(here, space))
 
 
-def _are_gone(world: World, seen: Seen, here: JsonObject | None) -> bool:
+def _are_gone(ctx: ReconcileContext, state: ClientState, here: JsonObject | None) -> bool:
     """Whether a group listed the client (our second finalizer says so) and is not there any more.
 
     To take the client out of a list opens it; a group that is deleted, moved or not admitted any more does not.
     """
-    status = seen.client.status
-    if status.groups_vanished or GROUP_FINALIZER not in seen.client.metadata.finalizers:
+    status = state.client.status
+    if status.groups_vanished or GROUP_FINALIZER not in state.client.metadata.finalizers:
         return bool(status.groups_vanished)
-    staying = (item for item in world.cache.list(USER_GROUP.resource) if _may_list(item, seen, here))
+    staying = (item for item in ctx.cache.list(USER_GROUP.resource) if _may_list(item, state, here))
     known = {(item.get("status") or {}).get("groupID") for item in staying}
     recorded = status.allowed_user_group_ids
     return not recorded or not known.issuperset(recorded)
 
 
-async def groups_of(world: World, seen: Seen, lists: Lists, *, fresh: bool = False) -> Groups:
+async def groups_of(ctx: ReconcileContext, state: ClientState, lists: Lists, *, fresh: bool = False) -> Groups:
     """The union of both directions, each group proven to be on the server.
 
     Args:
         fresh: it is about to be written, so the shared list must be of this moment: a group may have been made anew under its name.
     """
-    refs, listing = seen.client.spec.allowed_user_groups or (), seen.groups.lists_us
+    refs, listing = state.client.spec.allowed_user_groups or (), state.groups.lists_us
     if not refs and not listing:
-        return replace(seen.groups, opens_in=wait) if (wait := _opens_in(seen, lists)) else seen.groups
-    assert seen.remote is not None
-    lists.restricted[seen.client.metadata.uid] = None
-    age = MOMENT if fresh else seen.settings.resync
+        return replace(state.groups, opens_in=wait) if (wait := _opens_in(state, lists)) else state.groups
+    assert state.remote is not None
+    lists.restricted[state.client.metadata.uid] = None
+    age = MOMENT if fresh else state.settings.resync
     try:
-        known = await lists.groups.get(seen.remote.reader, seen.remote.list_user_groups, seen.now, age)
-        search = _Search(seen.remote, dict(known), lists)
-        direct = [await _direct(world, seen, ref, search) for ref in refs]
-        reverse = [(name, await _reverse(world, seen, name, search)) for name in listing]
+        known = await lists.groups.get(state.remote.reader, state.remote.list_user_groups, state.now, age)
+        search = _Search(state.remote, dict(known), lists)
+        direct = [await _direct(ctx, state, ref, search) for ref in refs]
+        reverse = [(name, await _reverse(ctx, state, name, search)) for name in listing]
     except PocketIDError as error:
         look = replace(unknown(error), message=f"groups cannot be looked up: {error}")
-        return replace(seen.groups, faults=(Fault("ReconcileError", look.message, look),))
+        return replace(state.groups, faults=(Fault("ReconcileError", look.message, look),))
     ids = {item for item in direct if isinstance(item, str)} | {id for _, id in reverse if id}
     return replace(
-        seen.groups,
+        state.groups,
         ids=tuple(sorted(ids)),
         faults=tuple(item for item in direct if isinstance(item, Fault)),
-        unready=tuple(_unready(world, seen)),
+        unready=tuple(_unready(ctx, state)),
         pending=tuple(name for name, id in reverse if not id),
     )
 
 
-def _opens_in(seen: Seen, lists: Lists) -> float:
+def _opens_in(state: ClientState, lists: Lists) -> float:
     """Seconds that are left of the grace, which begins when this process first finds the client without the groups that it had."""
-    uid = seen.client.metadata.uid
+    uid = state.client.metadata.uid
     if uid not in lists.restricted:
         return 0.0
-    since = lists.restricted[uid] = lists.restricted[uid] or seen.now
-    passed = (seen.now - since).total_seconds()
-    if 0 <= passed < GRACE and not seen.groups.vanished:
+    since = lists.restricted[uid] = lists.restricted[uid] or state.now
+    passed = (state.now - since).total_seconds()
+    if 0 <= passed < GRACE and not state.groups.vanished:
         return GRACE - passed
     del lists.restricted[uid]
     return 0.0
 
 
-def _unready(world: World, seen: Seen) -> Iterator[Fault]:
+def _unready(ctx: ReconcileContext, state: ClientState) -> Iterator[Fault]:
     """Told, and no reason to leave the client open: a group is not Ready while one of its members is unknown."""
-    for ref in seen.client.spec.allowed_user_groups or ():
-        group = world.cache.get(USER_GROUP.resource, _key(ref, seen))
+    for ref in state.client.spec.allowed_user_groups or ():
+        group = ctx.cache.get(USER_GROUP.resource, _key(ref, state))
         if group is not None and not conditions.is_ready(group):
             yield _not_ready(key_of(group))
 
 
-def _key(ref: GroupRef, seen: Seen) -> Key:
-    return Key(ref.namespace or seen.key.namespace, ref.name or "")
+def _key(ref: GroupRef, state: ClientState) -> Key:
+    return Key(ref.namespace or state.key.namespace, ref.name or "")
 
 
 def _not_ready(group: Key) -> Fault:
@@ -143,13 +143,13 @@ class _Search:
 
     async def named(self, name: str) -> str | None:
         """The id of the group of exactly that name."""
-        wanted = nfc(name)
-        found = next((item for item in self._known.values() if nfc(item.name) == wanted), None)
+        desired = nfc(name)
+        found = next((item for item in self._known.values() if nfc(item.name) == desired), None)
         found = found or await self._remote.find_user_group_named(name)
         return None if found is None else found.id
 
 
-async def _direct(world: World, seen: Seen, ref: GroupRef, search: _Search) -> str | Fault:
+async def _direct(ctx: ReconcileContext, state: ClientState, ref: GroupRef, search: _Search) -> str | Fault:
     """A group that the client names itself: any failure is an error."""
     if ref.group_id is not None:
         if await search.has(ref.group_id):
@@ -158,14 +158,14 @@ async def _direct(world: World, seen: Seen, ref: GroupRef, search: _Search) -> s
     if ref.group_name is not None:
         id = await search.named(ref.group_name)
         return id or Fault(NOT_FOUND, f"Pocket-ID has no group with the name {ref.group_name!r}")
-    return await _declared_group(world, seen, _key(ref, seen), search)
+    return await _declared_group(ctx, state, _key(ref, state), search)
 
 
-async def _declared_group(world: World, seen: Seen, key: Key, search: _Search) -> str | Fault:
-    group = world.cache.get(USER_GROUP.resource, key)
+async def _declared_group(ctx: ReconcileContext, state: ClientState, key: Key, search: _Search) -> str | Fault:
+    group = ctx.cache.get(USER_GROUP.resource, key)
     if group is None:
         return Fault(NOT_FOUND, f"PocketIDUserGroup {key} does not exist")
-    if (why := _elsewhere(group, seen.instance)) is not None:
+    if (why := _elsewhere(group, state.instance)) is not None:
         return Fault("ReconcileError", f"PocketIDUserGroup {key} {why}")
     if not (id := (group.get("status") or {}).get("groupID")):
         return _not_ready(key)
@@ -174,14 +174,14 @@ async def _declared_group(world: World, seen: Seen, key: Key, search: _Search) -
     return str(id)
 
 
-async def _reverse(world: World, seen: Seen, name: str, search: _Search) -> str:
+async def _reverse(ctx: ReconcileContext, state: ClientState, name: str, search: _Search) -> str:
     """A group that lists the client: its id once it is on the server, "" before.
 
     It counts before it is Ready, since a group is Ready only when the clients that it lists are.
     """
     namespace, _, plain = name.partition("/")
-    group = world.cache.get(USER_GROUP.resource, Key(namespace, plain))
-    if group is None or _elsewhere(group, seen.instance) is not None:
+    group = ctx.cache.get(USER_GROUP.resource, Key(namespace, plain))
+    if group is None or _elsewhere(group, state.instance) is not None:
         return ""
     id = (group.get("status") or {}).get("groupID") or ""
     return id if id and await search.has(id) else ""
@@ -198,20 +198,20 @@ def _elsewhere(obj: JsonObject, instance: Facts | None) -> str | None:
 # --- APIs
 
 
-def apis_of(world: World, seen: Seen) -> tuple[Apis, Mapping[Key, str]]:
+def apis_of(ctx: ReconcileContext, state: ClientState) -> tuple[Apis, Mapping[Key, str]]:
     """Every entry of `apiAccess`, and the audience of each API that can be read."""
-    client = seen.client
+    client = state.client
     needs: list[ApiNeed] = []
     faults: list[Fault] = []
     audiences: dict[Key, str] = {}
     barred: set[str] = set()
     for entry in client.spec.api_access or ():
         key = Key(entry.api_ref.namespace or client.metadata.namespace, entry.api_ref.name)
-        api = world.cache.get(API.resource, key)
-        found = _need(key, api, entry, seen.instance)
-        if api is not None and not admits(api, seen.key.namespace):
+        api = ctx.cache.get(API.resource, key)
+        found = _need(key, api, entry, state.instance)
+        if api is not None and not admits(api, state.key.namespace):
             barred.add((api.get("status") or {}).get("apiID") or "")
-            why = f"PocketIDAPI {key} admits no clients of namespace {seen.key.namespace}: spec.allowedNamespaces there says which"
+            why = f"PocketIDAPI {key} admits no clients of namespace {state.key.namespace}: spec.allowedNamespaces there says which"
             found = Fault("APIAccessReconcileError", why)
         if isinstance(found, Fault):
             faults.append(found)
@@ -231,8 +231,8 @@ def _need(key: Key, api: JsonObject | None, entry: ApiAccess, instance: Facts | 
     if not status.get("apiID") or not conditions.is_ready(api):
         return Fault("APIAccessReconcileError", f"PocketIDAPI {key} is not ready")
     ids = {item["key"]: item["id"] for item in status.get("permissions") or ()}
-    wanted = (*(entry.delegated_permissions or ()), *(entry.client_permissions or ()))
-    if missing := sorted({name for name in wanted if name not in ids}):
+    desired = (*(entry.delegated_permissions or ()), *(entry.client_permissions or ()))
+    if missing := sorted({name for name in desired if name not in ids}):
         return Fault("APIAccessReconcileError", f"PocketIDAPI {key} has no permission {', '.join(missing)}")
     delegated, own = (
         frozenset(ids[name] for name in names or ())

@@ -13,9 +13,9 @@ from typing import Final, Literal, TypeAlias
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
-from moorage.pocketid.rest_types import Access
+from moorage.pocketid.rest.models import Access
 
-from .secrets import Delete, Discard, Mint, Push
+from .credentials.secrets import Delete, Discard, Mint, Push
 
 Side = Literal["light", "dark"]
 

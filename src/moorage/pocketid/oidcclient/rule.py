@@ -9,34 +9,34 @@ from collections.abc import Callable, Sequence
 from typing import Final, TypeAlias, cast
 
 from moorage.core.outcome import Failed, Outcome, Waiting
-from moorage.runtime.room import Released
+from moorage.runtime.spec import Finalized
 
 from .lookups import Unknown
 from .plans import Part, Plan
-from .seen import Seen
-from .seen_parts import Fault
+from .state import ClientState
+from .state_parts import Fault
 
-Answer: TypeAlias = Plan | Outcome | Released | None
+Answer: TypeAlias = Plan | Outcome | Finalized | None
 """The next plan, what a part came to, or None for "go on"."""
-Rule: TypeAlias = Callable[[Seen], Answer]
+Rule: TypeAlias = Callable[[ClientState], Answer]
 
 BLOCKED_POLL: Final = 5.0
 """Seconds until another look at what only another resource can release."""
 
 
-def first_answer(rules: Sequence[Rule], seen: Seen) -> Answer:
+def first_answer(rules: Sequence[Rule], state: ClientState) -> Answer:
     """What the first rule says that says anything. A snapshot is asked once: what is decided is reported."""
-    known = seen.answers
+    known = state.answers
     key = tuple(rules)
     if key in known:
         return cast(Answer, known[key])
-    answer = known[key] = _asked(key, seen)
+    answer = known[key] = _asked(key, state)
     return answer
 
 
-def _asked(rules: Sequence[Rule], seen: Seen) -> Answer:
+def _asked(rules: Sequence[Rule], state: ClientState) -> Answer:
     for rule in rules:
-        if (answer := rule(seen)) is not None:
+        if (answer := rule(state)) is not None:
             return answer
     return None
 
@@ -44,8 +44,8 @@ def _asked(rules: Sequence[Rule], seen: Seen) -> Answer:
 def worked(part: Part) -> Rule:
     """The rule that a failed write ends its part for this pass."""
 
-    def last_write_worked(seen: Seen) -> Answer:
-        failure = seen.failures.get(part) if seen.failures else None
+    def last_write_worked(state: ClientState) -> Answer:
+        failure = state.failures.get(part) if state.failures else None
         if failure is None:
             return None
         if failure.after is None:
@@ -62,6 +62,6 @@ def not_known(reason: str, look: object) -> Failed | Waiting | None:
     return Failed(reason, look.message) if look.after is None else Waiting(reason, look.message, after=look.after)
 
 
-def told(fault: Fault, seen: Seen) -> Failed | Waiting:
+def told(fault: Fault, state: ClientState) -> Failed | Waiting:
     """A declaration that cannot be used now: nothing wakes us for sure, so it is looked at again at the resync."""
-    return not_known(fault.reason, fault.look) or Waiting(fault.reason, fault.message, after=seen.settings.resync)
+    return not_known(fault.reason, fault.look) or Waiting(fault.reason, fault.message, after=state.settings.resync)

@@ -10,10 +10,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-from moorage.calling import wire
+from moorage.core import json as wire
 from moorage.core.meta import JsonObject
-
-from .types import Spec
+from moorage.pocketid.types.oidcclient import Spec
 
 LIMIT: Final = 64 << 10
 """Bytes of JSON: some six hundred URLs of a hundred characters; real clients have a few dozen."""

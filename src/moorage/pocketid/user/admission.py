@@ -13,9 +13,9 @@ from typing import Final
 
 from moorage.core import names
 from moorage.core.meta import JsonObject
-from moorage.pocketid.judgement import Check, Finding, admission, asked_by, beside, claims, one_line, selector
-from moorage.pocketid.references import ALLOW_WEAKER
-from moorage.pocketid.user.types import DATA_SUFFIX, DELETE, KIND, PocketIDUser
+from moorage.pocketid.types.references import ALLOW_WEAKER
+from moorage.pocketid.types.user import DATA_SUFFIX, DELETE, KIND, PocketIDUser
+from moorage.pocketid.validation import Check, Finding, admission, asked_by, beside, claims, one_line, selector
 from moorage.schema.fielderror import duplicate, invalid
 from moorage.schema.review import Review
 

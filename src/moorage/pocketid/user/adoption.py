@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from moorage.pocketid.references import ALLOW_WEAKER
+from moorage.pocketid.types.references import ALLOW_WEAKER
 
-from .powers import is_made_here
-from .seen import Seen
+from .authorization import is_made_here
+from .state import UserState
 
 
-def weakened_settings(seen: Seen) -> list[str]:
+def weakened_settings(state: UserState) -> list[str]:
     """List the fields that block adoption, each with the value that keeps the server's setting."""
-    user, resource = seen.found, seen.resource
+    user, resource = state.found, state.resource
     # pocket-id-operator records the user ID but not the instance.
-    first_adoption = seen.had is None or resource.status.instance is None
-    if user is None or not first_adoption or seen.born or is_made_here(seen):
+    first_adoption = state.had is None or resource.status.instance is None
+    if user is None or not first_adoption or state.born or is_made_here(state):
         return []
     if (resource.metadata.annotations or {}).get(ALLOW_WEAKER) == "true":
         return []

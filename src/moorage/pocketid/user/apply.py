@@ -14,17 +14,18 @@ from moorage.core.meta import Key
 from moorage.kube.errors import ApiError, BadRequest, ConnectionFailed, Forbidden, Invalid, TooLarge
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
-from moorage.pocketid.reach import lists_of
-from moorage.pocketid.rest import AlreadyExists, NotFound, PocketID, ServerFailed, User
-from moorage.pocketid.sibling import REFUSED_POLL, Trouble
-from moorage.pocketid.sibling_apply import created, deleted, perform, updated
-from moorage.runtime.room import Event
-from moorage.runtime.world import World
+from moorage.pocketid.lifecycle.apply import created, deleted, perform, updated
+from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.lifecycle.state import REFUSED_POLL, Trouble
+from moorage.pocketid.rest.client import AlreadyExists, NotFound, PocketID, ServerFailed, User
+from moorage.pocketid.types.user import ApiKey
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import Event
 
+from .authorization import is_made_here
 from .keys import Held, Shelf, described, encoded, end_of, manifest, place, shelf_of
 from .observe import NOUN
-from .powers import is_made_here
-from .seen import (
+from .state import (
     Create,
     Delete,
     DropKey,
@@ -32,117 +33,120 @@ from .seen import (
     MakeKey,
     MakeLink,
     Plan,
-    Seen,
     SetClaims,
     Update,
+    UserState,
     WriteData,
     WriteKeys,
 )
-from .types import ApiKey
 
 
-async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
+async def apply(ctx: ReconcileContext, state: UserState, plan: Plan) -> UserState:
     """Perform one plan; a refusal becomes a trouble of it."""
-    return await perform(world, NOUN, seen, plan, _act)
+    return await perform(ctx, NOUN, state, plan, _act)
 
 
-async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
+async def _act(ctx: ReconcileContext, state: UserState, plan: Plan) -> UserState:
     match plan:
         case WriteData():
-            return replace(seen, data=await world.ensure(SECRETS, seen.wanted_data()))
+            return replace(state, data=await ctx.ensure(SECRETS, state.wanted_data()))
         case WriteKeys():
-            return await _try_to_write_keys(world, seen, plan)
-    client = seen.bond.client
+            return await _try_to_write_keys(ctx, state, plan)
+    client = state.bond.client
     assert client is not None, "decide plans nothing without a client"
-    users = lists_of(world, client.url).users
+    users = lists_of(ctx, client.url).users
     match plan:
         case Create():
-            return await created(world, NOUN, seen, partial(_create, seen, client, plan))
+            return await created(ctx, NOUN, state, partial(_create, state, client, plan))
         case Update(id, members):
-            assert seen.found is not None
-            body = seen.found.body(seen.managed)
-            if "email" in members and body["email"].lower() != (seen.found.email or "").lower():
+            assert state.found is not None
+            body = state.found.body(state.managed)
+            if "email" in members and body["email"].lower() != (state.found.email or "").lower():
                 # The server trusts the flag that an administrator sends, even when the address changes.
                 body["emailVerified"] = await client.verifies_all_emails()
             made = await client.update_user(id, body)
-            return updated(NOUN, seen, users, made, f"set {', '.join(members)} of user {made.username!r}")
+            return updated(NOUN, state, users, made, f"set {', '.join(members)} of user {made.username!r}")
         case SetClaims(id, claims):
             answered = await client.update_user_custom_claims(id, claims)
-            assert seen.found is not None
+            assert state.found is not None
             return updated(
-                NOUN, seen, users, replace(seen.found, claims=answered), f"set claims of user {seen.found.username!r}"
+                NOUN,
+                state,
+                users,
+                replace(state.found, claims=answered),
+                f"set claims of user {state.found.username!r}",
             )
         case MakeLink(id, until):
-            link = await client.create_one_time_access_token(id, datetime.fromisoformat(until) - seen.now)
-            return replace(seen, link=link)
+            link = await client.create_one_time_access_token(id, datetime.fromisoformat(until) - state.now)
+            return replace(state, link=link)
         case MakeKey():
-            return await _make_key(seen, client, plan)
+            return await _make_key(state, client, plan)
         case FindKeys():
-            return await _find_keys(seen, client, plan)
+            return await _find_keys(state, client, plan)
         case DropKey(user, id):
-            return await _drop_key(seen, client, user, id)
+            return await _drop_key(state, client, user, id)
         case Delete(id):
-            return await deleted(world, NOUN, seen, id, client.delete_user)
+            return await deleted(ctx, NOUN, state, id, client.delete_user)
     raise AssertionError(f"no such plan: {plan!r}")
 
 
-def _declared(seen: Seen, name: str) -> ApiKey:
-    return next(key for key in seen.resource.spec.api_keys or () if key.name == name)
+def _declared(state: UserState, name: str) -> ApiKey:
+    return next(key for key in state.resource.spec.api_keys or () if key.name == name)
 
 
-async def _create(seen: Seen, client: PocketID, plan: Create) -> tuple[User, bool]:
+async def _create(state: UserState, client: PocketID, plan: Create) -> tuple[User, bool]:
     """A taken name or address is somebody's, who may be adopted; a taken id is our own from a pass whose answer was lost."""
     try:
-        return await client.create_user(seen.fresh_body), True
+        return await client.create_user(state.fresh_body), True
     except (AlreadyExists, ServerFailed):
-        there = await _there(seen, client, plan)
+        there = await _there(state, client, plan)
         if there is None:
             raise
-        return there, is_made_here(seen.with_found(there))
+        return there, is_made_here(state.with_found(there))
 
 
-async def _there(seen: Seen, client: PocketID, plan: Create) -> User | None:
+async def _there(state: UserState, client: PocketID, plan: Create) -> User | None:
     try:
         return await client.get_user(plan.id)
     except NotFound:
-        if seen.resource.spec.user_id is not None:
+        if state.resource.spec.user_id is not None:
             return None
-    named = await client.find_user_named(seen.managed["username"])
-    if named is not None or seen.values is None or seen.values.email is None:
+    named = await client.find_user_named(state.managed["username"])
+    if named is not None or state.values is None or state.values.email is None:
         return named
-    email = seen.values.email.casefold()
+    email = state.values.email.casefold()
     return next((user for user in await client.list_users() if (user.email or "").casefold() == email), None)
 
 
-async def _make_key(seen: Seen, client: PocketID, plan: MakeKey) -> Seen:
-    key, mark = _declared(seen, plan.name), seen.resource.status.pending_api_key_mark
+async def _make_key(state: UserState, client: PocketID, plan: MakeKey) -> UserState:
+    key, mark = _declared(state, plan.name), state.resource.status.pending_api_key_mark
     assert mark, "decide has it written down first"
-    made = await client.create_api_key_for_user(plan.id, key.name, end_of(key, seen.now), described(key, mark))
-    _counted(seen, "created")
-    return replace(seen, made={**seen.made, key.name: made}, key_ids=seen.key_ids | {made.key.id})
+    made = await client.create_api_key_for_user(plan.id, key.name, end_of(key, state.now), described(key, mark))
+    _counted(state, "created")
+    return replace(state, made={**state.made, key.name: made}, key_ids=state.key_ids | {made.key.id})
 
 
-async def _find_keys(seen: Seen, client: PocketID, plan: FindKeys) -> Seen:
+async def _find_keys(state: UserState, client: PocketID, plan: FindKeys) -> UserState:
     try:
         keys = await client.list_api_keys(plan.user)
     except NotFound:
         keys = ()
     marked = {key.id for key in keys if key.description.endswith(plan.mark)}
-    return replace(seen, key_ids=seen.key_ids | marked, sought=None)
+    return replace(state, key_ids=state.key_ids | marked, sought=None)
 
 
-async def _drop_key(seen: Seen, client: PocketID, user: str, id: str) -> Seen:
-    done = replace(seen, dropped=seen.dropped | {id})
+async def _drop_key(state: UserState, client: PocketID, user: str, id: str) -> UserState:
+    done = replace(state, dropped=state.dropped | {id})
     try:
         await client.delete_api_key(user, id)
     except NotFound:
         return done
-    _counted(seen, "deleted")
-    return replace(done, happened=(*seen.happened, Event("Normal", "APIKeyDeleted", f"deleted API key (id {id})")))
+    _counted(state, "deleted")
+    return replace(done, happened=(*state.happened, Event("Normal", "APIKeyDeleted", f"deleted API key (id {id})")))
 
 
-def _counted(seen: Seen, operation: Literal["created", "deleted"]) -> None:
-    instance = seen.bond.instance
+def _counted(state: UserState, operation: Literal["created", "deleted"]) -> None:
+    instance = state.bond.instance
     if instance is not None:
         metrics.key_operated(instance.namespace, instance.name, operation)
 
@@ -150,59 +154,59 @@ def _counted(seen: Seen, operation: Literal["created", "deleted"]) -> None:
 # --- Secrets with keys
 
 
-async def _try_to_write_keys(world: World, seen: Seen, plan: WriteKeys) -> Seen:
+async def _try_to_write_keys(ctx: ReconcileContext, state: UserState, plan: WriteKeys) -> UserState:
     """A token that was refused is given up; without an answer it may be stored. What the API server says may quote it, and is not repeated."""
     try:
-        return await _write_keys(world, seen, plan)
+        return await _write_keys(ctx, state, plan)
     except (BadRequest, Forbidden, Invalid, TooLarge) as error:
         why = f"Secret {plan.secret} cannot be written ({error.status} {error.reason}): delete it if it is immutable, else see to quota and admission policies"
-        return replace(seen, made={}, failed=(*seen.failed, (plan, Trouble(why, after=REFUSED_POLL))))
+        return replace(state, made={}, failed=(*state.failed, (plan, Trouble(why, after=REFUSED_POLL))))
     except (ApiError, ConnectionFailed) as error:
         why = f"the write of Secret {plan.secret} failed ({type(error).__name__}); it is tried again"
-        return replace(seen, failed=(*seen.failed, (plan, Trouble(why, stops=True))))
+        return replace(state, failed=(*state.failed, (plan, Trouble(why, stops=True))))
 
 
-async def _write_keys(world: World, seen: Seen, plan: WriteKeys) -> Seen:
+async def _write_keys(ctx: ReconcileContext, state: UserState, plan: WriteKeys) -> UserState:
     """The Secret with the keys that are declared for it and held, those made in this pass included; none left: no Secret."""
-    before = seen.shelves[plan.secret]
+    before = state.shelves[plan.secret]
     shelf = before if plan.names else Shelf(plan.secret)
-    if seen.found is not None:
-        shelf = replace(shelf if shelf.user == seen.found.id else Shelf(plan.secret), user=seen.found.id)
-    shelf = _stocked(seen, shelf)
+    if state.found is not None:
+        shelf = replace(shelf if shelf.user == state.found.id else Shelf(plan.secret), user=state.found.id)
+    shelf = _stocked(state, shelf)
     if shelf.held:
-        live = await world.ensure(SECRETS, manifest(seen.resource, shelf))
-        shelves = {**seen.shelves, plan.secret: shelf_of(live, foreign=False)}
+        live = await ctx.ensure(SECRETS, manifest(state.resource, shelf))
+        shelves = {**state.shelves, plan.secret: shelf_of(live, foreign=False)}
     else:
-        live_secret = world.cache.get(SECRETS, Key(seen.resource.key.namespace, plan.secret))
+        live_secret = ctx.cache.get(SECRETS, Key(state.resource.key.namespace, plan.secret))
         if live_secret is not None:
-            await world.delete(SECRETS, live_secret)
-        shelves = {**seen.shelves, plan.secret: Shelf(plan.secret)}
-    seen = replace(seen, key_ids=seen.key_ids | {item.id for item in shelf.held})
+            await ctx.delete(SECRETS, live_secret)
+        shelves = {**state.shelves, plan.secret: Shelf(plan.secret)}
+    state = replace(state, key_ids=state.key_ids | {item.id for item in shelf.held})
     kept = {item.name for item in shelf.held}
-    return replace(seen, shelves=shelves, made={name: key for name, key in seen.made.items() if name not in kept})
+    return replace(state, shelves=shelves, made={name: key for name, key in state.made.items() if name not in kept})
 
 
-def _stocked(seen: Seen, shelf: Shelf) -> Shelf:
+def _stocked(state: UserState, shelf: Shelf) -> Shelf:
     held: list[Held] = []
     data = dict(shelf.data)
-    for key in seen.resource.spec.api_keys or ():
-        secret, entry = place(seen.resource, key)
+    for key in state.resource.spec.api_keys or ():
+        secret, entry = place(state.resource, key)
         before = next((item for item in shelf.held if (item.name, item.entry) == (key.name, entry)), None)
         if secret != shelf.secret:
             continue
-        former = tuple(id for id in (before.former if before else ()) if id not in seen.dropped)
-        if key.name in seen.made:
-            made = seen.made[key.name]
+        former = tuple(id for id in (before.former if before else ()) if id not in state.dropped)
+        if key.name in state.made:
+            made = state.made[key.name]
             data |= encoded([(entry, made.token.reveal())])
             replaced = (before.id,) if before else ()
-            ends = (made.key.expires_at or end_of(key, seen.now)).isoformat()
+            ends = (made.key.expires_at or end_of(key, state.now)).isoformat()
             held.append(
                 Held(
                     key.name,
                     made.key.id,
                     entry,
                     ends,
-                    seen.now.isoformat(timespec="seconds"),
+                    state.now.isoformat(timespec="seconds"),
                     key.expires_at or "",
                     former + replaced,
                 )

@@ -10,9 +10,8 @@ from datetime import timedelta
 from typing import Final
 
 from moorage.core.outcome import Done, Outcome, Stalled, Waiting
-from moorage.pocketid.references import ALLOW_WEAKER
-from moorage.pocketid.rest_types import STATIC_KEY_OWNER, nfc
-from moorage.pocketid.sibling import (
+from moorage.pocketid.lifecycle.deletion import instance_leaves_it, nothing_is_left_there, what_was_begun_is_known
+from moorage.pocketid.lifecycle.state import (
     REFUSED_POLL,
     Answer,
     Record,
@@ -26,14 +25,13 @@ from moorage.pocketid.sibling import (
     nobody_else_has_it,
     server_can_be_asked,
 )
-from moorage.pocketid.sibling_deletion import (
-    instance_leaves_it,
-    nothing_is_left_there,
-    what_was_begun_is_known,
-)
-from moorage.runtime.room import Event, Released
+from moorage.pocketid.rest.models import STATIC_KEY_OWNER, nfc
+from moorage.pocketid.types.references import ALLOW_WEAKER
+from moorage.pocketid.types.user import DELETE
+from moorage.runtime.spec import Event, Finalized
 
 from .adoption import weakened_settings
+from .authorization import overreach
 from .decide_keys import (
     inherited_keys_are_recorded,
     keys_are_made,
@@ -45,127 +43,125 @@ from .decide_keys import (
     stray_keys_go,
 )
 from .keys import encoded
-from .powers import overreach
-from .seen import Create, Delete, MakeLink, Plan, Seen, SetClaims, Update, WriteData
-from .types import DELETE
+from .state import Create, Delete, MakeLink, Plan, SetClaims, Update, UserState, WriteData
 
 LINK_LIFE: Final = timedelta(minutes=60)
 
 
-def decide(seen: Seen) -> Plan | Outcome | Released:
+def decide(state: UserState) -> Plan | Outcome | Finalized:
     """The next plan, or what the pass came to."""
-    rules = DELETION if seen.resource.metadata.deletion_timestamp else RULES
-    answer: Plan | Outcome | Released = first_answer(rules, seen)
-    if isinstance(answer, Done) and seen.link_until is not None:
-        return Done(after=min(seen.resync, (seen.link_until - seen.now).total_seconds() + 1))
+    rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
+    answer: Plan | Outcome | Finalized = first_answer(rules, state)
+    if isinstance(answer, Done) and state.link_until is not None:
+        return Done(after=min(state.resync, (state.link_until - state.now).total_seconds() + 1))
     return answer
 
 
-def values_are_there(seen: Seen) -> Answer:
+def values_are_there(state: UserState) -> Answer:
     """A watch on Secrets wakes us when they are."""
-    return None if seen.values else Waiting("ValueNotFound", seen.fault, after=seen.resync)
+    return None if state.values else Waiting("ValueNotFound", state.fault, after=state.resync)
 
 
-def it_is_a_person(seen: Seen) -> Answer:
+def it_is_a_person(state: UserState) -> Answer:
     """The owner of the server's static key is the operator itself."""
-    if STATIC_KEY_OWNER not in (seen.resource.spec.user_id, seen.found.id if seen.found else None):
+    if STATIC_KEY_OWNER not in (state.resource.spec.user_id, state.found.id if state.found else None):
         return None
     return Stalled("ReconcileError", f"user {STATIC_KEY_OWNER} owns the API key of the operator; declare another one")
 
 
-def powers_are_given(seen: Seen) -> Answer:
+def powers_are_given(state: UserState) -> Answer:
     """What would make a tenant of the cluster an administrator of the server is asked of the instance."""
-    why = overreach(seen)
+    why = overreach(state)
     return Stalled("NotPermitted", why) if why else None
 
 
-def secrets_are_ours(seen: Seen) -> Answer:
+def secrets_are_ours(state: UserState) -> Answer:
     """A Secret that is there and is not ours is never written over."""
-    if not seen.foreign:
+    if not state.foreign:
         return None
-    names = ", ".join(seen.foreign)
+    names = ", ".join(state.foreign)
     return Waiting(
         "ForeignSecret", f"Secret {names} exists and is not of this resource; delete or rename it", after=REFUSED_POLL
     )
 
 
-def adoption_weakens_nothing(seen: Seen) -> Answer:
+def adoption_weakens_nothing(state: UserState) -> Answer:
     """Leave an existing user untouched until the spec covers their disabled state and claims."""
-    settings = weakened_settings(seen)
+    settings = weakened_settings(state)
     if not settings:
         return None
     message = (
         f"adoption would reset the existing user. To keep their settings, declare {'; '.join(settings)}."
         f' To accept the change, set annotation {ALLOW_WEAKER}: "true"'
     )
-    return Waiting("AdoptionBlocked", message, after=seen.resync)
+    return Waiting("AdoptionBlocked", message, after=state.resync)
 
 
-def link_is_announced(seen: Seen) -> Answer:
+def link_is_announced(state: UserState) -> Answer:
     """Written down before the user is made: after a crash it is known that the link is still owed."""
-    if seen.found is not None or seen.link_until is not None:
+    if state.found is not None or state.link_until is not None:
         return None
-    end = (seen.now + LINK_LIFE).strftime("%Y-%m-%dT%H:%M:%SZ")
+    end = (state.now + LINK_LIFE).strftime("%Y-%m-%dT%H:%M:%SZ")
     return Record((("oneTimeLoginExpiresAt", end),), "a login link is owed to the user that is made next")
 
 
-def user_exists(seen: Seen) -> Answer:
+def user_exists(state: UserState) -> Answer:
     """Created when nobody has the name or address; who has, is adopted."""
-    return Create(seen.wanted_id) if seen.found is None else None
+    return Create(state.wanted_id) if state.found is None else None
 
 
-def settings_are_current(seen: Seen) -> Answer:
+def settings_are_current(state: UserState) -> Answer:
     """What is declared; everything else stays as people set it."""
-    user = seen.found
+    user = state.found
     if user is None or user.ldap_id:
         return None
-    wrong = drifted(seen)
+    wrong = drifted(state)
     return Update(user.id, wrong) if wrong else None
 
 
-def drifted(seen: Seen) -> tuple[str, ...]:
+def drifted(state: UserState) -> tuple[str, ...]:
     """Declared members that the server holds otherwise."""
-    raw = seen.found.raw if seen.found else {}
+    raw = state.found.raw if state.found else {}
 
     def differs(name: str) -> bool:
         held = raw.get(name)
-        return bool((nfc(held) if isinstance(held, str) else held) != seen.managed[name])
+        return bool((nfc(held) if isinstance(held, str) else held) != state.managed[name])
 
-    return tuple(name for name in seen.managed if differs(name))
+    return tuple(name for name in state.managed if differs(name))
 
 
-def claims_are_exact(seen: Seen) -> Answer:
+def claims_are_exact(state: UserState) -> Answer:
     """Exactly the declared claims; their order means nothing."""
-    user = seen.found
-    if user is None or tuple(sorted(user.claims, key=lambda item: item.key)) == seen.claims:
+    user = state.found
+    if user is None or tuple(sorted(user.claims, key=lambda item: item.key)) == state.claims:
         return None
-    return SetClaims(user.id, seen.claims)
+    return SetClaims(user.id, state.claims)
 
 
-def link_is_made(seen: Seen) -> Answer:
+def link_is_made(state: UserState) -> Answer:
     """Once, for a user that we made, while there is time to use it."""
-    user, end = seen.found, seen.link_until
-    if user is None or end is None or seen.link is not None or user.id != seen.wanted_id or user.disabled:
+    user, end = state.found, state.link_until
+    if user is None or end is None or state.link is not None or user.id != state.wanted_id or user.disabled:
         return None
     until = end.strftime("%Y-%m-%dT%H:%M:%SZ")
-    if seen.stored_link in encoded([("x", until)]).values() or end - seen.now < timedelta(minutes=1):
+    if state.stored_link in encoded([("x", until)]).values() or end - state.now < timedelta(minutes=1):
         return None
     return MakeLink(user.id, until)
 
 
-def data_is_written(seen: Seen) -> Answer:
+def data_is_written(state: UserState) -> Answer:
     """What the user is, and the link as long as it is good."""
-    if seen.found is None or ((seen.data or {}).get("data") or {}) == seen.wanted_data()["data"]:
+    if state.found is None or ((state.data or {}).get("data") or {}) == state.wanted_data()["data"]:
         return None
-    return WriteData(seen.link is not None)
+    return WriteData(state.link is not None)
 
 
-def directory_agrees(seen: Seen) -> Answer:
+def directory_agrees(state: UserState) -> Answer:
     """A user of the directory takes claims only."""
-    wrong = drifted(seen) if seen.found is not None and seen.found.ldap_id else ()
-    if not wrong or seen.found is None:
+    wrong = drifted(state) if state.found is not None and state.found.ldap_id else ()
+    if not wrong or state.found is None:
         return None
-    message = f"the directory (LDAP) manages user {seen.found.username!r}: {', '.join(wrong)} differ; change them there, and here to match"
+    message = f"the directory (LDAP) manages user {state.found.username!r}: {', '.join(wrong)} differ; change them there, and here to match"
     return Waiting("ManagedByDirectory", message, after=REFUSED_POLL)
 
 
@@ -182,22 +178,22 @@ RULES: Final[tuple[Rule, ...]] = (
 # --- deletion
 
 
-def user_stays(seen: Seen) -> Answer:
+def user_stays(state: UserState) -> Answer:
     """By default; keys that stay with the user are told."""
-    if not seen.retains:
+    if not state.retains:
         return None
-    told = [Event("Normal", "Retained", f"user {seen.known} stays in Pocket-ID; annotation {DELETE} would delete it")]
-    if seen.key_trouble:
-        which = ", ".join(sorted(seen.live_keys)) or seen.sought
+    told = [Event("Normal", "Retained", f"user {state.known} stays in Pocket-ID; annotation {DELETE} would delete it")]
+    if state.key_trouble:
+        which = ", ".join(sorted(state.live_keys)) or state.sought
         told.append(
-            Event("Warning", "LeftBehind", f"API keys {which} stay, delete them by hand: {seen.key_trouble.message}")
+            Event("Warning", "LeftBehind", f"API keys {which} stay, delete them by hand: {state.key_trouble.message}")
         )
-    return Released((*seen.happened, *told))
+    return Finalized((*state.happened, *told))
 
 
-def delete(seen: Seen) -> Answer:
+def delete(state: UserState) -> Answer:
     """Its keys go with it."""
-    return Delete(seen.known) if seen.known else None
+    return Delete(state.known) if state.known else None
 
 
 DELETION: Final[tuple[Rule, ...]] = (

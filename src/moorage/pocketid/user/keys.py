@@ -14,9 +14,8 @@ from datetime import datetime, timedelta
 from typing import Any, Final
 
 from moorage.core.meta import JsonObject, controlled_by, owner_reference, ref_of
-from moorage.pocketid.references import GROUP, MANAGED_BY, OPERATOR
-
-from .types import ApiKey, PocketIDUser
+from moorage.pocketid.types.references import GROUP, MANAGED_BY, OPERATOR
+from moorage.pocketid.types.user import ApiKey, PocketIDUser
 
 RECORD: Final = f"{GROUP}/api-keys"
 """Annotation of a Secret with API keys: JSON with the user's id and, by name, each key's id, end, and entry in the data."""

@@ -15,10 +15,8 @@ from moorage.core.outcome import Outcome
 from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
-from moorage.pocketid.reach import data_text, keeper_of, lists_of
-from moorage.pocketid.rest import STATIC_KEY_OWNER, PocketID, PocketIDError, User
-from moorage.pocketid.settings import settings
-from moorage.pocketid.sibling_observe import (
+from moorage.pocketid.lifecycle.client_factory import data_text, keeper_of, lists_of
+from moorage.pocketid.lifecycle.observe import (
     Noun,
     Search,
     bond_of,
@@ -29,14 +27,16 @@ from moorage.pocketid.sibling_observe import (
     trouble_of,
     unfinished,
 )
-from moorage.runtime.room import Released
-from moorage.runtime.world import World
+from moorage.pocketid.rest.client import STATIC_KEY_OWNER, PocketID, PocketIDError, User
+from moorage.pocketid.settings import settings
+from moorage.pocketid.types.user import DATA_SUFFIX, KIND, PocketIDUser, Value
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import Finalized
 
+from .authorization import is_made_here, overreach
 from .decide import decide
 from .keys import RECORD, Shelf, ids_of, place, shelf_of, supplies_tokens, with_inherited_keys
-from .powers import is_made_here, overreach
-from .seen import Seen, Values
-from .types import DATA_SUFFIX, KIND, PocketIDUser, Value
+from .state import UserState, Values
 
 KEYS_BY_USER: Final = "pocketid-key-secret-by-user"
 NOUN: Final = Noun(KIND, "user", "User", "userID", lambda lists: lists.users, "username")
@@ -49,96 +49,100 @@ def owner_of_keys(secret: JsonObject) -> Iterator[str]:
         yield from (item["uid"] for item in secret["metadata"].get("ownerReferences") or () if item.get("controller"))
 
 
-async def observe(world: World, key: Key) -> Seen | None:
+async def observe(ctx: ReconcileContext, key: Key) -> UserState | None:
     """The snapshot of one user, None when it is gone."""
-    obj = world.cache.get(KIND.resource, key)
+    obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         metrics.forget(KIND.kind, key)
         return None
-    seen = _in_the_cluster(world, obj)
-    if seen.sought or seen.stray_keys or seen.due_keys:
-        seen = _in_the_cluster(world, await _refreshed(world, seen))
-    client = seen.bond.client
-    if client is None or not seen.bond.ready:
-        return seen
-    if seen.resource.metadata.deletion_timestamp:
-        search = _search(world, client, lambda user: user.id == seen.wanted_id)
-        return await unfinished(world, seen, search, NOUN, is_made_here)
-    return seen if seen.values is None else await _asked(world, seen, client)
+    state = _in_the_cluster(ctx, obj)
+    if state.sought or state.stray_keys or state.due_keys:
+        state = _in_the_cluster(ctx, await _refreshed(ctx, state))
+    client = state.bond.client
+    if client is None or not state.bond.ready:
+        return state
+    if state.resource.metadata.deletion_timestamp:
+        search = _search(ctx, client, lambda user: user.id == state.wanted_id)
+        return await unfinished(ctx, state, search, NOUN, is_made_here)
+    return state if state.values is None else await _asked(ctx, state, client)
 
 
-def _in_the_cluster(world: World, obj: JsonObject) -> Seen:
+def _in_the_cluster(ctx: ReconcileContext, obj: JsonObject) -> UserState:
     user = KIND.parse(obj)
-    seen = Seen(user, bond_of(world, user), settings().resync, now=world.now(), sought=user.status.pending_api_key_mark)
-    return _with_secrets(world, remembered(seen, user.status.user_id, NOUN))
+    state = UserState(
+        user, bond_of(ctx, user), settings().resync, now=ctx.now(), sought=user.status.pending_api_key_mark
+    )
+    return _with_secrets(ctx, remembered(state, user.status.user_id, NOUN))
 
 
-async def _refreshed(world: World, seen: Seen) -> JsonObject:
+async def _refreshed(ctx: ReconcileContext, state: UserState) -> JsonObject:
     """The resource as it is now, its Secrets noted as they are now: no key is made or deleted on the word of a cache.
 
     Raises:
         Conflict, NotFound: the resource was made anew, or is gone.
     """
-    key = seen.resource.key
-    for name in seen.shelves:
-        await world.refresh(SECRETS, Key(key.namespace, name))
-    live = await world.client.get(KIND.resource, key)
-    if live["metadata"]["uid"] != seen.resource.metadata.uid:
+    key = state.resource.key
+    for name in state.shelves:
+        await ctx.refresh(SECRETS, Key(key.namespace, name))
+    live = await ctx.client.get(KIND.resource, key)
+    if live["metadata"]["uid"] != state.resource.metadata.uid:
         raise Conflict(409, "Conflict", f"{KIND.kind} {key} was made anew")
     return live
 
 
-def _search(world: World, client: PocketID, fits: Callable[[User], bool]) -> Search[User]:
-    return Search(lists_of(world, client.url).users, client.reader, client.list_users, client.get_user, fits)
+def _search(ctx: ReconcileContext, client: PocketID, fits: Callable[[User], bool]) -> Search[User]:
+    return Search(lists_of(ctx, client.url).users, client.reader, client.list_users, client.get_user, fits)
 
 
-async def _asked(world: World, seen: Seen, client: PocketID) -> Seen:
-    search = _search(world, client, lambda user: _fits(seen, user))
-    seen = await find(world, seen, search)
-    if seen.found is None and seen.look is None:
-        seen = await _by_address(world, seen, search)
-    if not overreach(seen):
-        seen = recognised(world, seen, NOUN)
-    if isinstance(decide(seen), Outcome | Released):
-        return seen
-    return await look_again(seen, search)
+async def _asked(ctx: ReconcileContext, state: UserState, client: PocketID) -> UserState:
+    search = _search(ctx, client, lambda user: _fits(state, user))
+    state = await find(ctx, state, search)
+    if state.found is None and state.look is None:
+        state = await _by_address(ctx, state, search)
+    if not overreach(state):
+        state = recognised(ctx, state, NOUN)
+    if isinstance(decide(state), Outcome | Finalized):
+        return state
+    return await look_again(state, search)
 
 
-def _fits(seen: Seen, user: User) -> bool:
+def _fits(state: UserState, user: User) -> bool:
     """A declared id says it all; else the name does, letter case aside."""
-    if seen.resource.spec.user_id is not None:
-        return user.id == seen.resource.spec.user_id
-    assert seen.values is not None
-    return user.id != STATIC_KEY_OWNER and user.username.casefold() == seen.values.username.casefold()
+    if state.resource.spec.user_id is not None:
+        return user.id == state.resource.spec.user_id
+    assert state.values is not None
+    return user.id != STATIC_KEY_OWNER and user.username.casefold() == state.values.username.casefold()
 
 
-async def _by_address(world: World, seen: Seen, search: Search[User]) -> Seen:
+async def _by_address(ctx: ReconcileContext, state: UserState, search: Search[User]) -> UserState:
     """The user with the declared address, when nobody has the name."""
-    email = seen.values.email if seen.values else None
-    if email is None or seen.resource.spec.user_id is not None:
-        return seen
+    email = state.values.email if state.values else None
+    if email is None or state.resource.spec.user_id is not None:
+        return state
     try:
-        users = await search.listing.get(search.reader, search.every, world.now(), seen.resync)
+        users = await search.listing.get(search.reader, search.every, ctx.now(), state.resync)
     except PocketIDError as error:
-        return replace(seen, look=trouble_of(error))
-    wanted = email.casefold()
-    return replace(seen, found=next((user for user in users.values() if (user.email or "").casefold() == wanted), None))
+        return replace(state, look=trouble_of(error))
+    desired = email.casefold()
+    return replace(
+        state, found=next((user for user in users.values() if (user.email or "").casefold() == desired), None)
+    )
 
 
 # --- Secrets
 
 
-def _with_secrets(world: World, seen: Seen) -> Seen:
-    user = seen.resource
-    values = _values(world, user)
-    seen = replace(seen, values=values) if isinstance(values, Values) else replace(seen, fault=values)
-    data = world.cache.get(SECRETS, Key(user.key.namespace, f"{user.metadata.name}{DATA_SUFFIX}"))
-    shelves = {item["metadata"]["name"]: shelf_of(item, foreign=False) for item in _held(world, user)}
+def _with_secrets(ctx: ReconcileContext, state: UserState) -> UserState:
+    user = state.resource
+    values = _values(ctx, user)
+    state = replace(state, values=values) if isinstance(values, Values) else replace(state, fault=values)
+    data = ctx.cache.get(SECRETS, Key(user.key.namespace, f"{user.metadata.name}{DATA_SUFFIX}"))
+    shelves = {item["metadata"]["name"]: shelf_of(item, foreign=False) for item in _held(ctx, user)}
     supplied = set()
     for key in user.spec.api_keys or ():
         name = place(user, key)[0]
         if name not in shelves:
-            live = world.cache.get(SECRETS, Key(user.key.namespace, name))
+            live = ctx.cache.get(SECRETS, Key(user.key.namespace, name))
             if live is None:
                 shelves[name] = Shelf(name)
             elif supplies_tokens(user, live):
@@ -152,7 +156,7 @@ def _with_secrets(world: World, seen: Seen) -> Seen:
     if data is not None and not controlled_by(data, user.metadata.uid):
         foreign.append(data["metadata"]["name"])
     return replace(
-        seen,
+        state,
         data=data,
         shelves=shelves,
         foreign=tuple(foreign),
@@ -161,19 +165,19 @@ def _with_secrets(world: World, seen: Seen) -> Seen:
     )
 
 
-def _held(world: World, user: PocketIDUser) -> list[JsonObject]:
-    found = world.cache.list(SECRETS, user.metadata.namespace, index=KEYS_BY_USER, value=user.metadata.uid)
+def _held(ctx: ReconcileContext, user: PocketIDUser) -> list[JsonObject]:
+    found = ctx.cache.list(SECRETS, user.metadata.namespace, index=KEYS_BY_USER, value=user.metadata.uid)
     return [item for item in found if not is_terminating(item)]
 
 
-def _values(world: World, user: PocketIDUser) -> Values | str:
+def _values(ctx: ReconcileContext, user: PocketIDUser) -> Values | str:
     """What is declared of the person, or which Secret is missing."""
     spec, info = user.spec, None
     if spec.user_info_secret_ref is not None:
-        info = world.cache.get(SECRETS, Key(user.key.namespace, spec.user_info_secret_ref.name))
+        info = ctx.cache.get(SECRETS, Key(user.key.namespace, spec.user_info_secret_ref.name))
         if info is None:
             return f"spec.userInfoSecretRef: Secret {spec.user_info_secret_ref.name} does not exist"
-        if why := keeper_of(world, info):
+        if why := keeper_of(ctx, info):
             return f"spec.userInfoSecretRef: {why}"
     found: dict[str, str | None] = {}
     given = (spec.username, spec.first_name, spec.last_name, spec.email, spec.display_name)
@@ -181,20 +185,20 @@ def _values(world: World, user: PocketIDUser) -> Values | str:
         if value is None:
             found[name] = (data_text(info, name) or None) if info is not None else None
             continue
-        found[name], why = _value(world, user, value)
+        found[name], why = _value(ctx, user, value)
         if why:
             return f"spec.{name}: {why}"
     username, first, last, email, display = (found[name] for name in _WIRE)
     return Values(username or user.metadata.name, first, last, email, display)
 
 
-def _value(world: World, user: PocketIDUser, value: Value) -> tuple[str | None, str]:
+def _value(ctx: ReconcileContext, user: PocketIDUser, value: Value) -> tuple[str | None, str]:
     """The text, and why it cannot be had; neither, where it may be missing and is."""
     if value.value_from is None:
         return value.value, "" if value.value else "the value is missing or empty"
     ref = value.value_from.secret_key_ref
-    secret = world.cache.get(SECRETS, Key(user.key.namespace, ref.name))
-    if secret is not None and (why := keeper_of(world, secret)):
+    secret = ctx.cache.get(SECRETS, Key(user.key.namespace, ref.name))
+    if secret is not None and (why := keeper_of(ctx, secret)):
         return None, why
     text = data_text(secret, ref.key) if secret is not None else ""
     missing = f"key {ref.key} of Secret {ref.name} is missing, empty or no UTF-8 text"

@@ -9,13 +9,13 @@ from datetime import datetime
 from typing import Any, Final
 
 from moorage.core.outcome import Outcome
-from moorage.pocketid.references import READY
-from moorage.pocketid.sibling import SHARED_EVENTS, SHARED_REASONS, moment, said
-from moorage.runtime.room import Event, Report
+from moorage.pocketid.lifecycle.state import SHARED_EVENTS, SHARED_REASONS, moment, said
+from moorage.pocketid.types.references import READY
+from moorage.runtime.spec import Event, Report
 
+from .authorization import overreach
 from .keys import place
-from .powers import overreach
-from .seen import Seen
+from .state import UserState
 
 REASONS: Final = {
     READY: (*SHARED_REASONS, "ValueNotFound", "ForeignSecret", "ManagedByDirectory", "NotPermitted", "AdoptionBlocked")
@@ -28,24 +28,24 @@ EVENTS: Final = (
 """Every event reason, for the reference."""
 
 
-def report(seen: Seen, outcome: Outcome) -> Report:
+def report(state: UserState, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    done = said(seen, outcome, _status(seen))
-    if seen.had is None or not seen.had.disabled or not seen.stray_keys:
+    done = said(state, outcome, _status(state))
+    if state.had is None or not state.had.disabled or not state.stray_keys:
         return done
-    told = f"API keys {', '.join(sorted(seen.stray_keys))} of the disabled user open nothing; they can only be deleted, and will be, once it is enabled"
+    told = f"API keys {', '.join(sorted(state.stray_keys))} of the disabled user open nothing; they can only be deleted, and will be, once it is enabled"
     return Report(done.conditions, done.status, (*done.events, Event("Warning", "LeftBehind", told)))
 
 
-def _status(seen: Seen) -> dict[str, Any]:
+def _status(state: UserState) -> dict[str, Any]:
     """What it is; of one that may not be had, what is left of the keys that were made for it before."""
-    user, end = seen.had, seen.link_until
+    user, end = state.had, state.link_until
     if user is None:
         return {}
-    if overreach(seen):
-        return _key_status(seen)
+    if overreach(state):
+        return _key_status(state)
     claims = sorted(user.claims, key=lambda item: item.key)
-    owed = end is not None and user.id == seen.wanted_id
+    owed = end is not None and user.id == state.wanted_id
     return {
         "userID": user.id,
         "username": user.username,
@@ -55,24 +55,24 @@ def _status(seen: Seen) -> dict[str, Any]:
         "emailVerified": user.email_verified,
         "ldapID": user.ldap_id or None,
         "customClaims": [{"key": item.key, "value": item.value} for item in claims] or None,
-        "userInfoSecretName": seen.data["metadata"]["name"] if seen.data is not None and not seen.foreign else None,
+        "userInfoSecretName": state.data["metadata"]["name"] if state.data is not None and not state.foreign else None,
         "oneTimeLoginExpiresAt": moment(end) if owed else None,
-        **_key_status(seen),
+        **_key_status(state),
     }
 
 
-def _key_status(seen: Seen) -> dict[str, Any]:
+def _key_status(state: UserState) -> dict[str, Any]:
     """The mark goes with the very write that has the ids of all keys that bear it."""
-    status = {"apiKeys": _keys(seen) or None, "managedAPIKeyIDs": sorted(seen.live_keys) or None}
-    return status if seen.sought or seen.key_trouble else {**status, "pendingAPIKeyMark": None}
+    status = {"apiKeys": _keys(state) or None, "managedAPIKeyIDs": sorted(state.live_keys) or None}
+    return status if state.sought or state.key_trouble else {**status, "pendingAPIKeyMark": None}
 
 
-def _keys(seen: Seen) -> list[dict[str, Any]]:
+def _keys(state: UserState) -> list[dict[str, Any]]:
     found: list[dict[str, Any]] = []
-    for key in seen.resource.spec.api_keys or ():
-        secret, entry = place(seen.resource, key)
-        held = seen.shelves[secret].get(key.name)
-        if secret in seen.supplied:
+    for key in state.resource.spec.api_keys or ():
+        secret, entry = place(state.resource, key)
+        held = state.shelves[secret].get(key.name)
+        if secret in state.supplied:
             found.append({"name": key.name, "secretName": secret, "secretKey": entry})
         elif held is not None:
             times = {"createdAt": held.made, "expiresAt": held.ends}

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.pocketid.judgement import Check, Finding, admission, beside, claims, limit, one_line, selector
-from moorage.pocketid.usergroup.types import KIND, PocketIDUserGroup
+from moorage.pocketid.types.usergroup import KIND, PocketIDUserGroup
+from moorage.pocketid.validation import Check, Finding, admission, beside, claims, limit, one_line, selector
 from moorage.schema.fielderror import duplicate
 from moorage.schema.review import Review
 
@@ -39,11 +39,11 @@ def limits(group: PocketIDUserGroup) -> Iterator[str]:
 
 def siblings(group: PocketIDUserGroup, review: Review) -> Iterator[Finding]:
     """Two resources never claim one group; the later one is told."""
-    wanted = _name(review.object)
+    desired = _name(review.object)
     path = "spec.name" if group.spec.name else "metadata.name"
     for other in beside(review):
-        if _name(other) == wanted:
-            yield duplicate(path, wanted, f"is claimed by PocketIDUserGroup {other['metadata']['name']} already")
+        if _name(other) == desired:
+            yield duplicate(path, desired, f"is claimed by PocketIDUserGroup {other['metadata']['name']} already")
 
 
 def meets(obj: JsonObject) -> Iterator[str]:

@@ -8,41 +8,41 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 
-from moorage.pocketid.reach import lists_of
-from moorage.pocketid.rest import AlreadyExists, Group, PocketID
-from moorage.pocketid.sibling_apply import created, deleted, perform, updated
-from moorage.runtime.world import World
+from moorage.pocketid.lifecycle.apply import created, deleted, perform, updated
+from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.rest.client import AlreadyExists, Group, PocketID
+from moorage.runtime.context import ReconcileContext
 
 from .observe import NOUN
-from .seen import Create, Delete, Plan, Rename, Seen, SetClaims, SetMembers
+from .state import Create, Delete, GroupState, Plan, Rename, SetClaims, SetMembers
 
 
-async def apply(world: World, seen: Seen, plan: Plan) -> Seen:
+async def apply(ctx: ReconcileContext, state: GroupState, plan: Plan) -> GroupState:
     """Perform one plan; a refusal becomes a trouble of it."""
-    return await perform(world, NOUN, seen, plan, _act)
+    return await perform(ctx, NOUN, state, plan, _act)
 
 
-async def _act(world: World, seen: Seen, plan: Plan) -> Seen:
-    client = seen.bond.client
+async def _act(ctx: ReconcileContext, state: GroupState, plan: Plan) -> GroupState:
+    client = state.bond.client
     assert client is not None, "decide plans nothing without a client"
-    groups = lists_of(world, client.url).groups
+    groups = lists_of(ctx, client.url).groups
     match plan:
         case Create():
-            return await created(world, NOUN, seen, partial(_create, client, plan))
+            return await created(ctx, NOUN, state, partial(_create, client, plan))
         case Rename(id, name, friendly_name):
             made = await client.update_user_group(id, name, friendly_name)
-            return updated(NOUN, seen, groups, made, f"named group {name!r}")
+            return updated(NOUN, state, groups, made, f"named group {name!r}")
         case SetClaims(id, claims):
             answered = await client.update_user_group_custom_claims(id, claims)
-            assert seen.found is not None
+            assert state.found is not None
             return updated(
-                NOUN, seen, groups, replace(seen.found, claims=answered), f"set claims of group {seen.name!r}"
+                NOUN, state, groups, replace(state.found, claims=answered), f"set claims of group {state.name!r}"
             )
         case SetMembers(id, users):
             made = await client.update_user_group_users(id, users)
-            return updated(NOUN, seen, groups, made, f"set members of group {seen.name!r}")
+            return updated(NOUN, state, groups, made, f"set members of group {state.name!r}")
         case Delete(id):
-            return await deleted(world, NOUN, seen, id, client.delete_user_group)
+            return await deleted(ctx, NOUN, state, id, client.delete_user_group)
     raise AssertionError(f"no such plan: {plan!r}")
 
 

@@ -9,8 +9,15 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.outcome import Outcome, Stalled, Waiting
-from moorage.pocketid.powers import first_name
-from moorage.pocketid.sibling import (
+from moorage.pocketid.lifecycle.deletion import (
+    instance_leaves_it,
+    no_client_refers,
+    no_heir_waits,
+    nothing_is_left_there,
+    retained,
+    what_was_begun_is_known,
+)
+from moorage.pocketid.lifecycle.state import (
     BEFORE,
     REFUSED_POLL,
     Answer,
@@ -24,54 +31,47 @@ from moorage.pocketid.sibling import (
     server_can_be_asked,
     within_limits,
 )
-from moorage.pocketid.sibling_deletion import (
-    instance_leaves_it,
-    no_client_refers,
-    no_heir_waits,
-    nothing_is_left_there,
-    retained,
-    what_was_begun_is_known,
-)
-from moorage.runtime.room import Event, Released
+from moorage.pocketid.tenancy.authorization import first_name
+from moorage.pocketid.types.usergroup import CLIENT_FINALIZER
+from moorage.runtime.spec import Event, Finalized
 
 from .admission import limits
-from .powers import overreach
-from .seen import Create, Delete, Plan, Rename, Seen, SetClaims, SetMembers
-from .types import CLIENT_FINALIZER
+from .authorization import overreach
+from .state import Create, Delete, GroupState, Plan, Rename, SetClaims, SetMembers
 
 
-def decide(seen: Seen) -> Plan | Outcome | Released:
+def decide(state: GroupState) -> Plan | Outcome | Finalized:
     """The next plan, or what the pass came to."""
-    rules = DELETION if seen.resource.metadata.deletion_timestamp else RULES
-    answer: Plan | Outcome | Released = first_answer(rules, seen)
+    rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
+    answer: Plan | Outcome | Finalized = first_answer(rules, state)
     return answer
 
 
-def it_may_be_had(seen: Seen) -> Answer:
+def it_may_be_had(state: GroupState) -> Answer:
     """A group that exists is not for every namespace that the instance admits."""
-    why = overreach(seen)
+    why = overreach(state)
     return Stalled("NotPermitted", why) if why else None
 
 
-def group_exists(seen: Seen) -> Answer:
+def group_exists(state: GroupState) -> Answer:
     """Created when no group has its name; one that has it is adopted."""
-    return Create(seen.name, first_name(seen, seen.friendly_name)) if seen.found is None else None
+    return Create(state.name, first_name(state, state.friendly_name)) if state.found is None else None
 
 
-def directory_agrees(seen: Seen) -> Answer:
+def directory_agrees(state: GroupState) -> Answer:
     """A group of the directory takes claims only; what else is declared must be so there already."""
-    group = seen.found
+    group = state.found
     if group is None or not group.ldap_id:
         return None
     wrong = [
         name
         for name, differs in (
-            ("name", group.name != seen.name),
+            ("name", group.name != state.name),
             (
                 "friendlyName",
-                seen.resource.spec.friendly_name is not None and group.friendly_name != seen.friendly_name,
+                state.resource.spec.friendly_name is not None and group.friendly_name != state.friendly_name,
             ),
-            ("users", not seen.members <= (group.users or frozenset())),
+            ("users", not state.members <= (group.users or frozenset())),
         )
         if differs
     ]
@@ -82,55 +82,55 @@ def directory_agrees(seen: Seen) -> Answer:
     return Waiting("ManagedByDirectory", message, after=REFUSED_POLL)
 
 
-def names_are_current(seen: Seen) -> Answer:
+def names_are_current(state: GroupState) -> Answer:
     """Both names, compared as the server keeps them."""
-    group = seen.found
-    if group is None or group.ldap_id or (group.name, group.friendly_name) == (seen.name, seen.friendly_name):
+    group = state.found
+    if group is None or group.ldap_id or (group.name, group.friendly_name) == (state.name, state.friendly_name):
         return None
-    return Rename(group.id, seen.name, seen.friendly_name)
+    return Rename(group.id, state.name, state.friendly_name)
 
 
-def claims_are_exact(seen: Seen) -> Answer:
+def claims_are_exact(state: GroupState) -> Answer:
     """Exactly the declared claims; their order means nothing."""
-    group = seen.found
-    if group is None or tuple(sorted(group.claims, key=lambda item: item.key)) == seen.claims:
+    group = state.found
+    if group is None or tuple(sorted(group.claims, key=lambda item: item.key)) == state.claims:
         return None
-    return SetClaims(group.id, seen.claims)
+    return SetClaims(group.id, state.claims)
 
 
-def members_are_written_down(seen: Seen) -> Answer:
+def members_are_written_down(state: GroupState) -> Answer:
     """Whom we are about to add is recorded first: only those are ever taken out again, also by the next life of this process."""
-    group = seen.found
+    group = state.found
     if group is None or group.users is None or group.ldap_id:
         return None
-    new = seen.members - group.users - seen.ours
+    new = state.members - group.users - state.ours
     if not new:
         return None
-    return Record((("managedUserIDs", sorted(seen.ours | new)),), "members that are added next")
+    return Record((("managedUserIDs", sorted(state.ours | new)),), "members that are added next")
 
 
-def members_are_there(seen: Seen) -> Answer:
+def members_are_there(state: GroupState) -> Answer:
     """The union of the members of others and ours."""
-    group = seen.found
-    if group is None or group.users is None or group.ldap_id or _wanted(seen) == group.users:
+    group = state.found
+    if group is None or group.users is None or group.ldap_id or _wanted(state) == group.users:
         return None
-    return SetMembers(group.id, _wanted(seen))
+    return SetMembers(group.id, _wanted(state))
 
 
-def users_are_found(seen: Seen) -> Answer:
+def users_are_found(state: GroupState) -> Answer:
     """Everybody else is a member by now; who stays only for want of certainty is told."""
-    if not seen.missing:
+    if not state.missing:
         return None
-    message = f"spec.users: {'; '.join(seen.missing)}"
-    if staying := (seen.ours - seen.members) & _wanted(seen):
+    message = f"spec.users: {'; '.join(state.missing)}"
+    if staying := (state.ours - state.members) & _wanted(state):
         message += f"; until each of userRefs is found or removed, nobody is taken out ({len(staying)} would be)"
-    return Waiting("UserNotFound", message, after=seen.resync)
+    return Waiting("UserNotFound", message, after=state.resync)
 
 
-def _wanted(seen: Seen) -> frozenset[str]:
+def _wanted(state: GroupState) -> frozenset[str]:
     """Nobody that others added is taken out."""
-    present = (seen.found.users if seen.found else None) or frozenset()
-    return (present - (frozenset() if seen.unsure else seen.ours - seen.members)) | seen.members
+    present = (state.found.users if state.found else None) or frozenset()
+    return (present - (frozenset() if state.unsure else state.ours - state.members)) | state.members
 
 
 RULES: Final[tuple[Rule, ...]] = (
@@ -142,17 +142,19 @@ RULES: Final[tuple[Rule, ...]] = (
 # --- deletion
 
 
-def directory_keeps_it(seen: Seen) -> Answer:
+def directory_keeps_it(state: GroupState) -> Answer:
     """A group of the directory goes there, not here."""
-    refused = any(trouble.refused_by_directory for _, trouble in seen.failed)
-    if not refused and not seen.resource.status.ldap_id:
+    refused = any(trouble.refused_by_directory for _, trouble in state.failed)
+    if not refused and not state.resource.status.ldap_id:
         return None
-    return Released((Event("Normal", "Retained", f"the directory (LDAP) manages {seen.known}; it stays in Pocket-ID"),))
+    return Finalized(
+        (Event("Normal", "Retained", f"the directory (LDAP) manages {state.known}; it stays in Pocket-ID"),)
+    )
 
 
-def delete(seen: Seen) -> Answer:
+def delete(state: GroupState) -> Answer:
     """Whoever could use a client through this group alone can use it no more; the client stays restricted."""
-    return Delete(seen.known) if seen.known else None
+    return Delete(state.known) if state.known else None
 
 
 DELETION: Final[tuple[Rule, ...]] = (

@@ -13,12 +13,8 @@ from typing import Final
 from moorage.core.meta import Key
 from moorage.core.outcome import Outcome
 from moorage.pocketid import metrics
-from moorage.pocketid.oidcclient.types import KIND as CLIENT
-from moorage.pocketid.reach import lists_of
-from moorage.pocketid.rest import Group, NotFound, PocketID, PocketIDError, User, nfc
-from moorage.pocketid.settings import settings
-from moorage.pocketid.sibling import Record, key_in
-from moorage.pocketid.sibling_observe import (
+from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.lifecycle.observe import (
     Noun,
     Search,
     bond_of,
@@ -30,148 +26,154 @@ from moorage.pocketid.sibling_observe import (
     trouble_of,
     unfinished,
 )
-from moorage.pocketid.user.types import KIND as USER
-from moorage.runtime.room import Released
-from moorage.runtime.world import World
+from moorage.pocketid.lifecycle.state import Record, key_in
+from moorage.pocketid.rest.client import Group, NotFound, PocketID, PocketIDError, User, nfc
+from moorage.pocketid.settings import settings
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
+from moorage.pocketid.types.user import KIND as USER
+from moorage.pocketid.types.usergroup import KIND
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import Finalized
 
+from .authorization import is_made_here, overreach
 from .decide import decide
-from .powers import is_made_here, overreach
-from .seen import Seen
-from .types import KIND
+from .state import GroupState
 
 BY_NAMED_GROUP: Final = "pocketid-client-by-named-group"
 NOUN: Final = Noun(KIND, "group", "Group", "groupID", lambda lists: lists.groups)
 
 
-async def observe(world: World, key: Key) -> Seen | None:
+async def observe(ctx: ReconcileContext, key: Key) -> GroupState | None:
     """The snapshot of one group, None when it is gone."""
-    obj = world.cache.get(KIND.resource, key)
+    obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         metrics.forget(KIND.kind, key)
         return None
     group = KIND.parse(obj)
-    bond = bond_of(world, group)
-    seen = Seen(group, bond, settings().resync, referring=clients_naming(world, bond, BY_NAMED_GROUP, key))
-    seen = remembered(seen, group.status.group_id, NOUN)
+    bond = bond_of(ctx, group)
+    state = GroupState(group, bond, settings().resync, referring=clients_naming(ctx, bond, BY_NAMED_GROUP, key))
+    state = remembered(state, group.status.group_id, NOUN)
     if bond.client is None or not bond.ready:
-        return seen
-    search = _search(world, seen, bond.client)
+        return state
+    search = _search(ctx, state, bond.client)
     if group.metadata.deletion_timestamp:
-        return await unfinished(world, seen, search, NOUN, is_made_here)
-    return await _asked(world, _with_clients(world, seen), bond.client, search)
+        return await unfinished(ctx, state, search, NOUN, is_made_here)
+    return await _asked(ctx, _with_clients(ctx, state), bond.client, search)
 
 
-def _search(world: World, seen: Seen, client: PocketID) -> Search[Group]:
-    lists = lists_of(world, client.url)
+def _search(ctx: ReconcileContext, state: GroupState, client: PocketID) -> Search[Group]:
+    lists = lists_of(ctx, client.url)
     return Search(
         lists.groups,
         client.reader,
         client.list_user_groups,
         client.get_user_group,
-        lambda group: nfc(group.name) == seen.name,
+        lambda group: nfc(group.name) == state.name,
     )
 
 
-async def _asked(world: World, seen: Seen, client: PocketID, search: Search[Group]) -> Seen:
-    seen = await find(world, seen, search)
-    if overreach(seen):
-        return seen
-    seen = recognised(world, seen, NOUN)
-    if seen.look is None and seen.resource.spec.users is not None:
-        seen = _with_inherited(world, await _with_members(world, seen, client))
-    if _needs_more(seen):
-        seen = await look_again(seen, search)
-    return seen
+async def _asked(ctx: ReconcileContext, state: GroupState, client: PocketID, search: Search[Group]) -> GroupState:
+    state = await find(ctx, state, search)
+    if overreach(state):
+        return state
+    state = recognised(ctx, state, NOUN)
+    if state.look is None and state.resource.spec.users is not None:
+        state = _with_inherited(ctx, await _with_members(ctx, state, client))
+    if _needs_more(state):
+        state = await look_again(state, search)
+    return state
 
 
-def _with_inherited(world: World, seen: Seen) -> Seen:
+def _with_inherited(ctx: ReconcileContext, state: GroupState) -> GroupState:
     """Else a member who is declared no more would stay for ever, once the resource of a group has got another name."""
-    if seen.found is None or seen.had is not None:
-        return seen
-    told = (item.get("status") or {} for item in world.cache.list(KIND.resource))
-    added = {id for status in told if status.get("groupID") == seen.found.id for id in status.get("managedUserIDs", ())}
-    return replace(seen, inherited=seen.members & added)
+    if state.found is None or state.had is not None:
+        return state
+    told = (item.get("status") or {} for item in ctx.cache.list(KIND.resource))
+    added = {
+        id for status in told if status.get("groupID") == state.found.id for id in status.get("managedUserIDs", ())
+    }
+    return replace(state, inherited=state.members & added)
 
 
-def _needs_more(seen: Seen) -> bool:
+def _needs_more(state: GroupState) -> bool:
     """A look at the one group: it is to be written, or its members matter, or it is not known as ours yet."""
-    if seen.members or seen.missing or seen.ours or seen.known is None:
+    if state.members or state.missing or state.ours or state.known is None:
         return True
-    answer = decide(seen)
-    return not isinstance(answer, Outcome | Released | Record)
+    answer = decide(state)
+    return not isinstance(answer, Outcome | Finalized | Record)
 
 
-def _with_clients(world: World, seen: Seen) -> Seen:
+def _with_clients(ctx: ReconcileContext, state: GroupState) -> GroupState:
     """Client IDs of what the group lists; those that are not there yet are no fault of the group."""
     ids, absent, barred = [], [], []
-    for ref in seen.resource.spec.allowed_oidc_clients or ():
-        key = key_in(ref, seen.resource.metadata.namespace)
-        obj = world.cache.get(CLIENT.resource, key)
-        if key.namespace != seen.resource.metadata.namespace and not seen.bond.trusts:
+    for ref in state.resource.spec.allowed_oidc_clients or ():
+        key = key_in(ref, state.resource.metadata.namespace)
+        obj = ctx.cache.get(CLIENT.resource, key)
+        if key.namespace != state.resource.metadata.namespace and not state.bond.trusts:
             barred.append(str(key))
         elif obj is None:
             absent.append(str(key))
         elif id := (obj.get("status") or {}).get("clientID"):
             ids.append(id)
     return replace(
-        seen, clients=tuple(sorted(set(ids))), no_clients=tuple(sorted(absent)), barred=tuple(sorted(barred))
+        state, clients=tuple(sorted(set(ids))), no_clients=tuple(sorted(absent)), barred=tuple(sorted(barred))
     )
 
 
 # --- members
 
 
-async def _with_members(world: World, seen: Seen, client: PocketID) -> Seen:
+async def _with_members(ctx: ReconcileContext, state: GroupState, client: PocketID) -> GroupState:
     """Ids of the declared users, each known to the server, and who is missing."""
-    declared = seen.resource.spec.users
+    declared = state.resource.spec.users
     assert declared is not None
     found: set[str] = set()
     missing: list[str] = []
     try:
-        users = await lists_of(world, client.url).users.get(client.reader, client.list_users, world.now(), seen.resync)
+        users = await lists_of(ctx, client.url).users.get(client.reader, client.list_users, ctx.now(), state.resync)
         by_name = {user.username.casefold(): user for user in users.values()}
         for name in declared.usernames or ():
-            user = by_name.get(name.casefold()) or await _named(world, client, name)
+            user = by_name.get(name.casefold()) or await _named(ctx, client, name)
             if user is None:
                 missing.append(f"Pocket-ID has no user named {name!r}")
             else:
                 found.add(user.id)
-        ids, without = _referred(world, seen)
+        ids, without = _referred(ctx, state)
         missing += without
         for id in (*(declared.user_ids or ()), *ids):
-            if await _exists(world, client, users, id):
+            if await _exists(ctx, client, users, id):
                 found.add(id)
             else:
                 missing.append(f"Pocket-ID has no user with id {id}")
     except PocketIDError as error:
-        return replace(seen, look=trouble_of(error))
-    return replace(seen, members=frozenset(found), missing=tuple(missing), unsure=bool(without))
+        return replace(state, look=trouble_of(error))
+    return replace(state, members=frozenset(found), missing=tuple(missing), unsure=bool(without))
 
 
-async def _named(world: World, client: PocketID, name: str) -> User | None:
+async def _named(ctx: ReconcileContext, client: PocketID, name: str) -> User | None:
     user = await client.find_user_named(name)
     if user is not None:
-        lists_of(world, client.url).users.note(user)
+        lists_of(ctx, client.url).users.note(user)
     return user
 
 
-async def _exists(world: World, client: PocketID, users: Mapping[str, User], id: str) -> bool:
+async def _exists(ctx: ReconcileContext, client: PocketID, users: Mapping[str, User], id: str) -> bool:
     if id in users:
         return True
     try:
-        lists_of(world, client.url).users.note(await client.get_user(id))
+        lists_of(ctx, client.url).users.note(await client.get_user(id))
     except NotFound:
         return False
     return True
 
 
-def _referred(world: World, seen: Seen) -> tuple[list[str], list[str]]:
+def _referred(ctx: ReconcileContext, state: GroupState) -> tuple[list[str], list[str]]:
     """Ids of the PocketIDUsers that are named, and what is wrong with the others."""
-    ids, wrong, bond = [], [], seen.bond.instance
-    declared = seen.resource.spec.users
+    ids, wrong, bond = [], [], state.bond.instance
+    declared = state.resource.spec.users
     for ref in (declared.user_refs if declared else None) or ():
-        key = key_in(ref, seen.resource.metadata.namespace)
-        obj = world.cache.get(USER.resource, key)
+        key = key_in(ref, state.resource.metadata.namespace)
+        obj = ctx.cache.get(USER.resource, key)
         status = (obj or {}).get("status") or {}
         where = status.get("instance") or {}
         if obj is None:

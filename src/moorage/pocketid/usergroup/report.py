@@ -8,12 +8,12 @@ from __future__ import annotations
 from typing import Any, Final
 
 from moorage.core.outcome import Done, Outcome
-from moorage.pocketid.powers import not_trusted
-from moorage.pocketid.references import READY
-from moorage.pocketid.sibling import SHARED_EVENTS, SHARED_REASONS, awaited, moment, said
-from moorage.runtime.room import Event, Report
+from moorage.pocketid.lifecycle.state import SHARED_EVENTS, SHARED_REASONS, awaited, moment, said
+from moorage.pocketid.tenancy.authorization import not_trusted
+from moorage.pocketid.types.references import READY
+from moorage.runtime.spec import Event, Report
 
-from .seen import Seen
+from .state import GroupState
 
 REASONS: Final = {READY: (*SHARED_REASONS, "ManagedByDirectory", "NotPermitted", "UserNotFound")}
 """Every reason by condition type, for the reference."""
@@ -24,25 +24,25 @@ EVENTS: Final = (
 """Every event reason, for the reference."""
 
 
-def report(seen: Seen, outcome: Outcome) -> Report:
+def report(state: GroupState, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    done = said(seen, outcome, awaited(seen) | ({} if seen.had is None else _status(seen, outcome)))
+    done = said(state, outcome, awaited(state) | ({} if state.had is None else _status(state, outcome)))
     absent = [
         Event("Warning", "ClientNotFound", f"spec.allowedOIDCClients: PocketIDOIDCClient {name} does not exist")
-        for name in seen.no_clients
+        for name in state.no_clients
     ]
     barred = [
-        Event("Warning", "NotPermitted", not_trusted(seen, f"spec.allowedOIDCClients: {name} is of another namespace"))
-        for name in seen.barred
+        Event("Warning", "NotPermitted", not_trusted(state, f"spec.allowedOIDCClients: {name} is of another namespace"))
+        for name in state.barred
     ]
     return Report(done.conditions, done.status, (*done.events, *absent, *barred))
 
 
-def _status(seen: Seen, outcome: Outcome) -> dict[str, Any]:
-    group, stored = seen.found, seen.resource.status
+def _status(state: GroupState, outcome: Outcome) -> dict[str, Any]:
+    group, stored = state.found, state.resource.status
     assert group is not None
-    narrowed = isinstance(outcome, Done) or (outcome.reason == "UserNotFound" and not seen.unsure)
-    settled = seen.ours & seen.members if narrowed else seen.ours
+    narrowed = isinstance(outcome, Done) or (outcome.reason == "UserNotFound" and not state.unsure)
+    settled = state.ours & state.members if narrowed else state.ours
     count = len(group.users) if group.users is not None else group.user_count
     claims = sorted(group.claims, key=lambda item: item.key)
     return {
@@ -56,5 +56,5 @@ def _status(seen: Seen, outcome: Outcome) -> dict[str, Any]:
         "totalUserCount": count,
         "managedUserIDs": sorted(settled) or None,
         "customClaims": [{"key": item.key, "value": item.value} for item in claims] or None,
-        "allowedOIDCClientIDs": list(seen.clients) or None,
+        "allowedOIDCClientIDs": list(state.clients) or None,
     }

@@ -1,0 +1,1 @@
+"""Start-up wiring, and the logic behind commands that span several systems."""

@@ -1,0 +1,8 @@
+"""Timestamps as Kubernetes writes them."""
+
+from datetime import UTC, datetime
+
+
+def format_timestamp(moment: datetime) -> str:
+    """Format an aware time as RFC 3339 in UTC, with whole seconds."""
+    return moment.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -1,0 +1,170 @@
+"""What a backend put into Keystone, as its status keeps it: written before an object is made, taken out once it is gone.
+
+Enters: a snapshot. Leaves: the record to store, and what of it must be taken back. Pure; names and ids only. A record says "may be there
+because of us": it is never a proof that an object is ours. Source: decisions, Keystone 3 and 4; spec/keystone.md 7 (S4).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, TypeAlias
+
+from moorage.keystone.types.backend import Applied, AppliedGrant, AppliedGroup, AppliedProvider
+from moorage.openstack.identity.access import Grant, Scope
+
+from .desired import Share, Wanted, applied_of, recorded_group
+
+if TYPE_CHECKING:
+    from moorage.keystone.backend.state import BackendState
+
+    from .state import Objects
+
+_Key: TypeAlias = tuple[str, str, str]
+"""Group by name, role by id, project by id ("" for the domain)."""
+
+
+def covers(state: BackendState) -> bool:
+    """Whether the stored record names everything that is about to be made."""
+    if state.wanted_objects is None or state.objects is None:
+        return True
+    return _wanted_names(state.wanted_objects, state.objects) <= _names(applied_of(state.backend))
+
+
+def applied_after(state: BackendState, *, making: bool) -> Applied:
+    """The record to store after this pass.
+
+    Args:
+        making: the wanted objects are, or are about to be made; else only what is gone is taken out.
+    """
+    stored, objects = applied_of(state.backend), state.objects
+    if state.wanted_objects is None or objects is None:
+        return stored
+    record = _with_wanted(state, state.wanted_objects, objects) if making else stored
+    desired = state.wanted_objects
+    providers = [
+        item.model_copy(update={"protocols": _left(item, objects)})
+        for item in record.identity_providers
+        if item.name == desired.provider or _exists(item, objects)
+    ]
+    groups = [_trimmed(item, state, objects) for item in record.groups]
+    declared = {group.name for group in desired.groups}
+    return Applied(
+        identity_providers=tuple(providers),
+        groups=tuple(item for item in groups if item.name in declared or item.grants),
+    )
+
+
+def _exists(item: AppliedProvider, objects: Objects) -> bool:
+    return item.name in objects.providers or item.mapping in objects.mappings
+
+
+def _left(item: AppliedProvider, objects: Objects) -> tuple[str, ...]:
+    """Protocols that are still there. They are recorded once they exist: until then their mapping proves whose they are."""
+    keep = {protocol.id for protocol in objects.protocols.get(item.name, ())}
+    return tuple(id for id in item.protocols if id in keep)
+
+
+def _trimmed(group: AppliedGroup, state: BackendState, objects: Objects) -> AppliedGroup:
+    known = objects.groups.get(group.name) or group.id
+    left = tuple(item for item in group.grants if _grant(state, group, item, objects) not in objects.revoked)
+    return group.model_copy(update={"id": known or None, "grants": left})
+
+
+def _with_wanted(state: BackendState, desired: Wanted, objects: Objects) -> Applied:
+    """The stored record with what is declared in it."""
+    stored = applied_of(state.backend)
+    before = next((item for item in stored.identity_providers if item.name == desired.provider), None)
+    there = [item.id for item in objects.protocols.get(desired.provider, ()) if item.id == desired.protocol]
+    protocols = tuple(dict.fromkeys((*there, *(before.protocols if before else ()))))
+    provider = AppliedProvider(name=desired.provider, mapping=desired.mapping, protocols=protocols)
+    others = tuple(item for item in stored.identity_providers if item.name != desired.provider)
+    shares: dict[str, list[tuple[Share, Grant]]] = {group.name: [] for group in desired.groups}
+    for share, grant in objects.resolved.items():
+        shares[share.group].append((share, grant))
+    groups = [_group(state, name, found, objects) for name, found in shares.items()]
+    return Applied(
+        identity_providers=(provider, *others),
+        groups=(*groups, *(item for item in stored.groups if item.name not in shares)),
+    )
+
+
+def _group(state: BackendState, name: str, shares: list[tuple[Share, Grant]], objects: Objects) -> AppliedGroup:
+    """A declared group: the assignments that are declared, then those that were."""
+    before = recorded_group(state.backend, name)
+    now = {(grant.role, grant.scope.id): _applied(share, grant) for share, grant in shares}
+    earlier = [item for item in (before.grants if before else ()) if _ids(state, item) not in now]
+    id = objects.groups.get(name) or (before.id if before else None)
+    return AppliedGroup(name=name, id=id, grants=(*now.values(), *earlier))
+
+
+def _applied(share: Share, grant: Grant) -> AppliedGrant:
+    if share.project is None:
+        return AppliedGrant(role=share.role, role_id=grant.role)
+    return AppliedGrant(role=share.role, role_id=grant.role, project=share.project.name, project_id=grant.scope.id)
+
+
+def _ids(state: BackendState, item: AppliedGrant) -> tuple[str, str]:
+    return item.role_id, item.project_id or state.domain_id
+
+
+def _grant(state: BackendState, group: AppliedGroup, item: AppliedGrant, objects: Objects) -> Grant:
+    id = group.id or objects.groups.get(group.name, "")
+    scope = Scope("project", item.project_id) if item.project_id else Scope("domain", state.domain_id)
+    return Grant(id, item.role_id, scope)
+
+
+def _wanted_names(desired: Wanted, objects: Objects) -> set[tuple[str, ...]]:
+    found: set[tuple[str, ...]] = {("mapping", desired.provider, desired.mapping)}
+    found |= {("group", group.name) for group in desired.groups}
+    for share, grant in objects.resolved.items():
+        found.add(("grant", share.group, grant.role, grant.scope.id if share.project else ""))
+    return found
+
+
+def _names(record: Applied) -> set[tuple[str, ...]]:
+    found: set[tuple[str, ...]] = set()
+    for provider in record.identity_providers:
+        found.add(("mapping", provider.name, provider.mapping))
+    for group in record.groups:
+        found.add(("group", group.name))
+        found |= {("grant", group.name, item.role_id, item.project_id or "") for item in group.grants}
+    return found
+
+
+# --- what must be taken back
+
+
+def revocable(state: BackendState) -> tuple[tuple[Grant, str], ...]:
+    """Recorded assignments that are declared no more, with a few words each for people."""
+    if state.objects is None or state.wanted_objects is None or not state.domain_id:
+        return ()
+    return tuple(_undeclared(state, state.wanted_objects, state.objects))
+
+
+def _undeclared(state: BackendState, desired: Wanted, objects: Objects) -> Iterator[tuple[Grant, str]]:
+    declared: set[_Key] = {
+        (share.group, grant.role, grant.scope.id if share.project else "") for share, grant in objects.resolved.items()
+    }
+    unclear = {
+        (share.group, share.role, share.project.name if share.project else "")
+        for share in desired.shares
+        if share not in objects.resolved
+    }
+    for group in applied_of(state.backend).groups:
+        for item in group.grants:
+            known = (group.name, item.role_id, item.project_id or "") in declared
+            if known or (group.name, item.role, item.project or "") in unclear:
+                continue
+            grant = _grant(state, group, item, objects)
+            if grant.group and grant not in objects.revoked:
+                where = f"project {item.project!r}" if item.project_id else "the domain"
+                yield grant, f"role {item.role!r} of group {group.name!r} on {where}"
+
+
+def released_groups(state: BackendState) -> tuple[str, ...]:
+    """Groups that are declared no more, once nothing of ours is granted to them."""
+    if state.objects is None or state.wanted_objects is None:
+        return ()
+    declared = {group.name for group in state.wanted_objects.groups}
+    left = [item for item in applied_of(state.backend).groups if item.name not in declared]
+    return tuple(item.name for item in left if not _trimmed(item, state, state.objects).grants)

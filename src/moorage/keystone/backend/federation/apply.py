@@ -1,0 +1,309 @@
+"""Performs one plan about federation objects and returns the snapshot with the answer in it.
+
+Enters: a snapshot with a logged-in client, and a plan. Leaves: the snapshot. It decides nothing: what is gone already is done, a conflict is
+looked into, another error is raised to `apply.py`. Nothing is opened but by OpenProvider.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable, Iterable
+from typing import Any, TypeVar
+
+from moorage.keystone.backend.state import BackendState, Failure
+from moorage.openstack.identity.client import Conflict, Identity, IdentityError, NotFound
+from moorage.openstack.identity.errors import Refused
+from moorage.openstack.identity.federation import REMOTE_ID_LIMIT, IdentityProvider
+from moorage.runtime.spec import Event
+
+from .observe import holder
+from .state import (
+    CloseProvider,
+    CreateGroups,
+    CreateMapping,
+    CreateProtocol,
+    CreateProvider,
+    DeleteMapping,
+    DeleteProtocol,
+    DeleteProvider,
+    GrantRoles,
+    LeaveMapping,
+    ObjectPlan,
+    Objects,
+    OpenProvider,
+    RevokeRoles,
+    UpdateMapping,
+    UpdateProtocol,
+    UpdateProvider,
+)
+
+Item = TypeVar("Item")
+
+
+async def perform(state: BackendState, identity: Identity, plan: ObjectPlan) -> BackendState:
+    """Perform it.
+
+    Raises:
+        IdentityError: Keystone refused it or did not answer.
+    """
+    match plan:
+        case CreateProvider() | UpdateProvider() | CloseProvider() | OpenProvider():
+            return await _provider(state, identity, plan)
+        case CreateMapping() | UpdateMapping():
+            return await _mapping(state, identity, plan)
+        case CreateProtocol() | UpdateProtocol():
+            return await _protocol(state, identity, plan)
+        case DeleteProtocol() | DeleteMapping() | DeleteProvider():
+            return await _delete(state, identity, plan)
+        case LeaveMapping(id, user):
+            told = Event("Warning", "MappingRetained", f"mapping {id} stays in Keystone: {user} uses it")
+            return _seen(state, _objects(state).without_mapping(id), told)
+        case CreateGroups():
+            return await _groups(state, identity, plan)
+        case GrantRoles():
+            return await _grant(state, identity, plan)
+        case RevokeRoles():
+            return await _revoke(state, identity, plan)
+
+
+# --- identity providers
+
+
+async def _provider(
+    state: BackendState, identity: Identity, plan: CreateProvider | UpdateProvider | CloseProvider | OpenProvider
+) -> BackendState:
+    """A taken remote id becomes a fact with the name of its holder; so does an identity provider that somebody else made just now."""
+    id = plan.provider.id if isinstance(plan, CreateProvider) else plan.id
+    try:
+        made = await _write_provider(identity, plan)
+    except NotFound:
+        return _seen(state, _objects(state).without_provider(id))
+    except Conflict:
+        return await _contested(state, identity, plan, id)
+    except Refused as error:
+        raise _explained(error, state) from None
+    if ignored := _ignored(plan, made):
+        return state.after(failure=Failure(plan, f"identity provider {id}: Keystone did not take over {ignored}"))
+    return _seen(state, _objects(state).with_provider(made), _told(plan, made))
+
+
+async def _write_provider(
+    identity: Identity, plan: CreateProvider | UpdateProvider | CloseProvider | OpenProvider
+) -> IdentityProvider:
+    match plan:
+        case CreateProvider(provider):
+            return await identity.federation.create_provider(provider)
+        case UpdateProvider(id, changes):
+            return await identity.federation.update_provider(id, changes)
+        case CloseProvider(id, _, remote_ids):
+            more = {"remote_ids": list(remote_ids)} if remote_ids else {}
+            return await identity.federation.update_provider(id, {"enabled": False, **more})
+        case OpenProvider(id):
+            return await identity.federation.update_provider(id, {"enabled": True})
+
+
+def _ignored(plan: ObjectPlan, made: IdentityProvider) -> str:
+    """What Keystone answered otherwise than asked; "" when nothing."""
+    desired: dict[str, Any] = {}
+    if isinstance(plan, UpdateProvider):
+        desired = dict(plan.changes)
+    elif isinstance(plan, CloseProvider | OpenProvider):
+        desired = {"enabled": isinstance(plan, OpenProvider)}
+    if "remote_ids" in desired:
+        desired["remote_ids"] = tuple(sorted(desired["remote_ids"]))
+    got = {"enabled": made.enabled, "description": made.description, "remote_ids": tuple(sorted(made.remote_ids))}
+    return ", ".join(name for name, value in desired.items() if got[name] != value)
+
+
+async def _contested(state: BackendState, identity: Identity, plan: ObjectPlan, id: str) -> BackendState:
+    desired, objects = state.wanted_objects, _objects(state)
+    present = await identity.federation.provider(id)
+    if present is not None and isinstance(plan, CreateProvider):
+        protocols = {**objects.protocols, id: await identity.federation.protocols(id)}
+        return _seen(state, objects.with_provider(present).after(protocols=protocols))
+    taken_by = await holder(state, desired, identity) if desired else ""
+    if taken_by:
+        return _seen(state, objects.after(taken_by=taken_by))
+    return state.after(
+        failure=Failure(plan, f"identity provider {id}: Keystone answered 409, and nobody holds the remote id")
+    )
+
+
+def _explained(error: Refused, state: BackendState) -> IdentityError:
+    """Keystone's own sentence speaks of a schema; people need to know which limit it is."""
+    desired = state.wanted_objects
+    if error.status == 400 and desired is not None and len(desired.remote_id) > REMOTE_ID_LIMIT:
+        why = f"this Keystone takes remote ids of at most {REMOTE_ID_LIMIT} characters, and the issuer or entityID has {len(desired.remote_id)}"
+        return Refused("identity provider", why, error.status)
+    return error
+
+
+def _told(plan: CreateProvider | UpdateProvider | CloseProvider | OpenProvider, made: IdentityProvider) -> Event:
+    match plan:
+        case CreateProvider():
+            return _normal(
+                "IdentityProviderCreated",
+                f"created identity provider {made.id}, closed until its configuration is projected",
+            )
+        case UpdateProvider(_, _, what):
+            return _normal("IdentityProviderUpdated", f"changed {what} of identity provider {made.id}")
+        case CloseProvider(_, why):
+            return _normal("IdentityProviderDisabled", f"disabled identity provider {made.id}: {why}")
+        case OpenProvider():
+            return _normal("IdentityProviderEnabled", f"enabled identity provider {made.id}: people can log in")
+
+
+# --- mappings and protocols
+
+
+async def _mapping(state: BackendState, identity: Identity, plan: CreateMapping | UpdateMapping) -> BackendState:
+    created = isinstance(plan, CreateMapping)
+    write = identity.federation.create_mapping if created else identity.federation.update_mapping
+    try:
+        made = await write(plan.id, plan.rules)
+    except NotFound:
+        return _seen(state, _objects(state).without_mapping(plan.id))
+    except Conflict:
+        found = await identity.federation.mapping(plan.id)
+        return _seen(state, _objects(state).with_mapping(plan.id, found.rules if found else ()))
+    event = (
+        _normal("MappingCreated", f"created mapping {plan.id}")
+        if created
+        else _normal("MappingUpdated", f"updated mapping {plan.id}")
+    )
+    return _seen(state, _objects(state).with_mapping(plan.id, plan.rules if made else ()), event)
+
+
+async def _protocol(state: BackendState, identity: Identity, plan: CreateProtocol | UpdateProtocol) -> BackendState:
+    created = isinstance(plan, CreateProtocol)
+    write = identity.federation.create_protocol if created else identity.federation.update_protocol
+    name = f"protocol {plan.protocol.id} of identity provider {plan.provider}"
+    try:
+        made = await write(plan.provider, plan.protocol)
+    except NotFound:
+        if created:
+            return _seen(state, _objects(state).without_provider(plan.provider))
+        return _seen(state, _objects(state).without_protocol(plan.provider, plan.protocol.id))
+    except Conflict:
+        found = {**_objects(state).protocols, plan.provider: await identity.federation.protocols(plan.provider)}
+        return _seen(state, _objects(state).after(protocols=found))
+    event = _normal("ProtocolCreated", f"created {name}") if created else _normal("ProtocolUpdated", f"updated {name}")
+    return _seen(state, _objects(state).with_protocol(plan.provider, made), event)
+
+
+# --- deletions: what is gone is done
+
+
+async def _delete(
+    state: BackendState, identity: Identity, plan: DeleteProtocol | DeleteMapping | DeleteProvider
+) -> BackendState:
+    objects = _objects(state)
+    match plan:
+        case DeleteProtocol(provider, id):
+            there = await _gone(identity.federation.delete_protocol(provider, id))
+            return _seen(
+                state,
+                objects.without_protocol(provider, id),
+                *_deleted(there, f"protocol {id} of identity provider {provider}"),
+            )
+        case DeleteMapping(id):
+            there = await _gone(identity.federation.delete_mapping(id))
+            return _seen(state, objects.without_mapping(id), *_deleted(there, f"mapping {id}"))
+        case DeleteProvider(id):
+            there = await _gone(identity.federation.delete_provider(id))
+            return _seen(state, objects.without_provider(id), *_deleted(there, f"identity provider {id}"))
+
+
+async def _gone(deletion: Awaitable[None]) -> bool:
+    """Whether it was there."""
+    try:
+        await deletion
+    except NotFound:
+        return False
+    return True
+
+
+def _deleted(there: bool, what: str) -> tuple[Event, ...]:
+    return (_normal("FederationObjectsDeleted", f"deleted {what}"),) if there else ()
+
+
+# --- groups and roles
+
+
+async def _groups(state: BackendState, identity: Identity, plan: CreateGroups) -> BackendState:
+    made: dict[str, str] = {}
+    events: list[Event] = []
+
+    async def create(item: tuple[str, str | None]) -> None:
+        name, description = item
+        try:
+            made[name] = await identity.access.create_group(plan.domain, name, description)
+            events.append(_normal("FederationGroupCreated", f"created group {name!r}"))
+        except Conflict as conflict:
+            made[name] = await identity.access.group(plan.domain, name)
+            if not made[name]:
+                raise conflict from None
+
+    error = await _each(plan.groups, create)
+    ordered = {name: made[name] for name, _ in plan.groups if made.get(name)}
+    state = _seen(state, _objects(state).with_groups(ordered), *sorted(events, key=lambda event: event.message))
+    return _ended(state, plan, error)
+
+
+async def _grant(state: BackendState, identity: Identity, plan: GrantRoles) -> BackendState:
+    done: set[Any] = set()
+
+    async def grant(item: Any) -> None:
+        await identity.access.grant(item)
+        done.add(item)
+
+    error = await _each(plan.grants, grant)
+    events = [_normal("RolesGranted", f"granted {len(done)} role assignments to groups")] if done else []
+    state = _seen(state, _objects(state).after(grants=_objects(state).grants | done), *events)
+    return _ended(state, plan, error)
+
+
+async def _revoke(state: BackendState, identity: Identity, plan: RevokeRoles) -> BackendState:
+    done: set[Any] = set()
+    events: list[Event] = []
+
+    async def revoke(item: Any) -> None:
+        if await _gone(identity.access.revoke(item[0])):
+            events.append(_normal("RoleRevoked", f"revoked {item[1]}: it is declared no more"))
+        done.add(item[0])
+
+    error = await _each(plan.grants, revoke)
+    objects = _objects(state)
+    objects = objects.after(grants=objects.grants - done, revoked=objects.revoked | done)
+    return _ended(_seen(state, objects, *sorted(events, key=lambda event: event.message)), plan, error)
+
+
+async def _each(items: Iterable[Item], do: Callable[[Item], Awaitable[None]]) -> IdentityError | None:
+    """Do it for every item; the first refusal, after all had their turn."""
+    answers = await asyncio.gather(*map(do, items), return_exceptions=True)
+    errors = [answer for answer in answers if isinstance(answer, BaseException)]
+    bug = next((error for error in errors if not isinstance(error, IdentityError)), None)
+    if bug is not None:
+        raise bug
+    return next((error for error in errors if isinstance(error, IdentityError)), None)
+
+
+def _ended(state: BackendState, plan: ObjectPlan, error: IdentityError | None) -> BackendState:
+    if error is None:
+        return state
+    return state.after(failure=Failure(plan, str(error), refused=error.status == 400))
+
+
+# --- the snapshot
+
+
+def _objects(state: BackendState) -> Objects:
+    return state.objects or Objects()
+
+
+def _seen(state: BackendState, objects: Objects, *events: Event) -> BackendState:
+    return state.after(objects=objects, happened=state.tells(*events))
+
+
+def _normal(reason: str, message: str) -> Event:
+    return Event("Normal", reason, message)

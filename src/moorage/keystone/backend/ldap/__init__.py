@@ -1,0 +1,1 @@
+"""LDAP backends: options, rendering and the directory probe."""

@@ -1,0 +1,418 @@
+"""Probe an LDAP directory with Keystone's settings: address, TLS, bind, and a sample of users and groups.
+
+Probes are read-only, never follow referrals, and run off the event loop with bounded timeouts. Results are cached, and
+rejected binds are retried with a backoff to avoid locking the account.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import socket
+import ssl
+import threading
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+from ipaddress import ip_address
+from traceback import extract_tb
+from typing import Final, TypeAlias
+from urllib.parse import urlsplit
+from weakref import WeakValueDictionary
+
+import structlog
+from ldap3 import NONE, SIMPLE, Connection, Server, Tls
+from ldap3.core.exceptions import LDAPException, LDAPOperationResult
+
+from moorage.core.meta import Key
+from moorage.core.secret import SecretText
+from moorage.keystone.backend.ca_bundles import UnusableBundle
+from moorage.keystone.backend.state import Directory, Impact
+from moorage.keystone.types.backend import Ldap, LdapGroups, LdapUsers
+
+from .options import TRUE_WORDS
+from .probe_errors import NO_LDAP, is_certificate_error, roots, sentence
+from .search import DEFINITE_RESULTS, Tree, referral, search
+from .trust import is_proven
+from .variant import BindCredentials, uses_enabled_defaults
+
+CONNECT_TIMEOUT: Final = 3.0
+ANSWER_TIMEOUT: Final = 5
+PATIENCE: Final = 2.0
+"""Seconds that a pass waits for a probe; a slower one is read by the next pass."""
+FRESH: Final = timedelta(seconds=100)
+FRESH_FAILURE: Final = timedelta(seconds=50)
+DOWN: Final = timedelta(seconds=5)
+"""How long a refused connection answers for other backends of the same addresses: thousands of them do not knock one by one."""
+FRESH_MOUNTED: Final = timedelta(seconds=10)
+"""Short, so that a held password rolls out soon after the directory switches to it."""
+BIND_BACKOFF: Final = tuple(timedelta(minutes=minutes) for minutes in (5, 35, 60))
+"""Delays after rejected binds. The second outlasts a 30-minute lockout window, which then sees at most two failures."""
+PENDING: Final = Directory("Unknown", "ProbePending", "the directory has not answered yet")
+PROBE_AT: Final = "moorage.internal/probe-at"
+"""Annotation by which a person asks for a fresh probe."""
+_CONCURRENT: Final = 4
+_log = structlog.get_logger("moorage.directory")
+
+
+@dataclass(frozen=True, slots=True)
+class Target:
+    """Where and as whom to ask.
+
+    Args:
+        authority: name of the Secret that `ca` is from.
+        addresses: the address that a host name has for Keystone.
+        asked: what a person wrote into the annotation PROBE_AT; another value asks at once.
+    """
+
+    urls: tuple[str, ...]
+    start_tls: bool
+    verify: bool
+    ca: bytes | None
+    user: str
+    password: SecretText
+    base: str
+    query: str
+    subtree: bool
+    authority: str = ""
+    addresses: tuple[tuple[str, str], ...] = ()
+    asked: str = ""
+    name_attribute: str = "sn"
+    groups: Tree | None = None
+    aliases: str = "default"
+    chase_referrals: bool = False
+    inverts_enabled: bool = False
+
+
+def target_of(ldap: Ldap, extra: dict[str, str], credentials: BindCredentials, ca: bytes | None) -> Target:
+    """The probe that belongs to a declaration, with the options that change how Keystone connects and searches."""
+    users = _tree("users", ldap.users, "inetOrgPerson", "sn")
+    return Target(
+        urls=tuple(part.strip() for part in ldap.url.split(",")),
+        start_tls=extra.get("use_tls", "").lower() in TRUE_WORDS,
+        verify=is_proven(extra),
+        ca=ca,
+        user=credentials.username,
+        password=SecretText(credentials.password),
+        base=users.base,
+        query=users.query,
+        subtree=extra.get("query_scope") == "sub",
+        authority=ldap.tls.ca_bundle_secret_ref.name if ldap.tls else "",
+        name_attribute=users.name_attribute,
+        groups=_tree("groups", ldap.groups, "groupOfNames", "ou") if ldap.groups else None,
+        aliases=extra.get("alias_dereferencing", "default"),
+        chase_referrals=extra.get("chase_referrals", "").lower() in TRUE_WORDS,
+        inverts_enabled=uses_enabled_defaults(extra) and "enabled" not in extra.get("user_attribute_ignore", ""),
+    )
+
+
+def _tree(kind: str, spec: LdapUsers | LdapGroups, default_class: str, default_name: str) -> Tree:
+    query = f"(&{spec.filter or ''}(objectClass={spec.object_class or default_class})({spec.id_attribute or 'cn'}=*))"
+    return Tree(kind, spec.tree_dn, query, spec.name_attribute or default_name)
+
+
+async def refused(target: Target) -> Directory | None:
+    """What `probe` would say when no address takes a connection; asked on the loop, so that a directory that is down costs no thread.
+
+    None when an address takes one, or when a name would have to be resolved, which may block.
+    """
+    loop, found = asyncio.get_running_loop(), None
+    for url in target.urls:
+        try:
+            host, port, _ = _place(target, url)
+            ip_address(host)
+        except ValueError:
+            return None
+        try:
+            async with asyncio.timeout(CONNECT_TIMEOUT):
+                transport, _ = await loop.create_connection(asyncio.Protocol, host, port)
+        except OSError as error:
+            why = os.strerror(error.errno) if error.errno else "timed out"
+            found = Directory("False", "AddressUnreachable", f"{_shown(url)}: {why}")
+        else:
+            transport.abort()
+            return None
+    return found
+
+
+def probe(target: Target) -> Directory:
+    """Try each address until one answers; blocks for a few seconds at most for each."""
+    found = Directory("Unknown", "ProbeNotPossible", "no address is declared")
+    impact = Impact.REJECTED
+    for url in target.urls:
+        found = _probe(target, url)
+        if found.reason not in ("AddressUnreachable", "TLSFailed"):
+            return found
+        impact = min(impact, found.impact)  # Keystone may reach an address that the operator cannot
+        found = replace(found, impact=impact)
+    return found
+
+
+def _probe(target: Target, url: str) -> Directory:
+    stage = "AddressUnreachable"
+    try:
+        server = _server(target, url, _trusted(target, url))
+        socket.create_connection((server.host, server.port), CONNECT_TIMEOUT).close()
+        stage = "TLSFailed" if server.ssl else "AddressUnreachable"
+        with _connected(server, target) as connection:
+            if target.start_tls:
+                stage = "TLSFailed"
+                connection.start_tls(read_server_info=False)
+            stage = "BindFailed"
+            if not connection.bind(read_server_info=False):
+                return _unfinished_bind(connection, target, url)
+            stage = "SearchFailed"
+            return search(connection, target, _shown(url))
+    except UnusableBundle as unusable:
+        return Directory("False", "TLSFailed", str(unusable), Impact.REJECTED)
+    except (LDAPException, OSError, ValueError, *NO_LDAP) as error:
+        parts = urlsplit(url)
+        why = sentence(error, target, parts.hostname or "", secure=parts.scheme == "ldaps")
+        return Directory("False", stage, f"{_shown(url)}: {why}", _impact(error, target))
+
+
+def _unfinished_bind(connection: Connection, target: Target, url: str) -> Directory:
+    """Report the bind results for which ldap3 does not raise."""
+    if urls := connection.result["referrals"]:
+        found = referral(urls, target, "the username in the bind Secret")
+        return replace(found, message=f"{_shown(url)}: {found.message}")
+    return Directory("False", "BindFailed", f"{_shown(url)}: the bind returned {connection.result['description']}")
+
+
+def _impact(error: Exception, target: Target) -> Impact:
+    if isinstance(error, LDAPOperationResult):
+        return Impact.REJECTED if error.result in DEFINITE_RESULTS else Impact.NONE
+    # Without a declared CA, Keystone uses its image's trust store, which may differ from the operator's.
+    return Impact.REJECTED if target.ca is not None and is_certificate_error(error) else Impact.NONE
+
+
+def _trusted(target: Target, url: str) -> str | None:
+    """The authority's certificates where TLS is spoken; Keystone reads them there only."""
+    return roots(target) if target.start_tls or url.startswith("ldaps://") else None
+
+
+def _shown(url: str) -> str:
+    """An address for a status: without user information, which may hold a password."""
+    scheme, _, rest = url.partition("://")
+    return f"{scheme}://{rest.rpartition('@')[2]}"
+
+
+def _place(target: Target, url: str) -> tuple[str, int, bool]:
+    """Address, port, and whether TLS is spoken from the first byte. Raises ValueError for a port that is none."""
+    parts = urlsplit(url)
+    host, secure = parts.hostname or "", parts.scheme == "ldaps"
+    return dict(target.addresses).get(host, host), parts.port or (636 if secure else 389), secure
+
+
+def _server(target: Target, url: str, trusted: str | None) -> Server:
+    address, port, secure = _place(target, url)
+    host = urlsplit(url).hostname or ""
+    tls = Tls(
+        validate=ssl.CERT_REQUIRED if target.verify else ssl.CERT_NONE,
+        ca_certs_data=trusted,
+        valid_names=[host],
+        sni=host,
+    )
+    return Server(
+        address,
+        port=port,
+        use_ssl=secure,
+        tls=tls,
+        get_info=NONE,
+        connect_timeout=CONNECT_TIMEOUT,
+    )
+
+
+@contextmanager
+def _connected(server: Server, target: Target) -> Iterator[Connection]:
+    """An open connection, not yet bound; its socket is closed whatever happens, which the library does not see to."""
+    connection = Connection(
+        server,
+        target.user,
+        target.password.reveal().encode(),  # ldap3 normalizes text with SASLprep; Keystone sends plain UTF-8
+        auto_referrals=False,  # ldap3 would send the password to the referred host
+        check_names=False,  # ldap3 refuses DNs that servers accept, such as those with a space after a comma
+        authentication=SIMPLE,
+        receive_timeout=ANSWER_TIMEOUT,
+        raise_exceptions=True,
+        read_only=True,
+    )
+    try:
+        connection.open(read_server_info=False)
+        yield connection
+    finally:
+        used = connection.socket
+        with suppress(LDAPException, OSError):
+            connection.unbind()
+        if used is not None:
+            used.close()
+
+
+@dataclass
+class _Account:
+    """Shared by all backends with the same server and credentials, so a wrong password costs one bind in total."""
+
+    lock: asyncio.Lock = field(default_factory=asyncio.Lock)
+    rejection: Directory | None = None
+
+
+@dataclass
+class _Entry:
+    """Probe state of one backend. `rejection` outlives inconclusive results, so an outage does not release a hold."""
+
+    target: Target
+    account: _Account
+    result: Directory | None = None
+    at: datetime | None = None
+    running: asyncio.Task[None] | None = None
+    rejection: Directory | None = None
+    retried: bool = False
+
+    def is_fresh(self, now: datetime, fresh: timedelta) -> bool:
+        if self.result is None or self.at is None:
+            return False
+        if self.result.retry_at is not None:
+            return now < self.result.retry_at
+        return now - self.at < (fresh if self.result.status == "True" else FRESH_FAILURE)
+
+    def record(self, result: Directory, at: datetime) -> None:
+        self.result, self.at = result, at
+        if result.impact:
+            self.rejection = result
+        elif result.status == "True":
+            self.rejection = None
+
+
+class Probes:
+    """Cache of probe results per backend. At most four probes run at once."""
+
+    def __init__(self, work: Callable[[Target], Directory] = probe, fresh: timedelta = FRESH) -> None:
+        self._work = work
+        self._fresh = fresh
+        self._entries: dict[Key, _Entry] = {}
+        self._accounts: WeakValueDictionary[tuple[object, ...], _Account] = WeakValueDictionary()
+        self._down: dict[_Addresses, tuple[Directory, datetime]] = {}
+        self._gate = asyncio.Semaphore(_CONCURRENT)
+
+    def forget(self, key: Key) -> None:
+        """Drop a backend's results."""
+        self._entries.pop(key, None)
+
+    def restore(self, key: Key, target: Target, rejection: Directory) -> None:
+        """Resume from a rejection recorded by an earlier process, unless this one has already probed the backend."""
+        if key not in self._entries:
+            entry = self._entry(key, target)
+            entry.rejection = rejection
+            if rejection.retry_at is not None and entry.account.rejection is None:
+                entry.account.rejection = rejection
+
+    def retry_once(self, key: Key) -> None:
+        """Skip the backoff, at most once per target."""
+        entry = self._entries.get(key)
+        if entry is not None and not entry.retried:
+            if entry.account.rejection == entry.result:
+                entry.account.rejection = None
+            entry.retried, entry.at = True, None
+
+    def begin(self, key: Key, target: Target, now: Callable[[], datetime]) -> None:
+        """Start a probe unless one is running or the result is fresh."""
+        entry = self._entry(key, target)
+        if entry.running is not None or entry.is_fresh(now(), self._fresh):
+            return
+        known = self._down.get(_addresses(target))
+        if known is not None and not target.asked and now() - known[1] < DOWN:
+            entry.record(*known)
+        else:
+            entry.running = asyncio.create_task(self._refresh(entry, now))
+
+    async def look(self, key: Key, target: Target, now: Callable[[], datetime]) -> Directory:
+        """Return the latest result, after waiting up to PATIENCE seconds for a running probe."""
+        return (await self.check(key, target, now))[0]
+
+    async def check(
+        self, key: Key, target: Target, now: Callable[[], datetime], on_late: Callable[[], None] | None = None
+    ) -> tuple[Directory, Directory | None]:
+        """Like `look`, but also return the last rejection. Calls `on_late` when a probe finishes after the wait."""
+        self.begin(key, target, now)
+        entry = self._entries[key]
+        if (running := entry.running) is not None:
+            done, _ = await asyncio.wait({running}, timeout=PATIENCE)
+            if not done and on_late is not None:
+                running.add_done_callback(lambda _: on_late())
+        return entry.result or PENDING, entry.rejection
+
+    def _entry(self, key: Key, target: Target) -> _Entry:
+        old = self._entries.get(key)
+        if old is not None and old.target == target:
+            return old
+        login = (target.urls, target.start_tls, target.user, target.password, target.asked)
+        entry = self._entries[key] = _Entry(target, self._accounts.setdefault(login, _Account()))
+        if old is not None and replace(old.target, asked=target.asked, addresses=target.addresses) == target:
+            entry.rejection = old.rejection
+        return entry
+
+    async def _refresh(self, entry: _Entry, now: Callable[[], datetime]) -> None:
+        try:
+            entry.record(await self._run(entry.target, entry.account, now), now())
+        finally:
+            entry.running = None
+
+    async def _run(self, target: Target, account: _Account, now: Callable[[], datetime]) -> Directory:
+        async with account.lock:
+            last = account.rejection
+            if last is not None and last.retry_at is not None and now() < last.retry_at:
+                return last
+            result = await self._connect(target, now)
+            if result.reason == "BindFailed" and result.impact:
+                failures = last.failed_binds if last else 0
+                delay = BIND_BACKOFF[min(failures, len(BIND_BACKOFF) - 1)]
+                result = account.rejection = replace(result, failed_binds=failures + 1, retry_at=now() + delay)
+            elif result.status == "True":
+                account.rejection = None
+            return result
+
+    async def _connect(self, target: Target, now: Callable[[], datetime]) -> Directory:
+        async with self._gate:
+            down = await refused(target)
+            if down is None:
+                self._down.pop(_addresses(target), None)
+                return await _off_loop(lambda: self._work(target))
+            self._down[_addresses(target)] = (down, now())
+            return down
+
+
+_Addresses: TypeAlias = tuple[tuple[str, ...], tuple[tuple[str, str], ...]]
+
+
+def _addresses(target: Target) -> _Addresses:
+    return target.urls, target.addresses
+
+
+async def _off_loop(work: Callable[[], Directory]) -> Directory:
+    """In a daemon thread of its own: a directory that hangs never delays the end of the process."""
+    loop = asyncio.get_running_loop()
+    answer: asyncio.Future[Directory] = loop.create_future()
+
+    def settle(found: Directory) -> None:
+        if not answer.done():
+            answer.set_result(found)
+
+    def run() -> None:
+        found = _guarded(work)
+        with suppress(RuntimeError):
+            loop.call_soon_threadsafe(settle, found)
+
+    threading.Thread(target=run, name="directory-probe", daemon=True).start()
+    return await answer
+
+
+def _guarded(work: Callable[[], Directory]) -> Directory:
+    try:
+        return work()
+    except Exception as error:  # noqa: BLE001  a probe is informational: whatever goes wrong in the library ends here
+        at = extract_tb(error.__traceback__)[
+            -1
+        ]  # the place alone: a traceback takes long, and its values hold the password
+        _log.warning("directory_probe_broke", error=type(error).__name__, at=f"{at.filename}:{at.lineno}")
+        return Directory("Unknown", "ProbeNotPossible", "the probe itself broke, the log of moorage says how")

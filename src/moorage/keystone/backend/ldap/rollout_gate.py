@@ -1,0 +1,199 @@
+"""Keep a working LDAP configuration in place when the directory rejects its replacement.
+
+The backend and Keystone controllers both call this module and share its probes, so it does not matter which of them
+sees a change first. A hold survives operator restarts because the working configuration is read from the mounted Secret
+and the rejection is recorded in the backend's status.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from datetime import datetime
+from urllib.parse import urlsplit
+
+from moorage.core.digest import content_hash
+from moorage.core.meta import Key
+from moorage.keystone.backend.caches import memory_of
+from moorage.keystone.backend.federation.status_details import moment
+from moorage.keystone.backend.observe_mount import VOLUMES, data_of, mounted_secret
+from moorage.keystone.backend.render import project, secret_names
+from moorage.keystone.backend.render_inputs import Fault, Materials
+from moorage.keystone.backend.state import Directory, Hold, Impact
+from moorage.keystone.types.backend import (
+    CHANGE_HELD_BACK,
+    FORCE_ROLLOUT,
+    KIND,
+    DirectoryRejection,
+    KeystoneIdentityBackend,
+)
+from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.kube.resources import DEPLOYMENTS, SECRETS
+from moorage.runtime.context import ReconcileContext
+
+from .mounted import MountedConfig, mounted_config
+from .probe import PENDING, PROBE_AT, Probes, Target, target_of
+from .variant import ca_key, conf_key, credentials
+
+
+@dataclass(frozen=True, slots=True)
+class Candidate:
+    """A backend's declared settings.
+
+    Args:
+        revision: identifies the spec and its Secrets by their versions, never by their content.
+        replaces: the mounted configuration, if it differs and the rollout is not forced.
+    """
+
+    backend: KeystoneIdentityBackend
+    target: Target
+    revision: str
+    replaces: MountedConfig | None
+
+
+@dataclass(frozen=True, slots=True)
+class Verdict:
+    """The latest probe result, the rejection to record in the status, and the hold, if any."""
+
+    directory: Directory
+    rejection: DirectoryRejection | None
+    hold: Hold | None
+
+
+def candidate_of(
+    ctx: ReconcileContext, backend: KeystoneIdentityBackend, materials: Materials
+) -> Candidate | Directory | None:
+    """Return the settings to probe, the reason they cannot be probed, or None if the backend needs no probe.
+
+    Do not await between reading `materials` and this call: the revision must describe the same Secrets.
+    """
+    ldap = backend.spec.ldap
+    if ldap is None or backend.metadata.deletion_timestamp:
+        return None
+    bind = credentials(ldap, materials)
+    if isinstance(bind, Fault):
+        return Directory("Unknown", "ProbeNotPossible", bind.message)
+    ca = materials.secrets.get(ldap.tls.ca_bundle_secret_ref.name) if ldap.tls else None
+    target = target_of(ldap, backend.spec.extra_options or {}, bind, (ca or {}).get("ca.crt"))
+    annotations, revision = backend.metadata.annotations or {}, _revision(ctx, backend)
+    forced = annotations.get(FORCE_ROLLOUT) in (revision, "true")
+    replaces = None if forced else _replaced_config(ctx, backend, materials)
+    return Candidate(backend, replace(target, asked=annotations.get(PROBE_AT, "")), revision, replaces)
+
+
+async def start(ctx: ReconcileContext, candidate: Candidate) -> Target:
+    """Start probing in the background, unless a recent result or a recorded backoff applies."""
+    probes, key = memory_of(ctx).probes, candidate.backend.key
+    target = await _resolved(ctx, candidate.target)
+    stored = candidate.backend.status.directory_rejection
+    if stored is not None and stored.revision == candidate.revision:
+        probes.restore(key, replace(target, asked=stored.probe_at or ""), _from_status(stored))
+    probes.begin(key, target, ctx.now)
+    return target
+
+
+async def evaluate(ctx: ReconcileContext, candidate: Candidate, target: Target) -> Verdict:
+    """Wait briefly for the probe of the target that `start` returned, and decide whether to hold the change."""
+    memory, key = memory_of(ctx), candidate.backend.key
+    result, rejection = await _probe(ctx, memory.probes, candidate, target)
+    hold = None
+    if candidate.replaces is None:
+        memory.mounted_probes.forget(key)
+    elif rejection is not None:
+        hold = await _compare(ctx, candidate, candidate.replaces, rejection)
+        if hold is None and _was_held(candidate.backend):
+            # The mounted password stopped working, probably because the directory now has the new one.
+            memory.probes.retry_once(key)
+            result, rejection = await _probe(ctx, memory.probes, candidate, target)
+    elif result == PENDING:
+        hold = Hold(candidate.revision)
+    return Verdict(result, _to_status(candidate, rejection) if rejection else None, hold)
+
+
+async def _compare(
+    ctx: ReconcileContext, candidate: Candidate, mounted: MountedConfig, rejection: Directory
+) -> Hold | None:
+    """Hold a rejected change unless the mounted configuration is known to be at least as broken."""
+    target = target_of(mounted.ldap, mounted.extra, mounted.credentials, mounted.ca)
+    target = replace(target, authority=candidate.target.authority, asked=candidate.target.asked)
+    if target == candidate.target:
+        return None
+    if rejection.impact is Impact.NO_GROUPS and rejection.status == "True" and target.groups is None:
+        return None  # adding a group tree that is still empty takes nothing away
+    result, _ = await _probe(ctx, memory_of(ctx).mounted_probes, candidate, await _resolved(ctx, target))
+    return Hold(candidate.revision, rejection) if result.impact < rejection.impact else None
+
+
+async def _probe(
+    ctx: ReconcileContext, probes: Probes, candidate: Candidate, target: Target
+) -> tuple[Directory, Directory | None]:
+    backend = candidate.backend
+
+    def wake() -> None:
+        ctx.wake(KIND.resource, backend.key)
+        ctx.wake(KEYSTONE.resource, _keystone_key(backend))
+
+    return await probes.check(backend.key, target, ctx.now, wake if candidate.replaces else None)
+
+
+def _was_held(backend: KeystoneIdentityBackend) -> bool:
+    return any(item.reason == CHANGE_HELD_BACK for item in backend.status.conditions)
+
+
+def _keystone_key(backend: KeystoneIdentityBackend) -> Key:
+    return Key(backend.metadata.namespace, backend.spec.keystone_ref.name)
+
+
+def _revision(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
+    meta = backend.metadata
+    secrets = [ctx.cache.get(SECRETS, Key(meta.namespace, name)) for name in secret_names(backend)]
+    versions = [secret["metadata"].get("resourceVersion", "") for secret in secrets if secret]
+    return f"{meta.generation}-{content_hash({'versions': ' '.join([meta.uid, *versions]).encode()})[:8]}"
+
+
+def _replaced_config(
+    ctx: ReconcileContext, backend: KeystoneIdentityBackend, materials: Materials
+) -> MountedConfig | None:
+    deployment, domain = ctx.cache.get(DEPLOYMENTS, _keystone_key(backend)), backend.spec.domain.name
+    secret = mounted_secret(deployment, VOLUMES["LDAP"]) if deployment else ""
+    mounted = data_of(ctx, backend.metadata.namespace, secret, (conf_key(domain), ca_key(domain)))
+    if not mounted:
+        return None
+    desired = project(backend, materials)
+    if isinstance(desired, Fault) or desired.stands_in(mounted):
+        return None
+    return mounted_config(domain, mounted, desired.files)
+
+
+async def _resolved(ctx: ReconcileContext, target: Target) -> Target:
+    """Add the addresses that Service names have in one-machine mode."""
+    try:
+        hosts = dict.fromkeys(urlsplit(url).hostname or "" for url in target.urls)
+    except ValueError:  # one malformed URL must not fail the reconcile of the whole Keystone
+        return target
+    pairs = [(host, await ctx.http.address(host)) for host in hosts]
+    return replace(target, addresses=tuple((host, address) for host, address in pairs if address))
+
+
+def _to_status(candidate: Candidate, rejection: Directory) -> DirectoryRejection:
+    return DirectoryRejection.model_validate(
+        {
+            "revision": candidate.revision,
+            "reason": rejection.reason,
+            "message": rejection.message,
+            "impact": rejection.impact.value,
+            "failedBinds": rejection.failed_binds or None,
+            "retryAt": moment(rejection.retry_at) if rejection.retry_at else None,
+            "probeAt": (candidate.target.asked or None) if rejection.retry_at else None,
+        }
+    )
+
+
+def _from_status(stored: DirectoryRejection) -> Directory:
+    return Directory(
+        "True" if stored.reason == "DirectoryAnswers" else "False",
+        stored.reason,
+        stored.message,
+        Impact(stored.impact),
+        stored.failed_binds or 0,
+        datetime.fromisoformat(stored.retry_at) if stored.retry_at else None,
+    )

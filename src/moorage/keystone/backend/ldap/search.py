@@ -1,0 +1,159 @@
+"""Sample the users and groups of an LDAP directory the way Keystone's driver lists them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Final
+
+from ldap3 import DEREF_ALWAYS, DEREF_BASE, DEREF_NEVER, DEREF_SEARCH, LEVEL, SUBTREE, Connection
+from ldap3.core import results
+from ldap3.core.exceptions import LDAPInvalidFilterError
+
+from moorage.keystone.backend.state import Directory, Impact
+from moorage.openstack.identity.errors import clean
+
+if TYPE_CHECKING:
+    from .probe import Target
+
+SAMPLE: Final = 10
+DEFINITE_RESULTS: Final = frozenset(
+    {
+        results.RESULT_PROTOCOL_ERROR,
+        results.RESULT_AUTH_METHOD_NOT_SUPPORTED,
+        results.RESULT_STRONGER_AUTH_REQUIRED,
+        results.RESULT_CONFIDENTIALITY_REQUIRED,
+        results.RESULT_CONSTRAINT_VIOLATION,  # 389 Directory Server reports a locked account this way
+        results.RESULT_NO_SUCH_OBJECT,
+        results.RESULT_INVALID_DN_SYNTAX,
+        results.RESULT_INAPPROPRIATE_AUTHENTICATION,
+        results.RESULT_INVALID_CREDENTIALS,
+        results.RESULT_INSUFFICIENT_ACCESS_RIGHTS,
+        results.RESULT_UNWILLING_TO_PERFORM,
+    }
+)
+"""Result codes that reject the request itself, unlike those of a busy or unavailable server."""
+_DEREFERENCE: Final = {"always": DEREF_ALWAYS, "finding": DEREF_BASE, "searching": DEREF_SEARCH}
+
+
+@dataclass(frozen=True, slots=True)
+class Tree:
+    """The search for one kind of entry. `kind` is its field in `spec.ldap`: users or groups."""
+
+    kind: str
+    base: str
+    query: str
+    name_attribute: str
+
+
+def search(connection: Connection, target: Target, url: str) -> Directory:
+    """Search on a bound connection. `url` is the address to show in failure messages."""
+    connection.raise_exceptions = False
+    result = _sample(connection, target, url)
+    if result.status == "True" and target.inverts_enabled and _has_enabled_flags(connection, target):
+        message = (
+            "users have an `enabled` attribute and Keystone inverts it, so disabled users can log in and enabled ones"
+            ' cannot: in spec.extraOptions, set user_enabled_invert to "false" and user_enabled_default to "true"'
+        )
+        # The lowest impact that holds a change back: users without the attribute can still log in.
+        return Directory("False", "EnabledFlagInverted", f"{url}: {message}", Impact.NO_GROUPS)
+    return result
+
+
+def _has_enabled_flags(connection: Connection, target: Target) -> bool:
+    tree = Tree("users", target.base, target.query, "enabled")
+    flags = _names(connection, target, tree, f"(&{tree.query}(enabled=*))")
+    return isinstance(flags, list) and any(flags)
+
+
+def _sample(connection: Connection, target: Target, url: str) -> Directory:
+    users = _count(connection, target, Tree("users", target.base, target.query, target.name_attribute))
+    if isinstance(users, Directory):
+        return replace(users, message=f"{url}: {users.message}")
+    message = f"bind works and {_amount(users, 'user')} found below {target.base}"
+    if not users:
+        return Directory("True", "DirectoryAnswers", message + _hint("users"), Impact.NO_USERS)
+    if target.groups is None:
+        return Directory("True", "DirectoryAnswers", message)
+    groups = _count(connection, target, target.groups)
+    if isinstance(groups, Directory):
+        return replace(groups, message=f"{url}: {groups.message}", impact=min(groups.impact, Impact.NO_GROUPS))
+    message += f"; {_amount(groups, 'group')} found below {target.groups.base}"
+    if not groups:
+        return Directory("True", "DirectoryAnswers", message + _hint("groups"), Impact.NO_GROUPS)
+    return Directory("True", "DirectoryAnswers", message)
+
+
+def referral(urls: list[str], target: Target, field: str) -> Directory:
+    """Report a referral. It is inconclusive if Keystone is configured to follow it."""
+    hosts = [url.partition("://")[2].partition("/")[0].rpartition("@")[2] for url in urls[:3]]
+    shown = clean(", ".join(hosts), (target.password.reveal(),)) or "another server"
+    message = (
+        f"returned a referral to {shown}, which the probe never follows:"
+        f" correct {field}, or set spec.ldap.url to the server that holds the entry"
+    )
+    return Directory("False", "ReferralReturned", message, Impact.NONE if target.chase_referrals else Impact.REJECTED)
+
+
+def _count(connection: Connection, target: Target, tree: Tree) -> int | Directory:
+    """Count the entries that Keystone would list, up to SAMPLE, or explain the failure."""
+    named = _names(connection, target, tree, f"(&{tree.query}({tree.name_attribute}=*))")
+    if isinstance(named, Directory):
+        return named
+    if count := sum(map(bool, named)):
+        return count
+    unnamed = _names(connection, target, tree, tree.query)
+    if isinstance(unnamed, Directory):
+        return unnamed
+    if unnamed:
+        message = (
+            f"the {tree.kind} below {tree.base} have no readable attribute {tree.name_attribute}, so Keystone ignores"
+            f" them: set spec.ldap.{tree.kind}.nameAttribute to an attribute that the directory returns"
+        )
+        return Directory("False", "NameAttributeMissing", message, Impact.REJECTED)
+    # Active Directory adds references to ordinary results, so they matter only when there are no entries.
+    urls = [url for item in connection.response or () for url in item.get("uri") or ()]
+    return referral(urls, target, f"spec.ldap.{tree.kind}.treeDN") if urls else 0
+
+
+def _names(connection: Connection, target: Target, tree: Tree, query: str) -> list[bytes] | Directory:
+    """Return each entry's name. Like Keystone, read only the first value and do not resolve attribute aliases."""
+    try:
+        connection.search(
+            tree.base,
+            query,
+            SUBTREE if target.subtree else LEVEL,
+            _DEREFERENCE.get(target.aliases, DEREF_NEVER),
+            attributes=[tree.name_attribute],
+            size_limit=SAMPLE,
+        )
+    except LDAPInvalidFilterError:
+        message = f"the search filter is invalid, see spec.ldap.{tree.kind}.filter: {tree.query}"
+        return Directory("False", "SearchFailed", clean(message), Impact.REJECTED)
+    if connection.result["result"] not in (results.RESULT_SUCCESS, results.RESULT_SIZE_LIMIT_EXCEEDED):
+        return _failure(connection, target, tree)
+    entries = [item["raw_attributes"] for item in connection.response or () if item["type"] == "searchResEntry"]
+    return [(entry.get(tree.name_attribute) or [b""])[0].strip() for entry in entries]
+
+
+def _failure(connection: Connection, target: Target, tree: Tree) -> Directory:
+    code, field = connection.result["result"], f"spec.ldap.{tree.kind}.treeDN"
+    impact = Impact.REJECTED if code in DEFINITE_RESULTS else Impact.NONE
+    if code == results.RESULT_REFERRAL:
+        return referral(connection.result["referrals"] or [], target, field)
+    if code == results.RESULT_NO_SUCH_OBJECT:
+        message = f"base DN {tree.base} does not exist, or may not be read: check {field}"
+        return Directory("False", "BaseDNNotFound", message, impact)
+    if code == results.RESULT_INVALID_DN_SYNTAX:
+        return Directory("False", "SearchFailed", f"base DN {tree.base} is no DN: correct {field}", impact)
+    description = clean(str(connection.result["description"]))
+    return Directory("False", "SearchFailed", f"searching {tree.kind} below {tree.base}: {description}", impact)
+
+
+def _amount(count: int, noun: str) -> str:
+    if count == 1:
+        return f"1 {noun} was"
+    return f"{SAMPLE} or more {noun}s were" if count >= SAMPLE else f"{count or 'no'} {noun}s were"
+
+
+def _hint(kind: str) -> str:
+    return f" (check treeDN, filter, objectClass and idAttribute in spec.ldap.{kind})"

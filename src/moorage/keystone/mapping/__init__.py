@@ -1,0 +1,1 @@
+"""An offline implementation of Keystone's mapping engine, with regex cost analysis."""

@@ -1,0 +1,1 @@
+"""The Apache sidecar that handles OIDC and SAML logins."""

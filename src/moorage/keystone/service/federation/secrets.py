@@ -1,0 +1,127 @@
+"""Secrets of federation that outlive the generations of the sidecar's files: passphrase, key pair of the service provider, its metadata.
+
+Rules of `decide`. Each Secret is made once and never over one that is there; a content that cannot serve is the matter of the backends
+that need it, never of the whole Keystone. Enters: the snapshot. Leaves: Met, a plan, or why nothing can be done.
+Source: spec/keystone.md 1.3, 3.6; decisions, Keystone 12; C5, C10; ADR 0013.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final
+
+from moorage.core.meta import JsonObject
+from moorage.core.outcome import Waiting
+from moorage.keystone.backend.federation.sidecar import METADATA_SUFFIX, PAIR_SUFFIX
+from moorage.keystone.backend.precedence import precedence
+from moorage.keystone.key_pair import Pair, read_pair
+from moorage.keystone.service import manifests
+from moorage.keystone.service.domains import data_of
+from moorage.keystone.service.met import Satisfied
+from moorage.keystone.service.plan import Ensure, MakePair, MakePassphrase, Plan, Remove, SwitchPair, Tell
+from moorage.keystone.service.state import SECRET, Attached, Inputs, KeystoneState
+from moorage.keystone.types.backend import ROLLOVER, STAGE, SWITCH
+
+PASSPHRASE_SECRET: Final = "-oidc-crypto-passphrase"  # noqa: S105 - the end of a name
+STAGED_SECRET: Final = "-saml-sp-next"  # noqa: S105
+
+
+def made(state: KeystoneState) -> Satisfied | Plan:
+    """The passphrase with the first OIDC backend, the key pair with the first SAML backend that does not bring one: whatever else it
+    lacks, its metadata can be handed to the provider (C5)."""
+    desired = state.wanted.federation
+    if desired.needs_passphrase:
+        return Plan("FederationSecrets", (MakePassphrase(f"{state.name}{PASSPHRASE_SECRET}"), *_forgotten(state)))
+    if desired.needs_pair and state.inputs.pair is None:
+        return Plan("FederationSecrets", (MakePair(f"{state.name}{PAIR_SUFFIX}"), *_lost(state)))
+    return _rollover(state) or Satisfied("FederationSecretsPresent")
+
+
+def _lost(state: KeystoneState) -> tuple[Tell, ...]:
+    """A word about a pair that was there before: its certificate stands in metadata that the provider may have."""
+    live = state.child(SECRET, f"{state.name}{METADATA_SUFFIX}")
+    if live is None or not state.owns(live):
+        return ()
+    text = f'Secret "{state.name}{PAIR_SUFFIX}" was gone, so a new key pair was made: register the new SP metadata at the identity provider'
+    return (Tell("SAMLKeyPairLost", text),)
+
+
+def _forgotten(state: KeystoneState) -> tuple[Tell, ...]:
+    """A word about a passphrase that was there before: an OIDC backend was in use."""
+    if not any(item.projected and item.backend.spec.oidc for item in state.inputs.backends):
+        return ()
+    text = f'Secret "{state.name}{PASSPHRASE_SECRET}" was gone, so a new passphrase was made: people who signed in with OIDC sign in once more'
+    return (Tell("OIDCPassphraseLost", text),)
+
+
+def _rollover(state: KeystoneState) -> Plan | None:
+    """One step of the rollover that an annotation asks for. Doing it again changes nothing."""
+    alive = _saml(state) if state.wanted.federation.needs_pair else []
+    asked = {(item.backend.metadata.annotations or {}).get(ROLLOVER, "") for item in alive[:1]}
+    present, staged = state.inputs.pair, state.inputs.staged
+    if staged is None:
+        return Plan("FederationSecrets", (MakePair(f"{state.name}{STAGED_SECRET}"),)) if STAGE in asked else None
+    if not state.owns(staged) or (state.inputs.unparseable and not alive):
+        return None
+    usable = isinstance(read_pair(data_of(staged) or {}), Pair)
+    if usable and SWITCH in asked and present is not None and not _foreign(state, present):
+        return Plan("FederationSecrets", (SwitchPair(present, staged),))
+    return None if usable and STAGE in asked else Plan("FederationSecrets", (Remove(SECRET, staged),))
+
+
+def _foreign(state: KeystoneState, secret: JsonObject) -> bool:
+    """Whether another object controls it; a pair that a person put there has no controller."""
+    owners = secret["metadata"].get("ownerReferences") or ()
+    return any(owner.get("controller") for owner in owners) and not state.owns(secret)
+
+
+def exported(state: KeystoneState) -> Satisfied | Plan | Waiting:
+    """What a person registers at the provider, written as soon as key pair and address are known, and removed with the last SAML backend."""
+    name, desired = f"{state.name}{METADATA_SUFFIX}", state.wanted.federation.sp
+    live = state.child(SECRET, name)
+    if live is not None and not state.owns(live):
+        why = f'Secret "{name}" exists and is not ours; delete or rename it: the metadata for the provider is to stand there'
+        return Waiting("WaitingForBackends", why)
+    if desired is not None:
+        return Satisfied("SPMetadataExported") if "SPMetadata" in state.done else _export(state, live)
+    if live is not None and not _saml(state) and not state.inputs.unparseable:
+        return Plan("SPMetadata", (Remove(SECRET, live),))
+    return Satisfied("SPMetadataNotRequired")
+
+
+def _export(state: KeystoneState, live: JsonObject | None) -> Plan:
+    desired = state.wanted.federation.sp
+    assert desired is not None
+    ensure = Ensure(SECRET, manifests.sp_metadata(state.keystone, desired))
+    before = ((data_of(live) or {}).get("entityID") or b"").decode(errors="replace")
+    if before in ("", desired.entity_id):
+        return Plan("SPMetadata", (ensure,))
+    text = f"the entityID of the service provider was {before} and is {desired.entity_id}: register the new SP metadata at the identity provider"
+    return Plan("SPMetadata", (ensure, Tell("SAMLEntityIDChanged", text)))
+
+
+def _saml(state: KeystoneState) -> list[Attached]:
+    """SAML backends that stay, the one that may be served first."""
+    found = [item for item in state.inputs.backends if item.backend.spec.saml is not None and not item.terminating]
+    return sorted(found, key=lambda item: precedence(item.backend))
+
+
+def renewed(state: KeystoneState) -> Inputs:
+    """The inputs with the Secrets of this module as they live now; the very same object when none of them changed."""
+    inputs = state.inputs
+    live = {
+        suffix: state.child(SECRET, state.name + suffix) for suffix in (PASSPHRASE_SECRET, PAIR_SUFFIX, STAGED_SECRET)
+    }
+    now = (live[PASSPHRASE_SECRET], live[PAIR_SUFFIX], live[STAGED_SECRET])
+    if all(new is old for new, old in zip(now, (inputs.passphrase, inputs.pair, inputs.staged), strict=True)):
+        return inputs
+    pairs = {state.name + suffix: live[suffix] for suffix in (PAIR_SUFFIX, STAGED_SECRET)}
+    backends = tuple(_with_pairs(item, pairs) for item in inputs.backends)
+    return replace(inputs, passphrase=now[0], pair=now[1], staged=now[2], backends=backends)
+
+
+def _with_pairs(item: Attached, pairs: dict[str, JsonObject | None]) -> Attached:
+    held = {name: data_of(obj) for name, obj in pairs.items() if name in item.materials.secrets}
+    if not held:
+        return item
+    return replace(item, materials=replace(item.materials, secrets={**item.materials.secrets, **held}))

@@ -1,0 +1,1 @@
+"""Fernet and credential key repositories and their rotation."""

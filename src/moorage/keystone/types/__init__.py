@@ -1,0 +1,1 @@
+"""Models of the Keystone and KeystoneIdentityBackend resources."""

@@ -1,0 +1,48 @@
+"""The controller of PocketIDAPI: its doors and what wakes it.
+
+Enters: nothing. Leaves: ROOM. It performs nothing itself. Source: spec/pocketid.md 2.3, 3.1.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from moorage.core.meta import JsonObject
+from moorage.kube.resources import SECRETS
+from moorage.pocketid.lifecycle.report import counted
+from moorage.pocketid.lifecycle.watches import heirs_watch, instance_watch, named_keys, names_index
+from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, claims
+from moorage.pocketid.types.api import FINALIZER, KIND
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
+from moorage.runtime.spec import ControllerSpec, Index, Watch, no_keys
+
+from .apply import apply
+from .decide import decide
+from .observe import BY_NAMED_API, observe
+from .report import report
+from .state import ApiState, Plan
+
+
+def _apis_of(client: JsonObject) -> Iterable[JsonObject]:
+    return [item["apiRef"] for item in client["spec"].get("apiAccess") or ()]
+
+
+_NAMING: Final = names_index(CLIENT.resource, BY_NAMED_API, _apis_of)
+
+CONTROLLER: Final[ControllerSpec[ApiState, Plan]] = ControllerSpec(
+    name="pocketidapi",
+    kind=KIND,
+    finalizer=FINALIZER,
+    observe=observe,
+    decide=decide,
+    apply=apply,
+    report=counted(KIND, report),
+    watches=(
+        instance_watch(KIND),
+        heirs_watch(KIND),
+        Watch(CLIENT.resource, named_keys(_NAMING)),
+        Watch(SECRETS, no_keys),
+    ),
+    indices=(_NAMING, Index(CLIENT.resource, BY_CLAIM, claims)),
+)

@@ -1,0 +1,1 @@
+"""Export a Pocket-ID as manifests, and find objects that no resource owns."""

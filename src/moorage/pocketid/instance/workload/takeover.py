@@ -1,0 +1,104 @@
+"""Rules that protect an existing server's data and settings, including a server deployed by pocket-id-operator."""
+
+from __future__ import annotations
+
+from moorage.core.meta import JsonObject
+from moorage.core.outcome import Outcome, Stalled, Waiting
+from moorage.pocketid.instance.plan import RetainClaim
+from moorage.pocketid.instance.state import Deployed, InstanceState
+from moorage.runtime.drift import APPLIED
+
+from . import ldap, pods
+from .children import DATA, name_of
+
+
+def _workload(state: InstanceState, here: Deployed) -> JsonObject | None:
+    live = here.child(state.instance.spec.deployment_type, state.instance.metadata.name)
+    return live if live is not None and state.owns(live) else None
+
+
+def _running_env(state: InstanceState, here: Deployed) -> dict[str, str]:
+    live = _workload(state, here)
+    return {} if live is None else pods.server_env(live["spec"]["template"])
+
+
+def is_takeover(state: InstanceState, here: Deployed) -> bool:
+    """Whether another operator was the last to deploy this instance."""
+    live, status = _workload(state, here), state.instance.status
+    if live is not None:
+        return APPLIED not in (live["metadata"].get("annotations") or {})
+    return bool(status.version or status.static_api_key_secret_name) and not status.encryption_key_secret_name
+
+
+def inherited_settings(state: InstanceState, here: Deployed) -> tuple[str, ...]:
+    """Return the server defaults that were in effect at takeover and that the stored spec would turn off."""
+    spec, recorded = state.instance.spec, state.instance.status.inherited_settings or ()
+    if recorded or not is_takeover(state, here):
+        return recorded
+    env = _running_env(state, here)
+    if not spec.declares_settings and env.get("UI_CONFIG_DISABLED") != "true":
+        return ("AdminPage",)
+    if spec.ldap is not None and not spec.ldap.soft_delete_users and env.get("LDAP_SOFT_DELETE_USERS") != "false":
+        return ("LDAPSoftDelete",)
+    return ()
+
+
+def claims_are_retained(state: InstanceState, here: Deployed) -> RetainClaim | None:
+    """Detach claims that garbage collection would delete with the instance regardless of `deletionPolicy`."""
+    if state.instance.metadata.deletion_timestamp and state.instance.spec.deletion_policy == "Delete":
+        return None
+    return RetainClaim(here.controlled_claims[0]) if here.controlled_claims else None
+
+
+def inherited_settings_are_recorded(state: InstanceState, here: Deployed) -> Outcome | None:
+    """Write the status first, because updating the workload erases the evidence."""
+    if inherited_settings(state, here) and not state.instance.status.inherited_settings:
+        return Waiting("Progressing", "recording the settings of the existing server", after=0.0)
+    return None
+
+
+def data_stays_mounted(state: InstanceState, here: Deployed) -> Outcome | None:
+    """Do not restart another operator's server on an empty volume."""
+    live, spec = _workload(state, here), state.instance.spec
+    if live is None or not is_takeover(state, here):
+        return None
+    workload = f'{live["kind"]} "{name_of(state.instance)}"'
+    volume = _data_volume(live, spec.volume.path)
+    claim = volume.get("persistentVolumeClaim", {}).get("claimName")
+    desired = (spec.volume.existing_claim or name_of(state.instance, DATA)) if spec.volume.enabled else None
+    if claim and claim != desired:
+        return Stalled(
+            "TakeoverBlocked",
+            f'spec.persistence.existingClaim: {workload} keeps its data in PersistentVolumeClaim "{claim}", which'
+            " must stay mounted; set this field to that name and enable persistence",
+        )
+    if (not volume or "emptyDir" in volume) and "DB_CONNECTION_STRING" not in _running_env(state, here):
+        return Stalled(
+            "TakeoverBlocked",
+            f"spec.persistence: {workload} has no persistent volume, so a restart would erase its database; export"
+            f" the data you need, then delete the {live['kind']} to continue",
+        )
+    return None
+
+
+def _data_volume(workload: JsonObject, path: str) -> JsonObject:
+    spec = workload["spec"]
+    mounts = pods.server_container(spec["template"]).get("volumeMounts") or ()
+    name = next((item["name"] for item in mounts if item["mountPath"].rstrip("/") == path.rstrip("/")), None)
+    if any(item["metadata"]["name"] == name for item in spec.get("volumeClaimTemplates") or ()):
+        return {"persistentVolumeClaim": {"claimName": f"{name}-{workload['metadata']['name']}-0"}}
+    return next((item for item in spec["template"]["spec"].get("volumes") or () if item["name"] == name), {})
+
+
+def ldap_entries_survive(state: InstanceState, here: Deployed) -> Outcome | None:
+    """Hold back a rollout whose LDAP sync would remove entries. A new server has none to lose."""
+    running = _running_env(state, here)
+    if not running and not state.instance.status.version:
+        return None
+    lost = [
+        name
+        for name in ldap.missing_identifiers(pods.desired_env(state.instance))
+        # Syncing users without groups is legitimate, unless groups were synced before.
+        if running.get(name) or (name == ldap.USER_ID and name not in ldap.missing_identifiers(running))
+    ]
+    return Stalled("LDAPIdentifierMissing", "; ".join(ldap.ADVICE[name] for name in lost)) if lost else None

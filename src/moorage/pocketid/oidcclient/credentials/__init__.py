@@ -1,0 +1,1 @@
+"""The client secret, its rotation and the Kubernetes Secret that holds it."""

@@ -1,0 +1,238 @@
+"""Performs plans about secrets: one step at the server, the credentials Secret, requests and marks on our own objects.
+
+Enters: a snapshot and a plan. Leaves: the snapshot with the answers. It decides nothing. No message and no event holds a secret.
+Source: spec/pocketid.md 3.11, 4.3.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from dataclasses import replace
+from typing import TypeAlias
+
+from moorage.core.meta import JsonObject, Key
+from moorage.kube.errors import Conflict
+from moorage.kube.resources import SECRETS
+from moorage.pocketid.lifecycle.client_factory import Lists, lists_of
+from moorage.pocketid.oidcclient import metrics
+from moorage.pocketid.oidcclient.lookups import Absent
+from moorage.pocketid.oidcclient.plans import (
+    AcceptRequest,
+    ChangeSecrets,
+    DeleteSecret,
+    HoldForGroups,
+    MarkInstance,
+    RemoveAnnotation,
+    TakeTurn,
+    WriteSecret,
+)
+from moorage.pocketid.oidcclient.state import ClientState
+from moorage.pocketid.rest.client import NotFound, PocketID
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import GROUP_FINALIZER, KIND, REFRESH, REGENERATE
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.spec import Event
+
+from .facts import rotation_of
+from .observe import clients_of, confirm_stored, last_rotation
+from .render import mark_of, stored
+from .rotation import stamp
+from .rotation_spacing import an_older_one_is_due
+from .secrets import Delete, Discard, Made, Mint, Push, Trigger
+from .state import Secrets
+
+SecretPlan: TypeAlias = (
+    ChangeSecrets
+    | WriteSecret
+    | DeleteSecret
+    | AcceptRequest
+    | TakeTurn
+    | MarkInstance
+    | RemoveAnnotation
+    | HoldForGroups
+)
+
+
+async def perform(ctx: ReconcileContext, state: ClientState, plan: SecretPlan) -> ClientState:
+    """Perform it.
+
+    Raises:
+        PocketIDError, ApiError: it was refused, or not answered.
+    """
+    match plan:
+        case ChangeSecrets():
+            return await _change(ctx, state, plan)
+        case WriteSecret():
+            return await _write(ctx, state, plan.manifest)
+        case DeleteSecret():
+            return await _remove(ctx, state, plan.name)
+        case AcceptRequest(text):
+            await _annotate(ctx, state, REGENERATE, text)
+            return state.after(annotations={**state.annotations, REGENERATE: text})
+        case TakeTurn():
+            return await _in_turn(ctx, state)
+        case MarkInstance():
+            assert state.instance is not None
+            body = {"status": {"lastRotatedClientSecret": stamp(plan.at)}}
+            await ctx.patch(INSTANCE.resource, state.instance.key, body, subresource="status")
+            return state.after(instance_rotated=plan.at)
+        case RemoveAnnotation():
+            return await _without_request(ctx, state, plan)
+        case HoldForGroups():
+            return await _held(ctx, state, held=plan.held)
+
+
+async def _in_turn(ctx: ReconcileContext, state: ClientState) -> ClientState:
+    assert state.instance is not None
+    assert state.secrets is not None
+    instance, secrets = state.instance, state.secrets
+    await ctx.turns.take((INSTANCE.resource, instance.key))
+    state = state.after(now=ctx.now())  # the window may have closed meanwhile
+    last = last_rotation(ctx, instance.key, state.now)
+    rotation = rotation_of(state, state.history, last, behind=an_older_one_is_due(state, clients_of(ctx, instance.key)))
+    return state.after(secrets=secrets.after(rotation=rotation))
+
+
+# --- at the server
+
+
+async def _change(ctx: ReconcileContext, state: ClientState, plan: ChangeSecrets) -> ClientState:
+    assert state.remote is not None
+    assert state.found is not None
+    assert state.secrets is not None
+    remote, id = state.remote, state.found.id
+    lists = lists_of(ctx, remote.url)
+    if isinstance(plan.step, Delete | Discard):
+        await confirm_stored(ctx, state)
+    try:
+        state = await _step(state, remote, id, plan)
+        _remembered(lists, state, plan)
+    except NotFound:
+        lists.clients.forget(id)
+        return state.after(look=Absent(lost=True), secrets=None)
+    assert state.secrets is not None
+    assert state.found is not None
+    secrets = state.secrets.after(server_now=lists.clock(remote, state.now))
+    client = replace(state.found, secrets=secrets.held)
+    lists.clients.note(client)
+    return state.with_client(client, dirty=True).after(secrets=secrets)
+
+
+def _remembered(lists: Lists, state: ClientState, plan: ChangeSecrets) -> None:
+    """What was pushed, for as long as this process lives: where nothing is stored, nothing else tells that a value is that of before."""
+    made = state.secrets.made if state.secrets is not None else None
+    if isinstance(plan.step, Push) and made is not None:
+        lists.pushed[state.client.metadata.uid] = mark_of(made.id, made.value)
+
+
+async def _step(state: ClientState, remote: PocketID, id: str, plan: ChangeSecrets) -> ClientState:
+    secrets = state.secrets
+    assert secrets is not None
+    match plan.step:
+        case Mint(trigger):
+            made = await remote.create_oidc_client_secret(id)
+            return state.after(secrets=secrets.minted(Made(made, trigger)))
+        case Push(value):
+            made = await remote.create_oidc_client_secret(id, value)
+            version = state.declared.version if state.declared else ""
+            state = state.after(secrets=secrets.minted(Made(made, Trigger.DECLARED)), pushed_version=version)
+            return state.tells(Event("Normal", "SecretPushed", "sent the declared client secret to Pocket-ID"))
+        case Discard(secret):
+            await _gone(remote, id, secret)
+            return state.after(secrets=secrets.without([secret]))
+        case Delete(ids, reason):
+            for secret in ids:
+                await _gone(remote, id, secret)
+                metrics.retired(state.key, reason)
+            told = f"deleted {len(ids)} client secrets ({reason})"
+            return state.after(secrets=secrets.without(ids)).tells(Event("Normal", "SecretRetired", told))
+
+
+async def _gone(remote: PocketID, id: str, secret: str) -> None:
+    """A secret that is gone already is done; so is one whose client is gone, which the readback tells."""
+    with contextlib.suppress(NotFound):
+        await remote.delete_oidc_client_secret(id, secret)
+
+
+# --- the credentials Secret
+
+
+async def _write(ctx: ReconcileContext, state: ClientState, manifest: JsonObject) -> ClientState:
+    """Created or replaced, guarded by the resourceVersion that the manifest has; a Secret that appeared or changed meanwhile is looked at anew."""
+    key = Key(state.key.namespace, manifest["metadata"]["name"])
+    ctx.cache.writing.add((SECRETS, key))  # it does not wake this pass again, whether event or answer comes first
+    try:
+        if state.kept.live is None:
+            answer = await ctx.create(SECRETS, manifest)
+        else:
+            answer = await ctx.replace(SECRETS, manifest)
+    except Conflict:
+        await ctx.refresh(SECRETS, key)
+        raise
+    finally:
+        ctx.cache.writing.discard((SECRETS, key))
+    now = ctx.cache.get(SECRETS, key)
+    if now is None or now["metadata"]["resourceVersion"] != answer["metadata"]["resourceVersion"]:
+        ctx.wake(KIND.resource, state.key)  # somebody else wrote or deleted it meanwhile
+    before = state.secrets
+    made = before.fresh if before is not None else None
+    state = state.after(kept=replace(state.kept, live=answer))
+    if before is None:
+        return state
+    found = stored(state.client, answer)
+    state = state.after(secrets=before.after(stored=found.value, altered=False), history=found.history)
+    return _told(state, before, made)
+
+
+def _told(state: ClientState, before: Secrets, made: Made | None) -> ClientState:
+    """That a new secret is stored; the stored one is the moment of rotation."""
+    if made is None or made.value == before.stored or made.trigger is Trigger.DECLARED:
+        return state
+    metrics.rotated(state.key, made.trigger, "success")
+    reason = "SecretCreated" if made.trigger is Trigger.INITIAL else "SecretRotated"
+    return state.tells(Event("Normal", reason, f"stored a new client secret ({made.trigger})"))
+
+
+async def _remove(ctx: ReconcileContext, state: ClientState, name: str) -> ClientState:
+    kept = state.kept
+    for secret in (kept.live, kept.former):
+        if secret is not None and secret["metadata"]["name"] == name:
+            await ctx.delete(SECRETS, secret)
+    live = None if kept.live is not None and kept.live["metadata"]["name"] == name else kept.live
+    former = None if kept.former is not None and kept.former["metadata"]["name"] == name else kept.former
+    told = Event("Normal", "SecretDeleted", f"deleted credentials Secret {name}, which is not wanted any more")
+    return state.after(kept=replace(kept, live=live, former=former)).tells(told)
+
+
+# --- our own object
+
+
+async def _annotate(ctx: ReconcileContext, state: ClientState, name: str, text: str | None) -> None:
+    """What a person wrote there since the pass looked stays, and has woken the next one."""
+    meta = (ctx.cache.get(KIND.resource, state.key) or {"metadata": {}})["metadata"]
+    if (meta.get("annotations") or {}).get(name) == state.annotations[name]:
+        body = {"metadata": {"resourceVersion": meta["resourceVersion"], "annotations": {name: text}}}
+        await ctx.patch(KIND.resource, state.key, body)
+
+
+async def _without_request(ctx: ReconcileContext, state: ClientState, plan: RemoveAnnotation) -> ClientState:
+    await _annotate(ctx, state, plan.name, None)
+    left = {name: text for name, text in state.annotations.items() if name != plan.name}
+    state = state.after(annotations=left, refreshing=plan.name == REFRESH and not plan.why)
+    if state.secrets is not None and plan.name != REFRESH:
+        state = state.after(secrets=state.secrets.after(asked=False))
+    if not plan.why:
+        return state
+    return state.tells(Event("Warning", "RequestIgnored", f"annotation {plan.name} has no effect: {plan.why}"))
+
+
+async def _held(ctx: ReconcileContext, state: ClientState, *, held: bool) -> ClientState:
+    """The list is guarded by the resourceVersion, so that finalizers of others are neither lost nor brought back."""
+    stored_object = ctx.cache.get(KIND.resource, state.key)
+    meta = (stored_object or {"metadata": {}})["metadata"]
+    others = [item for item in meta.get("finalizers") or () if item != GROUP_FINALIZER]
+    desired = [*others, GROUP_FINALIZER] if held else others
+    body = {"metadata": {"resourceVersion": meta.get("resourceVersion"), "finalizers": desired}}
+    answer = await ctx.patch(KIND.resource, state.key, body)
+    found = state.client.metadata.model_copy(update={"finalizers": tuple(answer["metadata"].get("finalizers") or ())})
+    return state.after(client=state.client.model_copy(update={"metadata": found}))

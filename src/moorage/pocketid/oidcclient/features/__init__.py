@@ -1,0 +1,1 @@
+"""A client's logos, SCIM provider and API grants."""

@@ -1,0 +1,108 @@
+"""The policy of what hangs on a client: the SCIM provider and grants on APIs. Each ends by itself and holds up nothing else.
+
+Enters: a snapshot. Leaves: the next plan, or why it cannot be as declared. Pure. The resource is the sole owner of what it manages: a grant
+that it does not declare is taken back, a token that is declared no more is cleared. Source: spec/pocketid.md 3.9, 3.10; seed 004.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from moorage.core.outcome import Waiting
+from moorage.pocketid.oidcclient.plans import CreateScim, DeleteScim, Part, RemoveGrant, SetGrant, UpdateScim
+from moorage.pocketid.oidcclient.rule import Answer, Rule, not_known, told, worked
+from moorage.pocketid.oidcclient.state import ClientState
+from moorage.pocketid.rest.models import Access, Grant
+
+# --- SCIM
+
+
+def scim_is_known(state: ClientState) -> Answer:
+    """A token that cannot be read changes nothing, nor does a look that failed: that one is tried again soon."""
+    if state.scim.fault:
+        return Waiting(Part.SCIM.reason, state.scim.fault, after=state.settings.resync)
+    return not_known(Part.SCIM.reason, state.scim.look)
+
+
+def scim_is_as_declared(state: ClientState) -> Answer:
+    """One provider with this endpoint and token, or none. What an earlier pass left untracked goes, too."""
+    scim, desired = state.scim, state.client.spec.scim
+    if state.found is None or not scim.asked:
+        return None
+    if desired is None:
+        return DeleteScim(scim.provider.id) if scim.provider is not None else None
+    if scim.provider is None:
+        return CreateScim(desired.endpoint, scim.token)
+    if (scim.provider.endpoint, scim.provider.token) == (desired.endpoint, scim.token):
+        return None
+    plan = UpdateScim(scim.provider.id, desired.endpoint, scim.token)
+    if plan not in state.done:
+        return plan
+    return Waiting(Part.SCIM.reason, "Pocket-ID did not take over endpoint and token", after=state.settings.resync)
+
+
+SCIM_RULES: Final[tuple[Rule, ...]] = (worked(Part.SCIM), scim_is_known, scim_is_as_declared)
+
+
+# --- API access
+
+
+def grants_are_known(state: ClientState) -> Answer:
+    """A look that failed is not a fact."""
+    return not_known(Part.ACCESS.reason, state.apis.grants)
+
+
+def grants_are_as_declared(state: ClientState) -> Answer:
+    """Every declared grant; a grant beyond them goes, unless a reference leads nowhere now: then it may be the one that is meant.
+
+    One on an API that does not admit the client any more goes in any case.
+    """
+    if not isinstance(state.apis.grants, tuple):
+        return None
+    held = {grant.api.id: grant.access for grant in state.apis.grants if grant.access.grants_anything}
+    desired = wanted_access(state)
+    for id, access in desired.items():
+        plan = SetGrant(id, access)
+        had = held.get(id, Access())
+        if had != access and plan not in state.done and state.apis.narrowed.get(id) != (access, had):
+            return plan
+    beyond = [id for id in held if id not in desired and (id in state.apis.barred or not state.apis.faults)]
+    undeclared = (id for id in beyond if RemoveGrant(id) not in state.done)
+    return next((RemoveGrant(id) for id in undeclared if state.client.owns_access), None)
+
+
+def wanted_access(state: ClientState) -> dict[str, Access]:
+    """What is declared, by API; several entries of one API are one grant."""
+    found: dict[str, Access] = {}
+    for need in state.apis.needs:
+        before = found.get(need.api_id, Access())
+        found[need.api_id] = Access(
+            before.user_delegated or need.access.user_delegated,
+            before.client or need.access.client,
+            before.user_delegated_permissions | need.access.user_delegated_permissions,
+            before.client_permissions | need.access.client_permissions,
+        )
+    return found
+
+
+def apis_are_resolved(state: ClientState) -> Answer:
+    """A reference that leads nowhere is told; the other entries are granted all the same."""
+    return told(state.apis.faults[0], state) if state.apis.faults else None
+
+
+def nothing_is_narrowed(state: ClientState) -> Answer:
+    """The server takes less than it is sent without a word, such as client access of a client that is public."""
+    if not isinstance(state.apis.grants, tuple):
+        return None
+    held: dict[str, Grant] = {grant.api.id: grant for grant in state.apis.grants}
+    for need in state.apis.needs:
+        grant = held.get(need.api_id)
+        if grant is None or grant.access != wanted_access(state)[need.api_id]:
+            message = f"Pocket-ID granted less of PocketIDAPI {need.name} than is declared"
+            return Waiting(Part.ACCESS.reason, message, after=state.settings.resync)
+    return None
+
+
+ACCESS_RULES: Final[tuple[Rule, ...]] = (
+    worked(Part.ACCESS), grants_are_known, grants_are_as_declared, apis_are_resolved, nothing_is_narrowed,
+)  # fmt: skip

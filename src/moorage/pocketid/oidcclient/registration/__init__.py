@@ -1,0 +1,1 @@
+"""Create, adopt, update and move the client in Pocket-ID."""

@@ -1,0 +1,53 @@
+"""Keep the first adoption of an existing client from weakening it by omission."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from moorage.pocketid.oidcclient.state import ClientState
+from moorage.pocketid.rest.models import Client
+from moorage.pocketid.types.oidcclient import Spec
+from moorage.pocketid.types.references import ALLOW_WEAKER
+
+from .desired import is_newborn, members, own_id
+
+_PROTECTIONS: Final = ("pkceEnabled", "requiresReauthentication", "requiresPushedAuthorizationRequests")
+_DEFAULT_LIFETIMES: Final = {
+    "accessTokenDurationMinutes": Spec().access_token_duration_minutes,
+    "refreshTokenDurationMinutes": Spec().refresh_token_duration_minutes,
+}
+
+
+def weakened_settings(state: ClientState) -> list[str]:
+    """List the fields that block adoption, each with the value that keeps the server's setting."""
+    client = state.found
+    # pocket-id-operator records the client ID but not the instance.
+    first_adoption = state.adopted or state.client.status.instance is None
+    if client is None or not first_adoption or state.annotations.get(ALLOW_WEAKER) == "true":
+        return []
+    if state.created or is_newborn(state, client) or client.id == own_id(state):
+        return []
+    return list(_weakened(state, client))
+
+
+def _weakened(state: ClientState, client: Client) -> Iterator[str]:
+    """The API server fills in defaults, so a field at its default value counts as omitted."""
+    desired, spec = members(state, client), state.client.spec
+    if client.is_group_restricted and state.groups.restricted is False and spec.allowed_user_groups is None:
+        yield "spec.allowedUserGroups: the groups allowed now"
+    for name in _PROTECTIONS:
+        if client.raw.get(name) and desired.get(name) is False:
+            yield f"spec.{name}: true"
+    for name, default in _DEFAULT_LIFETIMES.items():
+        current = client.raw.get(name)
+        if isinstance(current, int) and 0 < current < default and desired[name] == default:
+            yield f"spec.{name}: {current}"
+    protected = {
+        (item.get("issuer"), item.get("subject") or "")
+        for item in client.federated_identities
+        if item.get("replayProtection")
+    }
+    for index, identity in enumerate(spec.federated_identities or ()):
+        if (identity.issuer, identity.subject or "") in protected and not identity.replay_protection:
+            yield f"spec.federatedIdentities[{index}].replayProtection: true"

@@ -1,0 +1,131 @@
+"""The policy of a client's settings and groups: an overlay on what the server has, and a restriction that fails closed.
+
+Enters: a snapshot with the client as the server has it. Leaves: the next plan, or why it cannot be as declared. Pure. Groups are written
+before a restriction is switched on, so that nobody who may stay is logged out; nothing is ever opened because a reference leads nowhere.
+Source: spec/pocketid.md 3.5, 3.6; case B72; seed 004, Allowed User Groups.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from moorage.core.outcome import Waiting
+from moorage.pocketid.oidcclient.lookups import Found
+from moorage.pocketid.oidcclient.plans import Part, SetGroups, UpdateClient
+from moorage.pocketid.oidcclient.rule import Answer, Rule, told, worked
+from moorage.pocketid.oidcclient.state import ClientState
+from moorage.pocketid.oidcclient.state_parts import Fault
+from moorage.pocketid.rest.version import LACKED_FOR, Feature, Support
+
+from .desired import differing, supports, unsent, update_body
+
+
+def groups_are_set(state: ClientState) -> Answer:
+    """The set itself, when it is known in full and the client is, or is to be, restricted."""
+    client, groups = state.found, state.groups
+    if client is None or not groups.restricted or client.group_ids is None:
+        return None
+    if client.group_ids == frozenset(groups.ids):
+        return None
+    plan = SetGroups(groups.ids)
+    return _not_taken("the groups", Part.GROUPS, state) if plan in state.done else plan
+
+
+def groups_are_resolved(state: ClientState) -> Answer:
+    """A reference that leads nowhere changes nothing and is told."""
+    if faults := state.groups.faults or state.groups.unready:
+        return told(faults[0], state)
+    if state.groups.pending and not state.groups.ids:
+        names = ", ".join(state.groups.pending)
+        message = f"PocketIDUserGroup {names} lists this client and is not in Pocket-ID yet; until then the restriction stays as it is"
+        return Waiting("ReconcileError", message, after=state.settings.resync)
+    if state.groups.vanished:
+        message = (
+            "every PocketIDUserGroup that listed this client is gone; the restriction stays as it is until one lists it again, or"
+            " spec.allowedUserGroups says who may use it ([] for everybody)"
+        )
+        return Waiting("UserGroupNotFound", message, after=state.settings.resync)
+    return None
+
+
+def nothing_opens_in_passing(state: ClientState) -> Answer:
+    """One apply is many writes: a client that goes from one group's list to another's stands in none between two of them."""
+    if not state.groups.opens_in:
+        return None
+    message = "no group is named any more: in a few seconds everybody may use the client, unless one is named by then"
+    return Waiting("Opening", message, after=state.groups.opens_in)
+
+
+def settings_are_current(state: ClientState) -> Answer:
+    """One write of everything that differs; a restriction waits for its groups."""
+    client = state.found
+    if client is None:
+        return None
+    changes = differing(state, client)
+    if Part.GROUPS in state.failures or _without_groups(state):
+        changes = tuple(name for name in changes if name != "isGroupRestricted")
+    if not changes:
+        return None
+    body = update_body(state, client)
+    if "isGroupRestricted" not in changes:
+        body["isGroupRestricted"] = client.is_group_restricted
+    plan = UpdateClient(body, changes)
+    if any(isinstance(item, UpdateClient) and item.changes == changes for item in state.done):
+        return _not_taken(", ".join(changes), Part.CONFIG, state)
+    return plan
+
+
+def _without_groups(state: ClientState) -> bool:
+    """Whether a restriction would be switched on before its groups are in place."""
+    client, groups = state.found, state.groups
+    return client is not None and bool(groups.restricted) and client.group_ids != frozenset(groups.ids)
+
+
+def _not_taken(what: str, part: Part, state: ClientState) -> Answer:
+    """Told once what was written and read back is still otherwise."""
+    if isinstance(state.look, Found) and state.look.dirty:
+        return None
+    return Waiting(part.reason, f"Pocket-ID did not take over {what}", after=state.settings.resync)
+
+
+def keys_are_public(state: ClientState) -> Answer:
+    """Identities stay as they are while their keys cannot be read."""
+    return told(state.identities, state) if isinstance(state.identities, Fault) else None
+
+
+def server_has_the_features(state: ClientState) -> Answer:
+    """What the server would drop silently is told, not sent."""
+    if state.client.spec.backchannel_logout_url and not supports(state, Feature.BACKCHANNEL_LOGOUT):
+        return _unsupported(state, "backchannelLogoutUrl", Feature.BACKCHANNEL_LOGOUT)
+    if unsent(state):
+        return _unsupported(state, "federatedIdentities[].publicKeys", Feature.PUBLIC_KEYS)
+    return None
+
+
+def _unsupported(state: ClientState, field: str, feature: Feature) -> Waiting:
+    """By what its version says, or by what it answered: then it is tried again, later where the version says that it can."""
+    version = state.instance.version if state.instance else None
+    needed = f"spec.{field} needs Pocket-ID {'.'.join(map(str, feature.since[:2]))}"
+    match version.supports(feature) if version else Support.BY_READBACK:
+        case Support.NO:
+            message = f"{needed}; the server has {version.text if version else ''} and would ignore it"
+        case Support.YES if (since := state.lacks.get(feature)) is not None:
+            times = f"at {since:%H:%M} UTC; it is sent again at {since + LACKED_FOR:%H:%M} UTC"
+            message = f"{needed}; the server says that it has {version.text if version else ''}, and did not take it over {times}"
+        case _:
+            message = f"{needed}; the server does not tell its version, and did not take it over"
+    return Waiting("UnsupportedVersion", message, after=state.settings.resync)
+
+
+CONFIG_RULES: Final[tuple[Rule, ...]] = (
+    worked(Part.CONFIG),
+    settings_are_current,
+    keys_are_public,
+    server_has_the_features,
+)
+GROUP_RULES: Final[tuple[Rule, ...]] = (
+    worked(Part.GROUPS),
+    groups_are_set,
+    groups_are_resolved,
+    nothing_opens_in_passing,
+)

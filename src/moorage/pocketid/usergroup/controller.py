@@ -1,0 +1,94 @@
+"""The controller of PocketIDUserGroup: its doors and what wakes it.
+
+Enters: nothing. Leaves: ROOM. It performs nothing itself. Clients wake it both ways: those that name a group hold it, those that it lists
+are shown by it. Source: spec/pocketid.md 2.2, 3.1.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.outcome import Outcome
+from moorage.kube.resources import SECRETS
+from moorage.pocketid import metrics
+from moorage.pocketid.lifecycle.report import counted
+from moorage.pocketid.lifecycle.watches import heirs_watch, instance_watch, named_keys, names_index, own_key
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
+from moorage.pocketid.types.user import KIND as USER
+from moorage.pocketid.types.usergroup import FINALIZER, KIND
+from moorage.runtime.spec import Caches, ControllerSpec, Index, Report, Watch, by_index, no_keys
+
+from .apply import apply
+from .decide import decide
+from .observe import BY_NAMED_GROUP, observe
+from .report import report
+from .state import GroupState, Plan
+
+
+def _users_of(group: JsonObject) -> Iterable[JsonObject]:
+    return (group["spec"].get("users") or {}).get("userRefs") or ()
+
+
+def _people_of(group: JsonObject) -> Iterable[str]:
+    """Members that are declared as the server calls them."""
+    users = group["spec"].get("users") or {}
+    return [item.casefold() for field in ("usernames", "userIDs") for item in users.get(field) or ()]
+
+
+def _clients_of(group: JsonObject) -> Iterable[JsonObject]:
+    return group["spec"].get("allowedOIDCClients") or ()
+
+
+def _groups_of(client: JsonObject) -> Iterable[JsonObject]:
+    return client["spec"].get("allowedUserGroups") or ()
+
+
+_NAMING: Final = names_index(CLIENT.resource, BY_NAMED_GROUP, _groups_of)
+_LISTING: Final = names_index(KIND.resource, "pocketid-group-by-listed-client", _clients_of)
+_HAVING: Final = names_index(KIND.resource, "pocketid-group-by-user", _users_of)
+_CALLING: Final = Index(KIND.resource, "pocketid-group-by-person", _people_of, declared=True)
+_HAD_BY: Final = by_index(KIND.resource, _HAVING.name, own_key)
+_LISTED_BY: Final = by_index(KIND.resource, _LISTING.name, own_key)
+_NAMED_BY: Final = named_keys(_NAMING)
+
+
+def _of_client(client: JsonObject, caches: Caches) -> Iterable[Key]:
+    """Groups that the client names, and groups that list it."""
+    return {*_NAMED_BY(client, caches), *_LISTED_BY(client, caches)}
+
+
+def _of_user(user: JsonObject, caches: Caches) -> Iterable[Key]:
+    """Groups that name the resource, or its user by name or id."""
+    yield from _HAD_BY(user, caches)
+    for field in ("username", "userID"):
+        if called := (user.get("status") or {}).get(field):
+            yield from map(key_of, caches.list(KIND.resource, index=_CALLING.name, value=called.casefold()))
+
+
+def _reported(state: GroupState, outcome: Outcome) -> Report:
+    """The report, and its members in numbers."""
+    said = report(state, outcome)
+    if (count := said.status.get("totalUserCount")) is not None:
+        metrics.members(state.resource.key, count)
+    return said
+
+
+CONTROLLER: Final[ControllerSpec[GroupState, Plan]] = ControllerSpec(
+    name="pocketidusergroup",
+    kind=KIND,
+    finalizer=FINALIZER,
+    observe=observe,
+    decide=decide,
+    apply=apply,
+    report=counted(KIND, _reported),
+    watches=(
+        instance_watch(KIND),
+        heirs_watch(KIND),
+        Watch(CLIENT.resource, _of_client),
+        Watch(USER.resource, _of_user),
+        Watch(SECRETS, no_keys),
+    ),
+    indices=(_NAMING, _LISTING, _HAVING, _CALLING),
+)

@@ -1,0 +1,269 @@
+"""The walk: one pass of one object through the doors of its room. The only way a kind is written.
+
+    finalizer first -> observe once -> (decide -> apply)* -> report -> one status patch, or none
+
+Enters: a room, the world, a key: never the event that woke it. Leaves: the outcome by which the queue goes on. It touches
+no finalizer but the room's own, and writes the status subresource only. A conflict means that the pass looked at an old
+object: it is run again on a fresh one. An object that is gone is done (case B78).
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, Final, cast
+
+from pydantic import ValidationError
+
+from moorage.core import conditions
+from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_of
+from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.kube.errors import ApiError, Conflict, Invalid, NotFound
+
+from .diff import merge_patch, pruned, without_nulls
+from .parsing import describe
+from .spec import ControllerSpec, Event, Finalized, Report, State, Watch
+
+if TYPE_CHECKING:
+    from .context import ReconcileContext
+
+__all__ = ["OUTDATED", "UNPARSEABLE", "ControllerSpec", "Event", "Finalized", "Reconciler", "Report", "Watch"]
+
+Tell = Callable[[Ref, Event], None]
+"""Takes an event; never blocks, never raises."""
+
+OUTDATED: Final = "CRDOutdated"
+"""Reason of the event that the walk itself tells, of any kind."""
+UNPARSEABLE: Final = "InvalidStoredObject"
+"""Condition and event reason for a stored object that does not fit the schema of its kind."""
+
+
+@dataclass
+class Reconciler:
+    """Runs passes of one room. `tell` hands events to the recorder.
+
+    It remembers, for each object, the events of the pass before: what is still so is not told again, and the first pass of
+    a process stays silent unless it wrote to the API server.
+    """
+
+    room: ControllerSpec[Any, Any]
+    world: ReconcileContext
+    tell: Tell = lambda _ref, _event: None
+    _told: dict[Key, tuple[str, frozenset[Event]]] = field(default_factory=dict, init=False)
+
+    async def __call__(self, key: Key) -> Outcome:
+        """One pass.
+
+        Raises:
+            Conflict, Invalid: the pass looked at an old object; run it again.
+            MoorageError: a wire broke. Anything else is a bug.
+        """
+        obj = self.world.cache.get(self.room.kind.resource, key)
+        if obj is None:
+            return await self._gone(key)
+        try:
+            held = await self._with_finalizer(obj)
+        except ApiError:
+            # Admission may refuse every write to an unparseable object except a status update.
+            if await self._report_unparseable(obj) is None:
+                raise
+            return Failed(UNPARSEABLE, "the API server refused to add the finalizer")
+        if held is None:
+            return await self._gone(key)
+        try:
+            return await self._pass(key, held)
+        except ValidationError as error:
+            return await self._report_unparseable(held) or self._blocked_by_another(held, error)
+        except NotFound:
+            if await self.world.refresh(self.room.kind.resource, key) is None:
+                return await self._gone(key)
+            raise
+
+    async def _report_unparseable(self, obj: JsonObject) -> Outcome | None:
+        """Set Ready to False if the object cannot be parsed. The finalizer stays: its deletion policy is unknown."""
+        try:
+            self.room.kind.parse(obj)
+        except ValidationError as error:
+            paused = "Deletion" if is_terminating(obj) and self.room.finalizer else "Reconciliation"
+            message = (
+                f"{describe(error)}. {paused} is paused until you correct these fields;"
+                f" see `moorage explain {self.room.kind.kind}`"
+            )
+        else:
+            return None
+        if self.room.safeguard is not None:
+            await self.room.safeguard(self.world, obj)
+        stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
+        others = [item for item in stored if item.type != "Ready"]
+        patch, _ = await self._write_status(obj, Report((*others, conditions.false("Ready", UNPARSEABLE, message))))
+        self._announce(obj, (Event("Warning", UNPARSEABLE, message),), changed=bool(patch))
+        return Stalled(UNPARSEABLE, message)
+
+    def _blocked_by_another(self, obj: JsonObject, error: ValidationError) -> Outcome:
+        message = f"a related resource cannot be parsed ({describe(error)}); correct the one that reports {UNPARSEABLE}"
+        self._announce(obj, (Event("Warning", UNPARSEABLE, message),), changed=True)
+        return Failed(UNPARSEABLE, message)
+
+    async def _gone(self, key: Key) -> Outcome:
+        """Nothing is left to do. The room is asked for a snapshot all the same: it finds none, and drops what it remembers of the object."""
+        self._told.pop(key, None)
+        if self.world.cache.get(self.room.kind.resource, key) is None:
+            await self.room.observe(self.world, key)
+        return Done()
+
+    async def _pass(self, key: Key, obj: JsonObject) -> Outcome:
+        state = await self.room.observe(self.world, key)
+        if state is None:
+            return Done()
+        writes = _Counter()
+        ctx = self.world.of_pass(writes)
+        try:
+            answer, state = await self._rounds(ctx, state)
+        finally:
+            ctx.turns.end()
+        if isinstance(answer, Finalized):
+            self._announce(obj, answer.events, changed=True)
+            await self._without_finalizer(obj)
+            return Done()
+        report = self.room.report(state, answer)
+        patch, stored = await self._write_status(obj, report)
+        self._announce(obj, (*report.events, *self._outdated(patch, stored)), changed=bool(patch) or writes.count > 0)
+        return answer
+
+    async def _rounds(self, ctx: ReconcileContext, state: State) -> tuple[Outcome | Finalized, State]:
+        room = cast("ControllerSpec[State, Any]", self.room)
+        for _ in range(room.rounds):
+            answer = room.decide(state)
+            if isinstance(answer, Done | Waiting | Stalled | Failed | Finalized):
+                return answer, state
+            state = await room.apply(ctx, state, answer)
+        answer = room.decide(state)
+        if isinstance(answer, Done | Waiting | Stalled | Failed | Finalized):
+            return answer, state
+        text = f"no end after {room.rounds} steps; the next one would be {type(answer).__name__}"
+        return Failed("TooManySteps", text), state
+
+    # --- finalizers
+
+    async def _with_finalizer(self, obj: JsonObject) -> JsonObject | None:
+        """The object with our finalizer; a terminating one is left as it is."""
+        ours = self.room.finalizer
+        if ours is None or is_terminating(obj) or ours in _finalizers(obj):
+            return obj
+        return await self._edit_finalizers(obj, lambda stored: [*stored, ours])
+
+    async def _without_finalizer(self, obj: JsonObject) -> None:
+        ours = self.room.finalizer
+        if ours is not None and ours in _finalizers(obj):
+            await self._edit_finalizers(obj, lambda stored: [item for item in stored if item != ours])
+
+    async def _edit_finalizers(self, obj: JsonObject, edit: Callable[[list[str]], list[str]]) -> JsonObject | None:
+        """Patch the list, guarded by resourceVersion, so that foreign finalizers are never lost or brought back.
+
+        On a conflict the object is read again, a few times; None when it is gone.
+        """
+        rt, uid = self.room.kind.resource, obj["metadata"].get("uid")
+        for _ in range(4):
+            desired = edit(_finalizers(obj))
+            if desired == _finalizers(obj):
+                return obj
+            meta = {"resourceVersion": obj["metadata"].get("resourceVersion"), "finalizers": desired}
+            key = key_of(obj)
+            try:
+                return await self.world.patch(rt, key, {"metadata": meta})
+            except NotFound:
+                self.world.cache.forget(rt, key, str(uid or ""))
+                return None
+            except (Conflict, Invalid) as error:
+                refused = error
+            fresh = await self.world.refresh(rt, key)
+            if fresh is None or fresh["metadata"].get("uid") != uid:
+                return None
+            if is_terminating(fresh) and not is_terminating(obj):
+                return fresh
+            obj = fresh
+        raise refused
+
+    # --- status
+
+    async def _write_status(self, obj: JsonObject, report: Report) -> tuple[JsonObject, JsonObject]:
+        """One merge patch with what differs, or no request. Answers the patch and the status that came of it; both empty without one.
+
+        It is guarded by resourceVersion: the status subresource takes no other precondition, and an object that was made
+        anew under the same name must not get this status. When somebody else wrote meanwhile, it is computed again on
+        what they wrote: what this pass found out is not lost.
+        """
+        rt, uid, generation = self.room.kind.resource, obj["metadata"].get("uid"), obj["metadata"].get("generation", 0)
+        now, key = self.world.now().strftime(_TIME), key_of(obj)
+        live: JsonObject | None = self.world.cache.get(rt, key) or obj
+        for _ in range(4):
+            if live is None or live["metadata"].get("uid") != uid:
+                return {}, {}
+            patch = merge_patch(live.get("status") or {}, desired_status(live, report, generation, now))
+            if not patch:
+                return {}, {}
+            body = {"metadata": {"resourceVersion": live["metadata"].get("resourceVersion")}, "status": patch}
+            try:
+                answer = await self.world.patch(rt, key, body, subresource="status")
+            except Conflict as error:
+                refused = error
+                live = await self.world.refresh(rt, key)
+            else:
+                return patch, answer.get("status") or {}
+        raise refused
+
+    def _outdated(self, patch: JsonObject, stored: JsonObject) -> tuple[Event, ...]:
+        """A server drops what the CRD of an older version does not know, and the next pass lacks it. Helm upgrades no CRD."""
+        lost = ", ".join(sorted(set(pruned(patch, stored, "status"))))
+        if not lost:
+            return ()
+        crd = f"{self.room.kind.plural}.{self.room.kind.group}"
+        text = f"the API server dropped {lost}: CRD {crd} is older than the operator. Apply the CRDs of this version"
+        return (Event("Warning", OUTDATED, text),)
+
+    # --- events
+
+    def _announce(self, obj: JsonObject, events: tuple[Event, ...], *, changed: bool) -> None:
+        ref = ref_of(obj)
+        known = self._told.get(ref.key)
+        before = known[1] if known is not None and known[0] == ref.uid else None
+        self._told[ref.key] = (ref.uid, frozenset(events))
+        if before is None and not changed:
+            return
+        for event in events:
+            if before is None or event not in before:
+                self.tell(ref, event)
+
+
+class _Counter:
+    """Counts the writes of one pass, as a guard that refuses none."""
+
+    def __init__(self) -> None:
+        self.count = 0
+
+    def __call__(self) -> None:
+        self.count += 1
+
+
+_TIME = "%Y-%m-%dT%H:%M:%SZ"
+
+
+def desired_status(obj: JsonObject, report: Report, generation: int, now: str) -> JsonObject:
+    """The whole status after a report: stored fields, the report's over them, conditions merged.
+
+    Args:
+        generation: that the pass looked at.
+        now: RFC 3339 with whole seconds.
+    """
+    stored: JsonObject = obj.get("status") or {}
+    merged = conditions.merge(
+        conditions.from_wire(stored.get("conditions")), report.conditions, generation=generation, now=now
+    )
+    status = without_nulls({**stored, **report.status})
+    status["observedGeneration"] = generation
+    status["conditions"] = [item.to_wire() for item in merged]
+    return status
+
+
+def _finalizers(obj: JsonObject) -> list[str]:
+    return list(obj["metadata"].get("finalizers") or ())

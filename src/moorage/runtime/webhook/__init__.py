@@ -1,0 +1,1 @@
+"""The mutating and validating admission webhooks."""

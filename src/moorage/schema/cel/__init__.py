@@ -1,0 +1,1 @@
+"""Compile and evaluate CEL validation rules as Kubernetes does."""

@@ -1,0 +1,1 @@
+"""Generate CustomResourceDefinitions from models, and validate those that users create."""

@@ -1,0 +1,1 @@
+"""Strategic merge patch and the type information that it needs."""
