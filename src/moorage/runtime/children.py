@@ -1,0 +1,80 @@
+"""Planned writes to the child objects of a resource, and the helpers that perform them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import Final, Generic, TypeVar
+
+from moorage.core.meta import JsonObject, is_terminating, key_of
+from moorage.kube.errors import AlreadyExists, BadRequest, Forbidden, Invalid, TooLarge
+from moorage.kube.resources import ResourceType
+
+from .context import ForeignObject, ReconcileContext
+
+Step = TypeVar("Step", bound=str)
+
+REFUSED_WRITES: Final = (ForeignObject, Forbidden, Invalid, BadRequest, TooLarge)
+"""Errors that an immediate retry cannot fix. Pass them to `refusal_for`."""
+
+
+@dataclass(frozen=True, slots=True)
+class Ensure:
+    """Apply a child. Nothing is written if it already matches the manifest."""
+
+    resource: ResourceType
+    manifest: JsonObject = field(repr=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Remove:
+    """Delete exactly this object. With `Foreground` propagation, it stays visible until its pods are gone."""
+
+    resource: ResourceType
+    live: JsonObject = field(repr=False)
+    propagation: str = "Background"
+
+
+@dataclass(frozen=True, slots=True)
+class Refusal(Generic[Step]):
+    """A refused write, with the reason and message for the condition of its step."""
+
+    step: Step
+    reason: str
+    message: str
+
+
+def refusal_for(step: Step, error: ForeignObject | Forbidden | Invalid | BadRequest | TooLarge) -> Refusal[Step] | None:
+    """Describe a refused write. Return None if the namespace is terminating, which is not a failure."""
+    if isinstance(error, ForeignObject):
+        return Refusal(step, "ForeignObject", str(error))
+    return None if error.namespace_ends else Refusal(step, "WriteRefused", error.message)
+
+
+async def ensure(ctx: ReconcileContext, action: Ensure) -> JsonObject:
+    """Apply a child and return the live object, with `kind` set."""
+    return {**await ctx.ensure(action.resource, action.manifest), "kind": action.resource.kind}
+
+
+async def create_or_read(
+    ctx: ReconcileContext, resource: ResourceType, manifest: JsonObject
+) -> tuple[JsonObject, bool]:
+    """Return the live object, with `kind` set, and whether this call created it.
+
+    An existing object is never overwritten: an earlier reconcile may have created it and lost the response.
+    The caller checks who owns it.
+    """
+    try:
+        return {**await ctx.create(resource, manifest), "kind": resource.kind}, True
+    except AlreadyExists:
+        live = await ctx.refresh(resource, key_of(manifest))
+        if live is None:
+            raise
+        return {**live, "kind": resource.kind}, False
+
+
+async def remove(ctx: ReconcileContext, action: Remove) -> JsonObject | None:
+    """Delete a child. Return it, with `kind` set, if finalizers still hold it."""
+    resource, key = action.resource, key_of(action.live)
+    await ctx.delete(resource, action.live, propagation=action.propagation)
+    live = ctx.cache.get(resource, key) if ctx.cache.holds(resource) else await ctx.refresh(resource, key)
+    return {**live, "kind": resource.kind} if live is not None and is_terminating(live) else None
