@@ -22,7 +22,7 @@ from typing import Any
 
 import aiohttp
 
-from moorage.cli.server import kind_named
+from moorage.app.cluster import kind_named
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.kube import resources
 from moorage.kube.client import Client

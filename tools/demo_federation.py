@@ -21,7 +21,7 @@ from pathlib import Path
 import keycloak as keycloak_program
 from demo import SPACE, Cloud, condition, machine, say, tell
 
-from moorage.cli.server import kind_named
+from moorage.app.cluster import kind_named
 from moorage.core.meta import JsonObject, Key
 from moorage.kube import resources
 from moorage.kube.client import Client

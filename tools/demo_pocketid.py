@@ -19,7 +19,7 @@ from pathlib import Path
 import aiohttp
 from demo import Cloud, condition, machine, say, tell
 
-from moorage.cli.server import kind_named
+from moorage.app.cluster import kind_named
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls

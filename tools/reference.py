@@ -60,7 +60,7 @@ def _rows(node: dict[str, Any], path: str) -> Iterator[str]:
 
 
 def _type(node: dict[str, Any]) -> str:
-    from moorage.cli.explain import _type as type_of
+    from moorage.app.explain import type_name as type_of
 
     return type_of(node)
 

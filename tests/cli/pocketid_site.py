@@ -24,8 +24,9 @@ from tests.fakes.idp.keys import SigningKey
 from tests.fakes.pocketid import API_KEY, Fake
 from tests.real.process import poll
 
+from moorage.app.cluster import kind_named
+from moorage.app.status import state_of
 from moorage.app.waiting import until
-from moorage.cli.server import kind_named, state_of
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls

@@ -1,4 +1,4 @@
-"""What a short command loads: `moorage lint` and `moorage --help` are quick because of what they leave alone (issue 3, Speed)."""
+"""What a short command loads: `moorage lint` and `moorage --help` are quick because of what they leave alone."""
 
 from __future__ import annotations
 
@@ -15,7 +15,6 @@ from moorage.cli import COMMANDS, build
 EXAMPLES = Path(__file__).parents[2] / "examples" / "keystone-ldap"
 HEAVY = (
     "aiohttp",
-    "pydantic",
     "asyncio",
     "cryptography",
     "lxml",

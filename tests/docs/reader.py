@@ -24,9 +24,10 @@ from tests.e2e.cloud import cloud
 from tests.e2e.one_machine.machine import Machine
 from tests.real.kubectl import MACHINE
 
+from moorage.app.cluster import kind_named
+from moorage.app.status import state_of
 from moorage.app.systems import KINDS
 from moorage.app.waiting import until
-from moorage.cli.server import kind_named, state_of
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.kube import resources
 from moorage.kube.client import Client

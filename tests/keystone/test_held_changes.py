@@ -22,9 +22,9 @@ from tests.keystone.service.machine import Machine, ToStub, machine, served
 from tests.real.certificates import Authority
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, Directory, corp
 
+from moorage.app.status import state_of
 from moorage.cli import status
 from moorage.cli.options import Output
-from moorage.cli.server import state_of
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.backend import CONTROLLER, KIND
 from moorage.keystone.backend.ldap import probe as directory

@@ -15,42 +15,23 @@ from importlib import import_module
 import click
 
 COMMANDS = {
-    "up": (
-        "up",
-        "Start one-machine mode: API server, all controllers, and a node that runs pods as processes of this machine.",
-    ),
-    "run": ("run", "Run the operator for all kinds against a Kubernetes cluster, inside it or outside."),
-    "status": ("status", "Say of each resource whether it is ready or, in one sentence, why not."),
-    "tree": (
-        "tree",
-        "Show a resource with its conditions, everything it owns, and the last events; of a PocketIDInstance what is bound to it.",
-    ),
-    "wait": ("wait", "Wait until a condition is True, and say meanwhile what is awaited."),
-    "lint": (
-        "lint",
-        "Check manifests as the API server would: schema, defaults, CEL, admission rules, siblings. Needs no server.",
-    ),
-    "mapping": ("mapping", "Try mapping rules without a server."),
-    "render": ("render", "Write what the controllers would project from these files. Needs no server."),
-    "diff": (
-        "diff",
-        "Show what applying these files would change on the server, and in the files that Moorage projects from them.",
-    ),
-    "explain": (
-        "explain",
-        "Explain a kind or a field: type, default, bounds, meaning, the rules that name it, an example.",
-    ),
-    "crds": ("crds", "Print the CRDs, RBAC and webhook configurations that belong to this version."),
-    "pocketid": ("pocketid", "Look into a Pocket-ID: export it as manifests, find what no resource owns."),
+    "up": ("up", "Run everything on one machine, without Kubernetes."),
+    "run": ("run", "Run the operator against a Kubernetes cluster."),
+    "status": ("status", "Show whether each resource is ready and, if not, why."),
+    "tree": ("tree", "Show a resource's conditions, children and recent events."),
+    "wait": ("wait", "Wait for a condition and show the progress."),
+    "lint": ("lint", "Validate manifests without a server."),
+    "mapping": ("mapping", "Test mapping rules without a server."),
+    "render": ("render", "Write the objects and files that manifests produce."),
+    "diff": ("diff", "Show what applying manifests would change."),
+    "explain": ("explain", "Describe a kind or one of its fields."),
+    "crds": ("crds", "Print the CRDs, RBAC rules and webhook configurations."),
+    "pocketid": ("pocketid", "Export a Pocket-ID, or find its unmanaged objects."),
     "delegation": ("delegation", "Run and administer the service delegation API."),
-    "support-bundle": (
-        "support_bundle",
-        "Collect versions, statuses, events and redacted logs in one archive. No Secret is read and no secret is in it.",
-    ),
-    "version": ("version", "Print the version of moorage and of the Python it runs on."),
+    "support-bundle": ("support_bundle", "Collect diagnostics in an archive."),
+    "version": ("version", "Print the versions of Moorage and Python."),
 }
-"""Command name -> module of this package, and what the list of commands says of it: the first paragraph of its docstring. Each module holds
-one function, `command`, or a group of that name."""
+"""The module and summary of each command. Summaries are repeated here so that `--help` imports no command."""
 
 
 class Moorage(click.Group):
@@ -64,21 +45,17 @@ class Moorage(click.Group):
         """One command or group of commands."""
         if cmd_name not in COMMANDS:
             return None
-        found = import_module(f"{__name__}.{COMMANDS[cmd_name][0]}").command
-        if isinstance(found, click.Group):
-            return found
-        from moorage.cli.signature import command_of
-
-        return command_of(found, cmd_name)
+        command: click.Command = import_module(f"{__name__}.{COMMANDS[cmd_name][0]}").command
+        return command
 
     def format_commands(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """The list, without reading what the commands do."""
-        room = formatter.width - 6 - max(map(len, COMMANDS))
+        width = formatter.width - 6 - max(map(len, COMMANDS))
         with formatter.section("Commands"):
             formatter.write_dl(
                 [
-                    (name, click.Command(name, help=says).get_short_help_str(room))
-                    for name, (_, says) in COMMANDS.items()
+                    (name, click.Command(name, help=summary).get_short_help_str(width))
+                    for name, (_, summary) in COMMANDS.items()
                 ]
             )
 
@@ -153,13 +130,13 @@ def _explain(error: Exception) -> int:
 
 def _misused(error: click.ClickException) -> int:
     """A call that does not fit: one line like any other error; a call without anything shows the help."""
-    said = error.format_message()
+    message = error.format_message()
     if isinstance(error, click.exceptions.NoArgsIsHelpError):
-        sys.stderr.write(f"{said}\n")
+        sys.stderr.write(f"{message}\n")
         return 2
     context = getattr(error, "ctx", None)
     called = context.command_path if context is not None else "moorage"
-    said = f"{said[:1].lower()}{said[1:]}".rstrip(".")
-    stop = "" if said.endswith(("?", "?)")) else "."
-    sys.stderr.write(f"error: {called}: {said}{stop} `{called} --help` shows how it is called\n")
+    message = f"{message[:1].lower()}{message[1:]}".rstrip(".")
+    stop = "" if message.endswith(("?", "?)")) else "."
+    sys.stderr.write(f"error: {called}: {message}{stop} `{called} --help` shows how it is called\n")
     return 2

@@ -1,23 +1,24 @@
-"""`moorage crds`: what a cluster needs before `moorage run`."""
+"""The `moorage crds` command."""
 
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Annotated
 
 import click
 
-from moorage.cli.options import Output, OutputOption
-from moorage.cli.server import print_json
-from moorage.cli.signature import Option
+from moorage.cli.options import (
+    Output,
+    output_option,
+)
+from moorage.cli.output import print_json
 from moorage.core.errors import InputError
 
 
-def command(
-    out: Annotated[Path | None, Option("--out", help="Folder to write into; default: standard output.")] = None,
-    output: OutputOption = Output.text,
-) -> None:
-    """Print the CRDs, RBAC and webhook configurations that belong to this version.
+@click.command("crds")
+@click.option("--out", type=click.Path(path_type=Path), help="Directory to write to. Default: standard output.")
+@output_option
+def command(out: Path | None, output: Output) -> None:
+    """Print the CRDs, RBAC rules and webhook configurations.
 
     Example:  moorage crds | kubectl apply -f -
     """

@@ -1,17 +1,18 @@
-"""`moorage mapping test`: what Keystone would make of somebody's claims, before anybody logs in."""
+"""The `moorage mapping` command."""
 
 from __future__ import annotations
 
 import json
 from collections.abc import Iterator, Mapping
-from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import TYPE_CHECKING, Any
 
 import click
 
-from moorage.cli.options import Output, OutputOption
-from moorage.cli.signature import Argument, Option, group_of
-from moorage.core.errors import InputError, RefusedError
+from moorage.cli.options import (
+    Output,
+    output_option,
+)
+from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
 
@@ -20,29 +21,30 @@ if TYPE_CHECKING:
     from moorage.keystone.mapping.engine import Mapped, RuleTrace
 
 
-def try_login(
-    file: Annotated[
-        str,
-        Argument(
-            help="A KeystoneIdentityBackend, a folder with one, or Keystone's own mapping JSON; - for standard input."
-        ),
-    ],
-    claims: Annotated[
-        str | None, Option("--claims", help="Claims: JSON, `NAME: value` lines; - for standard input.")
-    ] = None,
-    claim: Annotated[
-        list[str] | None, Option("--claim", help="One claim, NAME=VALUE; several values with ; between.")
-    ] = None,
-    name: Annotated[str | None, Option("--name", help="Which backend, where the file holds several.")] = None,
-    output: OutputOption = Output.text,
-) -> None:
-    """Say what Keystone would make of these claims: each rule and why, then user, groups, projects.
+@click.group("mapping")
+def command() -> None:
+    """Test mapping rules without a server.
 
-    Claims are named as in the token or assertion (preferred_username, groups) or as Keystone's environ has them (HTTP_OIDC_GROUPS).
-    Exit 0 when the user is let in, 1 when not.
+    Example:  moorage mapping test backend.yaml --claim preferred_username=alice
+    """
+
+
+@command.command("test")
+@click.argument("file", help="A backend manifest, a directory with one, mapping JSON, or - for standard input.")
+@click.option("--claims", help="File of claims, as JSON or `NAME: value` lines; - for standard input.")
+@click.option("--claim", multiple=True, help="One claim as NAME=VALUE. Separate several values with semicolons.")
+@click.option("--name", help="Name of the backend, if FILE contains several.")
+@output_option
+def try_login(file: str, claims: str | None, claim: tuple[str, ...], name: str | None, output: Output) -> None:
+    """Show how Keystone would map these claims.
+
+    Prints why each rule matches or not, then the user, groups and projects. Name claims as in the token or assertion
+    (preferred_username) or as in Keystone's environment (HTTP_OIDC_GROUPS). Exits with status 1 if the login would
+    fail.
 
     Example:  moorage mapping test backend.yaml --claim preferred_username=alice --claim 'groups=dev;ops'
     """
+    from moorage.app.mapping import load_rules
     from moorage.keystone.backend.federation.mapping_trial import try_backend, try_rules
     from moorage.keystone.mapping.claim_files import claims_of
     from moorage.keystone.mapping.regex_budget import Patience
@@ -50,7 +52,7 @@ def try_login(
     if file == "-" == claims:
         raise InputError("-", "rules and claims cannot both come from standard input", "Put one of them into a file")
     given = claims_of(claims, claim or ())
-    found = _source(file, name)
+    found = load_rules(file, name)
     search = Patience().search
     trial = try_rules(found, given, search) if isinstance(found, list) else try_backend(found, given, search)
     if output is Output.json:
@@ -59,69 +61,6 @@ def try_login(
         for line in _lines(trial):
             click.echo(printable(line))
     raise click.exceptions.Exit(1 if trial.mapped.failure else 0)
-
-
-def _source(file: str, name: str | None) -> Any:
-    """Bare rules, or the declaration of the one backend that is meant."""
-    from moorage.runtime import manifests
-
-    if file != "-" and Path(file).is_dir():
-        given = manifests.read([file])
-    else:
-        text = manifests.text_of(file)
-        bare = _bare(text)
-        if bare is not None:
-            return _checked_rules(file, bare)
-        given = manifests.parsed(text, file)
-    found = [item for item in given if item.kind == "KeystoneIdentityBackend"]
-    federated = [item for item in found if (item.object.get("spec") or {}).get("type") != "LDAP"]
-    chosen = [item for item in federated if name in (None, item.key.name)]
-    if not federated:
-        what = "holds LDAP backends only, and those have no mapping" if found else "holds no KeystoneIdentityBackend"
-        raise InputError(file, what, "Give a file with a backend of type OIDC or SAML")
-    if len(chosen) != 1:
-        names = ", ".join(item.key.name for item in federated)
-        raise InputError(file, f"OIDC and SAML backends in it: {names}", "Name one that is there with --name")
-    return _declared(file, chosen[0].object)
-
-
-def _bare(text: str) -> Any:
-    """Rules as Keystone has them: a list, or an object with `rules`, perhaps inside `mapping`; None for manifests."""
-    from moorage.core.yamltext import Unreadable, load_all
-
-    try:
-        first = next(iter(load_all(text)), None)
-    except Unreadable:
-        return None
-    if isinstance(first, dict) and "apiVersion" not in first:
-        inner = first.get("mapping", first)
-        return inner.get("rules") if isinstance(inner, dict) else None
-    return first if isinstance(first, list) else None
-
-
-def _checked_rules(file: str, rules: Any) -> list[JsonObject]:
-    from moorage.keystone.mapping.schema import fault
-
-    why = fault(rules)
-    if why:
-        raise InputError(file, why, "Write rules as Keystone's mapping API takes them")
-    return list(rules)
-
-
-def _declared(file: str, obj: JsonObject) -> Any:
-    """The admitted declaration. What admission refuses would never reach Keystone, so it is the answer."""
-    from moorage.app.systems import admissions_of
-    from moorage.keystone.types.backend import KIND
-    from moorage.runtime.offline import lint
-
-    result = lint([(file, 1, obj)], (), admissions_of([KIND.kind]))
-    errors = [item.message for item in result.findings if item.severity == "error"]
-    if errors:
-        raise RefusedError(file, "; ".join(map(printable, errors)), "See `moorage lint`")
-    warnings = [item.message for item in result.findings if item.message.startswith("spec.mappings")]
-    for warning in warnings:
-        click.echo(printable(f"warning: {warning}"), err=True)
-    return KIND.parse(result.admitted[0]).spec
 
 
 def _wire(trial: Trial) -> JsonObject:
@@ -180,12 +119,3 @@ def _identity(mapped: Mapped, domain: str) -> Iterator[str]:
 
 def _domain(domain: Mapping[str, Any] | None) -> str:
     return str((domain or {}).get("name") or (domain or {}).get("id") or "")
-
-
-command = group_of(
-    """Try mapping rules without a server.
-
-    Example:  moorage mapping test backend.yaml --claim preferred_username=alice
-    """,
-    {"test": try_login},
-)

@@ -1,48 +1,44 @@
-"""Options that several commands share, declared once."""
+"""Options that several commands share."""
 
 from __future__ import annotations
 
 import enum
-from typing import Annotated
 
-from moorage.cli.signature import Option
+import click
+
 from moorage.core.durations import parse_duration
 from moorage.core.errors import InputError
 
 
-def span(option: str, text: str) -> float:
-    """Seconds of an option that says how long.
-
-    Raises:
-        InputError: it is no duration, or not longer than zero.
-    """
+def positive_seconds(option: str, text: str) -> float:
+    """Parse a duration option, or raise InputError."""
     try:
-        found = parse_duration(text)
+        seconds = parse_duration(text)
     except ValueError as error:
         raise InputError(option, str(error)) from error
-    if found <= 0:
+    if seconds <= 0:
         raise InputError(option, f"{text} is not longer than zero", "Write it like 90s, 5m or 1h30m")
-    return found
+    return seconds
 
 
 class Output(enum.StrEnum):
-    """How a result is printed."""
-
     text = "text"
     json = "json"
 
 
-OutputOption = Annotated[Output, Option("--output", "-o", help="text for people, json for programs.")]
-KubeconfigOption = Annotated[
-    str | None, Option("--kubeconfig", help="Path of the kubeconfig; default: as kubectl finds it.")
-]
-ContextOption = Annotated[str | None, Option("--context", help="Context of the kubeconfig.")]
-NamespaceOption = Annotated[str | None, Option("--namespace", "-n", help="Namespace; default: that of the context.")]
-AllNamespacesOption = Annotated[bool, Option("--all-namespaces", "-A", help="Look into every namespace.")]
-AllowedNetworksOption = Annotated[
-    str,
-    Option(
-        "--federation-metadata-allow-cidrs",
-        help="Networks, separated by commas, from which metadata of identity providers may be fetched besides public ones.",
-    ),
-]
+paths_argument = click.argument("paths", nargs=-1, required=True, help="Files, directories, or - for standard input.")
+kind_argument = click.argument("kind", help="Kind of the resource, such as Keystone.")
+name_argument = click.argument("name", help="Name of the resource.")
+output_option = click.option("--output", "-o", type=click.Choice(Output), default=Output.text, help="Output format.")
+kubeconfig_option = click.option("--kubeconfig", help="Path of the kubeconfig. Default: the one that kubectl uses.")
+context_option = click.option("--context", help="Context of the kubeconfig.")
+namespace_option = click.option("--namespace", "-n", help="Namespace. Default: that of the context.")
+all_namespaces_option = click.option(
+    "--all-namespaces", "-A", "everywhere", is_flag=True, help="Include all namespaces."
+)
+allowed_networks_option = click.option(
+    "--federation-metadata-allow-cidrs",
+    default="",
+    show_default=False,
+    help="Private networks from which identity provider metadata may be fetched, separated by commas.",
+)

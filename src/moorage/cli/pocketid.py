@@ -1,15 +1,20 @@
-"""`moorage pocketid export|orphans`: what a Pocket-ID holds, as manifests, and what of it no resource owns."""
+"""The `moorage pocketid` command."""
 
 from __future__ import annotations
 
 from dataclasses import asdict
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING
 
 import click
 
-from moorage.cli.options import ContextOption, KubeconfigOption, Output, OutputOption
-from moorage.cli.server import Target, kind_named, print_json, print_table, with_client
-from moorage.cli.signature import Option, group_of
+from moorage.app.cluster import Target, kind_named, with_client
+from moorage.cli.options import (
+    Output,
+    context_option,
+    kubeconfig_option,
+    output_option,
+)
+from moorage.cli.output import print_json, print_table
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
@@ -19,40 +24,44 @@ if TYPE_CHECKING:
     from moorage.pocketid.export.manifests import Export
     from moorage.pocketid.export.orphans import Orphan
 
-InstanceOption = Annotated[
-    str | None, Option("--instance", help="Name of a PocketIDInstance; default: the only one there is.")
-]
-NamespaceOption = Annotated[
-    str | None,
-    Option(
-        "--namespace",
-        "-n",
-        help="Namespace of the instance; default: wherever it is. With --url that of the manifests.",
-    ),
-]
+_instance_option = click.option("--instance", help="Name of a PocketIDInstance. Needed if there are several.")
+_namespace_option = click.option(
+    "--namespace", "-n", help="Namespace of the instance or, with --url, of the manifests."
+)
 
 
+@click.group("pocketid")
+def command() -> None:
+    """Export a Pocket-ID, or find its unmanaged objects.
+
+    Example:  moorage pocketid export --instance main > pocketid.yaml
+    """
+
+
+@command.command("export")
+@_instance_option
+@click.option("--url", help="URL of a server that has no PocketIDInstance yet. Needs no cluster.")
+@click.option("--api-key-file", help="With --url: file with an administrator's API key; - for standard input.")
+@click.option("--users/--no-users", default=True, help="Include users.")
+@output_option
+@_namespace_option
+@kubeconfig_option
+@context_option
 def export_all(
-    instance: InstanceOption = None,
-    url: Annotated[
-        str | None,
-        Option("--url", help="Address of a server that no instance stands for yet; no cluster is asked."),
-    ] = None,
-    api_key_file: Annotated[
-        str | None,
-        Option("--api-key-file", help="File with an administrator's API key, for --url; - for standard input."),
-    ] = None,
-    users: Annotated[bool, Option("--users/--no-users", help="Whether people are exported, too.")] = True,
-    output: OutputOption = Output.text,
-    namespace: NamespaceOption = None,
-    kubeconfig: KubeconfigOption = None,
-    context: ContextOption = None,
+    instance: str | None,
+    url: str | None,
+    api_key_file: str | None,
+    users: bool,
+    output: Output,
+    namespace: str | None,
+    kubeconfig: str | None,
+    context: str | None,
 ) -> None:
-    """Write manifests of a live server's users, groups, APIs and clients. Applied, they adopt what is there and change nothing at the server.
+    """Print manifests for a server's users, groups, APIs and clients.
 
-    No secret is written: a client keeps the one it has (storeClientSecret: false). What a resource owns already is not exported again.
-    Nothing is changed by the export. Exit code 1 when something cannot be declared; what and why stands on standard error, and above the
-    manifests.
+    Applying them adopts the objects without changing them. No secret is exported: each client keeps its own
+    (storeClientSecret: false). Objects that a resource already owns are left out. Exits with status 1 if an object
+    cannot be declared; the reason is on standard error and above the manifests.
 
     Example:  moorage pocketid export --url https://id.example.org --api-key-file ./key > pocketid.yaml
     """
@@ -76,20 +85,24 @@ def export_all(
     raise click.exceptions.Exit(1 if found.left_out else 0)
 
 
+@command.command("orphans")
+@_instance_option
+@click.option("--kind", "kinds", multiple=True, help="Only this kind. Repeatable. Default: clients, groups and APIs.")
+@output_option
+@_namespace_option
+@kubeconfig_option
+@context_option
 def orphans(
-    instance: InstanceOption = None,
-    kinds: Annotated[
-        list[str] | None,
-        Option("--kind", help="Only this kind (repeat the option); default: clients, groups and APIs, not people."),
-    ] = None,
-    output: OutputOption = Output.text,
-    namespace: NamespaceOption = None,
-    kubeconfig: KubeconfigOption = None,
-    context: ContextOption = None,
+    instance: str | None,
+    kinds: tuple[str, ...],
+    output: Output,
+    namespace: str | None,
+    kubeconfig: str | None,
+    context: str | None,
 ) -> None:
-    """List what the servers of all PocketIDInstances hold and no resource owns: made by hand, or left behind.
+    """List objects in Pocket-ID that no resource owns.
 
-    Objects of a directory (LDAP) are not listed. Exit code 1 when there is something.
+    Objects synchronized from LDAP are not listed. Exits with status 1 if there are any orphans.
 
     Example:  moorage pocketid orphans --instance main --kind PocketIDOIDCClient
     """
@@ -135,12 +148,3 @@ def _wire(found: Export) -> JsonObject:
         "skipped": [asdict(item) for item in found.skipped],
         "needed": [asdict(item) for item in found.needed],
     }
-
-
-command = group_of(
-    """Look into a Pocket-ID: export it as manifests, find what no resource owns.
-
-    Example:  moorage pocketid export --instance main > pocketid.yaml
-    """,
-    {"export": export_all, "orphans": orphans},
-)

@@ -1,44 +1,53 @@
-"""`moorage run`: the operator against a Kubernetes cluster."""
+"""The `moorage run` command."""
 
 from __future__ import annotations
 
-from typing import Annotated
+import click
 
-from moorage.cli.options import AllowedNetworksOption, ContextOption, KubeconfigOption, span
-from moorage.cli.signature import Option
+from moorage.cli.options import (
+    allowed_networks_option,
+    context_option,
+    kubeconfig_option,
+    positive_seconds,
+)
 
 
+@click.command("run")
+@click.option("--kinds", multiple=True, help="Reconcile only this kind. Repeatable. Default: all.")
+@click.option("--namespace", "-n", help="Watch only this namespace. Default: the whole cluster.")
+@click.option("--leader-elect/--no-leader-elect", default=True, help="Elect a leader among replicas with a Lease.")
+@click.option("--webhooks/--no-webhooks", default=True, help="Serve the admission webhooks.")
+@click.option("--webhook-bind", default="0.0.0.0:9443", help="Address of the admission webhooks.")
+@click.option("--webhook-url", help="URL at which the API server reaches the webhooks. Default: their Service.")
+@click.option(
+    "--webhook-certificates",
+    metavar="FOLDER",
+    help="Directory with tls.crt and tls.key, reloaded when they change. Default: self-signed certificates.",
+)
+@click.option("--metrics-bind", default="0.0.0.0:8080", help="Address of /metrics.")
+@click.option("--health-bind", default="0.0.0.0:8081", help="Address of /healthz and /readyz.")
+@click.option("--workers", type=click.IntRange(1), default=8, help="Concurrent reconciles per kind.")
+@click.option("--resync", default="10m", help="Interval at which every resource is reconciled again.")
+@allowed_networks_option
+@kubeconfig_option
+@context_option
 def command(
-    kinds: Annotated[
-        list[str] | None, Option("--kinds", help="Only these kinds (repeat the option); default: all.")
-    ] = None,
-    namespace: Annotated[
-        str | None, Option("--namespace", "-n", help="Only this namespace; default: the whole cluster.")
-    ] = None,
-    leader_elect: Annotated[
-        bool, Option("--leader-elect/--no-leader-elect", help="Elect a leader among replicas by a Lease.")
-    ] = True,
-    webhooks: Annotated[bool, Option("--webhooks/--no-webhooks", help="Serve the admission webhooks.")] = True,
-    webhook_bind: Annotated[str, Option(help="Address of the admission webhooks.")] = "0.0.0.0:9443",
-    webhook_url: Annotated[
-        str | None, Option(help="URL by which the API server reaches the webhooks; default: by the Service.")
-    ] = None,
-    webhook_certificates: Annotated[
-        str | None,
-        Option(
-            metavar="FOLDER",
-            help="tls.crt and tls.key of the webhooks, read again when they change, as cert-manager mounts them; default: certificates of our own.",
-        ),
-    ] = None,
-    metrics_bind: Annotated[str, Option(help="Address of /metrics.")] = "0.0.0.0:8080",
-    health_bind: Annotated[str, Option(help="Address of /healthz and /readyz.")] = "0.0.0.0:8081",
-    workers: Annotated[int, Option(min=1, help="Passes at once for each kind.")] = 8,
-    resync: Annotated[str, Option(help="How often everything is looked at again.")] = "10m",
-    federation_metadata_allow_cidrs: AllowedNetworksOption = "",
-    kubeconfig: KubeconfigOption = None,
-    context: ContextOption = None,
+    kinds: tuple[str, ...],
+    namespace: str | None,
+    leader_elect: bool,
+    webhooks: bool,
+    webhook_bind: str,
+    webhook_url: str | None,
+    webhook_certificates: str | None,
+    metrics_bind: str,
+    health_bind: str,
+    workers: int,
+    resync: str,
+    federation_metadata_allow_cidrs: str,
+    kubeconfig: str | None,
+    context: str | None,
 ) -> None:
-    """Run the operator for all kinds against a Kubernetes cluster, inside it or outside.
+    """Run the operator against a Kubernetes cluster.
 
     Example:  moorage run --no-webhooks --kubeconfig ~/.kube/config
     """
@@ -56,7 +65,7 @@ def command(
             metrics_bind=metrics_bind,
             health_bind=health_bind,
             workers=workers,
-            resync=span("--resync", resync),
+            resync=positive_seconds("--resync", resync),
             allowed=allowed_networks(federation_metadata_allow_cidrs),
             kubeconfig=kubeconfig,
             context=context,

@@ -1,37 +1,40 @@
-"""`moorage status`: one line a resource."""
+"""The `moorage status` command."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING
 
 import click
 
+from moorage.app.cluster import Target, with_client
+from moorage.app.status import State, nothing_declared, states
 from moorage.cli.options import (
-    AllNamespacesOption,
-    ContextOption,
-    KubeconfigOption,
-    NamespaceOption,
     Output,
-    OutputOption,
+    all_namespaces_option,
+    context_option,
+    kubeconfig_option,
+    namespace_option,
+    output_option,
 )
-from moorage.cli.server import State, Target, age, nothing_declared, print_json, print_table, states, with_client
-from moorage.cli.signature import Option
+from moorage.cli.output import age, print_json, print_table
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
 
 
+@click.command("status")
+@click.option("--watch", "-w", is_flag=True, help="Print again whenever something changes.")
+@output_option
+@namespace_option
+@all_namespaces_option
+@kubeconfig_option
+@context_option
 def command(
-    watch: Annotated[bool, Option("--watch", "-w", help="Print again whenever something changes.")] = False,
-    output: OutputOption = Output.text,
-    namespace: NamespaceOption = None,
-    everywhere: AllNamespacesOption = False,
-    kubeconfig: KubeconfigOption = None,
-    context: ContextOption = None,
+    watch: bool, output: Output, namespace: str | None, everywhere: bool, kubeconfig: str | None, context: str | None
 ) -> None:
-    """Say of each resource whether it is ready or, in one sentence, why not.
+    """Show whether each resource is ready and, if not, why.
 
-    Exit code 1 when something is not ready, or when the disk of the API server of one machine is full.
+    Exits with status 1 if a resource is not ready, or if the disk is full in one-machine mode.
 
     Example:  moorage status -A
     """

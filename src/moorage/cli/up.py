@@ -1,33 +1,37 @@
-"""`moorage up`: one-machine mode."""
+"""The `moorage up` command."""
 
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Annotated
 
-from moorage.cli.options import AllowedNetworksOption
-from moorage.cli.signature import Option
+import click
+
+from moorage.cli.options import (
+    allowed_networks_option,
+)
 
 
+@click.command("up")
+@click.option("--data", default="~/.local/share/moorage", help="Directory for the database, keys, volumes and logs.")
+@click.option("--port", type=click.IntRange(0, 65535), default=0, help="Port of the API server; 0 picks a free one.")
+@click.option("--history", default="5m", help="How far back watches can be resumed.")
+@click.option("--log-level", default="warning", help="debug, info, warning or error.")
+@click.option("--metrics-bind", default="", show_default=False, help="Address of /metrics, such as 127.0.0.1:8080.")
+@allowed_networks_option
+@click.option("--image", multiple=True, metavar="NAME=FOLDER", help="An extra image, built from FOLDER/image.toml.")
 def command(
-    data: Annotated[
-        str, Option("--data", help="Folder that holds everything: database, keys, volumes, logs.")
-    ] = "~/.local/share/moorage",
-    port: Annotated[int, Option("--port", min=0, max=65535, help="Port of the API server; 0: any free one.")] = 0,
-    history: Annotated[str, Option("--history", help="How long watches can be resumed.")] = "5m",
-    log_level: Annotated[str, Option("--log-level", help="debug, info, warning or error.")] = "warning",
-    metrics_bind: Annotated[
-        str, Option(help="Address of the controllers' /metrics, such as 127.0.0.1:8080; default: none.")
-    ] = "",
-    federation_metadata_allow_cidrs: AllowedNetworksOption = "",
-    image: Annotated[
-        list[str] | None,
-        Option("--image", metavar="NAME=FOLDER", help="An image of your own for pods: a folder with an image.toml."),
-    ] = None,
+    data: str,
+    port: int,
+    history: str,
+    log_level: str,
+    metrics_bind: str,
+    federation_metadata_allow_cidrs: str,
+    image: tuple[str, ...],
 ) -> None:
-    """Start one-machine mode: API server, all controllers, and a node that runs pods as processes of this machine.
+    """Run everything on one machine, without Kubernetes.
 
-    The first line on standard output is `kubeconfig: PATH`, as soon as the server answers. Ctrl-C stops everything in order.
+    Starts an API server, the controllers, and a node that runs pods as local processes. The first line of output is
+    `kubeconfig: PATH`, printed once the server is ready. Ctrl-C shuts down gracefully.
 
     Example:  moorage up --data /var/lib/moorage
     """

@@ -1,4 +1,4 @@
-"""`moorage version`."""
+"""The `moorage version` command."""
 
 from __future__ import annotations
 
@@ -7,11 +7,16 @@ import platform
 
 import click
 
-from moorage.cli.options import Output, OutputOption
+from moorage.cli.options import (
+    Output,
+    output_option,
+)
 
 
-def command(output: OutputOption = Output.text) -> None:
-    """Print the version of moorage and of the Python it runs on.
+@click.command("version")
+@output_option
+def command(output: Output) -> None:
+    """Print the versions of Moorage and Python.
 
     Example:  moorage version -o json
     """

@@ -1,15 +1,25 @@
-"""`moorage wait`: progress while waiting."""
+"""The `moorage wait` command."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING
 
 import click
 
-from moorage.cli.options import ContextOption, KubeconfigOption, NamespaceOption, Output, OutputOption, span
-from moorage.cli.server import Target, condition_named, kind_named, print_json, state_of, with_client
-from moorage.cli.signature import Argument, Option
+from moorage.app.cluster import Target, condition_named, kind_named, with_client
+from moorage.app.status import state_of
+from moorage.cli.options import (
+    Output,
+    context_option,
+    kind_argument,
+    kubeconfig_option,
+    name_argument,
+    namespace_option,
+    output_option,
+    positive_seconds,
+)
+from moorage.cli.output import print_json
 from moorage.core import conditions
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, Key, ResourceType
@@ -19,23 +29,32 @@ if TYPE_CHECKING:
     from moorage.kube.client import Client
 
 
+@click.command("wait")
+@kind_argument
+@name_argument
+@click.option("--for", "condition", default="Ready", help="Condition that must become True.")
+@click.option("--timeout", default="5m", help="How long to wait, such as 90s or 5m.")
+@output_option
+@namespace_option
+@kubeconfig_option
+@context_option
 def command(
-    kind: Annotated[str, Argument(help="Kind, such as KeystoneIdentityBackend.")],
-    name: Annotated[str, Argument(help="Name of the resource.")],
-    condition: Annotated[str, Option("--for", help="Condition that must become True.")] = "Ready",
-    timeout: Annotated[str, Option("--timeout", help="How long to wait, such as 90s or 5m.")] = "5m",
-    output: OutputOption = Output.text,
-    namespace: NamespaceOption = None,
-    kubeconfig: KubeconfigOption = None,
-    context: ContextOption = None,
+    kind: str,
+    name: str,
+    condition: str,
+    timeout: str,
+    output: Output,
+    namespace: str | None,
+    kubeconfig: str | None,
+    context: str | None,
 ) -> None:
-    """Wait until a condition is True, and say meanwhile what is awaited.
+    """Wait for a condition and show the progress.
 
     Example:  moorage wait KeystoneIdentityBackend planetexpress -n openstack --timeout 5m
     """
     import asyncio
 
-    seconds = span("--timeout", timeout)
+    seconds = positive_seconds("--timeout", timeout)
     wanted = kind_named(kind)
     condition = condition_named(wanted, condition)
     progress = Progress(f"{condition} did not become True within {timeout}", quiet=output is Output.json)

@@ -9,8 +9,8 @@ from tests.real.keystone import PASSWORD
 from tests.runtime.conftest import find, until
 
 from moorage.apiserver.server import Server
+from moorage.app.status import states
 from moorage.app.systems import ADMISSIONS, CONTROLLERS, KINDS
-from moorage.cli.server import states
 from moorage.core.meta import Key
 from moorage.delegation.controller.controller import CONTROLLER
 from moorage.delegation.controller.types import ADOPT, KIND

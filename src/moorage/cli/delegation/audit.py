@@ -8,9 +8,10 @@ from pathlib import Path
 
 import click
 
+from moorage.cli.options import output_option
 from moorage.core.meta import JsonObject
 
-from .options import config_option, output_option, print_records
+from .options import config_option, print_records
 
 
 @click.command()

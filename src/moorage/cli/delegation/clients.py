@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from moorage.cli.options import output_option
 from moorage.core.meta import JsonObject
 
-from .options import domain_option, given, output_option, print_record, print_records, seconds, with_cloud
+from .options import domain_option, given, print_record, print_records, seconds, with_cloud
 
 if TYPE_CHECKING:
     from moorage.delegation.admin.cloud import Cloud

@@ -8,7 +8,9 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from .options import given, output_option, print_record, print_records, seconds, with_cloud
+from moorage.cli.options import output_option
+
+from .options import given, print_record, print_records, seconds, with_cloud
 
 if TYPE_CHECKING:
     from moorage.delegation.admin.cloud import Cloud

@@ -10,8 +10,8 @@ from typing import Any, TypeVar
 
 import click
 
-from moorage.cli.options import span
-from moorage.cli.server import print_json, print_table
+from moorage.cli.options import positive_seconds
+from moorage.cli.output import print_json, print_table
 from moorage.core.errors import WireError
 from moorage.core.meta import JsonObject
 
@@ -25,9 +25,6 @@ config_option = click.option(
     envvar="MOORAGE_DELEGATION_CONFIG",
     show_envvar=True,
     help="Configuration file of the service.",
-)
-output_option = click.option(
-    "--output", "-o", type=click.Choice(["text", "json"]), default="text", help="Output format."
 )
 domain_option = click.option("--domain", default="default", help="ID of the domain.")
 
@@ -55,7 +52,7 @@ def with_cloud(function: Callable[..., None]) -> Callable[..., None]:
 
 def seconds(_context: click.Context, option: click.Parameter, text: str | None) -> int | None:
     """Convert a duration option such as 90m or 24h."""
-    return None if text is None else int(span(option.opts[0], text))
+    return None if text is None else int(positive_seconds(option.opts[0], text))
 
 
 def given(values: Mapping[str, Any]) -> JsonObject:

@@ -7,7 +7,9 @@ from typing import TYPE_CHECKING
 
 import click
 
-from .options import output_option, print_records, with_cloud
+from moorage.cli.options import output_option
+
+from .options import print_records, with_cloud
 
 if TYPE_CHECKING:
     from moorage.delegation.admin.cloud import Cloud
