@@ -21,8 +21,8 @@ from moorage.core.printable import printable
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
+    from moorage.pocketid.export.inventory import Orphan
     from moorage.pocketid.export.manifests import Export
-    from moorage.pocketid.export.orphans import Orphan
 
 _instance_option = click.option("--instance", help="Name of a PocketIDInstance. Needed if there are several.")
 _namespace_option = click.option(

@@ -18,8 +18,18 @@ from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.outcome import Outcome
 from moorage.core.secret import SecretText
 
-from .instance.plan import Ensure, HoldKey, MakeApiKey, MakeEncryptionKey, Plan, Remove, RetainClaim, Step
-from .instance.state import Deployed, InstanceState
+from .instance.state import (
+    Deployed,
+    Ensure,
+    HoldKey,
+    InstanceState,
+    MakeApiKey,
+    MakeEncryptionKey,
+    Plan,
+    Remove,
+    RetainClaim,
+    Step,
+)
 from .instance.workload import render
 from .instance.workload.decide import BESIDE, SERVER
 from .instance.workload.observe import brought

@@ -16,13 +16,14 @@ from pydantic import ValidationError
 
 from moorage.core.invisible import has_controls, has_unseen
 from moorage.core.meta import JsonObject, is_terminating
-from moorage.pocketid.tenancy.selection import same_instance, selector_faults
-from moorage.pocketid.types.references import REPLACING, Claim
 from moorage.runtime.parsing import field_problems
 from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid
 from moorage.schema.kind import Kind, R
 from moorage.schema.review import Admission, Review, Verdict, verdict
 from moorage.schema.structural import check
+
+from .tenancy.selection import same_instance, selector_faults
+from .types.references import REPLACING, Claim
 
 Finding: TypeAlias = FieldError | str
 """A FieldError refuses the object; a str is a warning beside its admission."""

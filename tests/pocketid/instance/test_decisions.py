@@ -22,13 +22,23 @@ from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.secret import SecretText
 from moorage.pocketid.instance.admission import ADMISSION
 from moorage.pocketid.instance.decide import decide
-from moorage.pocketid.instance.plan import Ensure, MakeApiKey, MakeEncryptionKey, Plan, Remove
 from moorage.pocketid.instance.report import report
-from moorage.pocketid.instance.state import Deployed, InstanceState, Refusal, Trouble, Unknown
+from moorage.pocketid.instance.state import (
+    Deployed,
+    Ensure,
+    InstanceState,
+    MakeApiKey,
+    MakeEncryptionKey,
+    Plan,
+    Remove,
+    Trouble,
+    Unknown,
+)
 from moorage.pocketid.instance.workload import pods, render
 from moorage.pocketid.instance.workload.environment import secrets
 from moorage.pocketid.rest.version import Version
 from moorage.pocketid.types.instance import KIND, PocketIDInstance
+from moorage.runtime.children import Refusal
 
 KEY, API = "the-encryption-key-of-the-case", "the-api-key-of-the-case-of-length"
 SPEC = {"encryptionKey": {"value": KEY}, "image": "pocket-id:v2.14.0", "appUrl": "https://id.example.org"}

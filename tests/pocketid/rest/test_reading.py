@@ -12,7 +12,8 @@ from hypothesis import strategies as st
 
 from moorage.pocketid.rest import parsing
 from moorage.pocketid.rest.client import Feature, InvalidResponse, Support, Version, dropped
-from moorage.pocketid.rest.parsing import client_of, made_client_of, made_secret_of, time_of
+from moorage.pocketid.rest.fields import time_of
+from moorage.pocketid.rest.parsing import client_of, made_client_of, made_secret_of
 
 
 @given(st.integers(100_000, 7_000_000_000_000_000), st.integers(1, 9), st.integers(-14 * 60, 14 * 60))
@@ -44,9 +45,19 @@ _JSON = st.recursive(
     max_leaves=15,
 )  # fmt: skip
 _READERS = [
-    getattr(parsing, name)
-    for name in dir(parsing)
-    if name.endswith("_of") and name not in ("time_of", "object_of", "list_of")
+    parsing.access_of,
+    parsing.api_of,
+    parsing.api_key_of,
+    parsing.claims_of,
+    parsing.client_of,
+    parsing.grant_of,
+    parsing.group_of,
+    parsing.holder_of,
+    parsing.made_api_key_of,
+    parsing.made_client_of,
+    parsing.made_secret_of,
+    parsing.scim_provider_of,
+    parsing.user_of,
 ]
 
 
@@ -115,3 +126,19 @@ def test_only_what_carries_something_can_be_dropped() -> None:
     assert dropped(sent, {"g": {}}) == ("f", "g.h")
     assert dropped({"l": [{"m": 1}, {"m": 2}]}, {"l": [{"m": 1}, {}]}) == ("l[1].m",)
     assert dropped({"n": "old"}, {"n": "new"}) == ()
+
+
+def test_parse_errors_name_the_field_but_not_its_value() -> None:
+    with pytest.raises(InvalidResponse) as raised:
+        client_of({"id": "app", "credentials": {"secrets": [{"id": "s", "createdAt": "hunter2"}]}})
+    assert "secrets.0.createdAt" in str(raised.value)
+    assert "hunter2" not in str(raised.value)
+    assert raised.value.__context__ is None
+
+
+def test_missing_and_null_optional_fields_read_as_empty() -> None:
+    secret = {"id": "s", "createdAt": "2040-01-01T00:00:00Z"}
+    client = client_of({"id": "app", "name": None, "credentials": {"secrets": [secret]}})
+    assert (client.name, client.has_logo, client.secrets[0].prefix) == ("", False, "")
+    assert parsing.user_of({"id": "u", "username": "ada", "customClaims": None}).claims == ()
+    assert parsing.scim_provider_of({"id": "p", "endpoint": "e"}).token.reveal() == ""

@@ -10,12 +10,13 @@ from functools import partial
 
 from moorage.pocketid.lifecycle.apply import created, deleted, perform, updated
 from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.lifecycle.state import Delete
 from moorage.pocketid.rest.client import AlreadyExists, Api, NotFound, PocketID
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
 from .observe import NOUN
-from .state import ApiState, Create, Delete, Plan, Rename, Revoke, SetCimdAccess, SetPermissions
+from .state import ApiState, Create, Plan, Rename, Revoke, SetCimdAccess, SetPermissions
 
 
 async def apply(ctx: ReconcileContext, state: ApiState, plan: Plan) -> ApiState:

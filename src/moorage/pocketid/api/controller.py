@@ -5,13 +5,11 @@ Enters: nothing. Leaves: ROOM. It performs nothing itself. Source: spec/pocketid
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import Final
 
-from moorage.core.meta import JsonObject
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.lifecycle.report import counted
-from moorage.pocketid.lifecycle.watches import heirs_watch, instance_watch, named_keys, names_index
+from moorage.pocketid.lifecycle.watches import api_refs, heirs_watch, instance_watch, named_keys, names_index
 from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, claims
 from moorage.pocketid.types.api import FINALIZER, KIND
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
@@ -23,12 +21,7 @@ from .observe import BY_NAMED_API, observe
 from .report import report
 from .state import ApiState, Plan
 
-
-def _apis_of(client: JsonObject) -> Iterable[JsonObject]:
-    return [item["apiRef"] for item in client["spec"].get("apiAccess") or ()]
-
-
-_NAMING: Final = names_index(CLIENT.resource, BY_NAMED_API, _apis_of)
+_NAMING: Final = names_index(CLIENT.resource, BY_NAMED_API, api_refs)
 
 CONTROLLER: Final[ControllerSpec[ApiState, Plan]] = ControllerSpec(
     name="pocketidapi",

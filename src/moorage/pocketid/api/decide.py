@@ -7,37 +7,34 @@ which of them is written by the client's room. Source: spec/pocketid.md 2.3, 4.8
 from __future__ import annotations
 
 from dataclasses import replace
+from operator import attrgetter
 from typing import Final
 
-from moorage.core.outcome import Outcome, Stalled
+from moorage.core.outcome import Outcome
 from moorage.pocketid.lifecycle.deletion import (
-    instance_leaves_it,
-    no_client_refers,
-    no_heir_waits,
-    nothing_is_left_there,
-    retained,
-    what_was_begun_is_known,
+    before_deletion,
+    delete_external,
 )
-from moorage.pocketid.lifecycle.state import (
+from moorage.pocketid.lifecycle.rules import (
     BEFORE,
     Answer,
     Rule,
+    authorized,
     bound_first,
     first_answer,
-    instance_is_ready,
     it_is_taken,
     marked,
-    server_can_be_asked,
     within_limits,
 )
 from moorage.pocketid.rest.models import Permission
-from moorage.pocketid.tenancy.authorization import first_name
+from moorage.pocketid.tenancy.authorization import Birth, first_name
 from moorage.pocketid.types.api import CLIENT_FINALIZER
 from moorage.runtime.spec import Finalized
 
 from .admission import limits
-from .authorization import overreach
-from .state import ApiState, Create, Delete, Plan, Rename, Revoke, SetCimdAccess, SetPermissions
+from .state import ApiState, Create, Plan, Rename, Revoke, SetCimdAccess, SetPermissions
+
+BIRTH: Final = Birth("API", "apiID", attrgetter("name"))
 
 
 def decide(state: ApiState) -> Plan | Outcome | Finalized:
@@ -45,12 +42,6 @@ def decide(state: ApiState) -> Plan | Outcome | Finalized:
     rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
     answer: Plan | Outcome | Finalized = first_answer(rules, state)
     return answer
-
-
-def it_may_be_had(state: ApiState) -> Answer:
-    """An API that exists is not for every namespace that the instance admits."""
-    why = overreach(state)
-    return Stalled("NotPermitted", why) if why else None
 
 
 def the_barred_hold_nothing(state: ApiState) -> Answer:
@@ -100,7 +91,7 @@ def _plain(permissions: tuple[Permission, ...]) -> tuple[Permission, ...]:
 
 
 RULES: Final[tuple[Rule, ...]] = (
-    *BEFORE, it_may_be_had, the_barred_hold_nothing, within_limits(limits), bound_first("apiID"), marked(CLIENT_FINALIZER),
+    *BEFORE, authorized(BIRTH.denial_reason), the_barred_hold_nothing, within_limits(limits), bound_first("apiID"), marked(CLIENT_FINALIZER),
     api_exists, it_is_taken, name_is_current, permissions_are_exact, switch_is_set,
 )  # fmt: skip
 
@@ -108,11 +99,4 @@ RULES: Final[tuple[Rule, ...]] = (
 # --- deletion
 
 
-def delete(state: ApiState) -> Answer:
-    """Its grants go with it."""
-    return Delete(state.known) if state.known else None
-
-
-DELETION: Final[tuple[Rule, ...]] = (
-    no_client_refers, marked(CLIENT_FINALIZER), what_was_begun_is_known, nothing_is_left_there, instance_leaves_it, no_heir_waits, retained, instance_is_ready, server_can_be_asked, delete,
-)  # fmt: skip
+DELETION: Final[tuple[Rule, ...]] = (*before_deletion(CLIENT_FINALIZER), delete_external)

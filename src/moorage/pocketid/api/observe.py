@@ -13,11 +13,11 @@ from typing import Final
 from moorage.core.meta import Key
 from moorage.core.outcome import Outcome
 from moorage.pocketid import metrics
+from moorage.pocketid.lifecycle.binding import bind_instance
 from moorage.pocketid.lifecycle.client_factory import lists_of
 from moorage.pocketid.lifecycle.observe import (
     Noun,
     Search,
-    bond_of,
     clients_naming,
     find,
     look_again,
@@ -37,8 +37,7 @@ from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Finalized
 
-from .authorization import is_made_here, overreach
-from .decide import decide
+from .decide import BIRTH, decide
 from .namespace_allowlist import Claimed, is_barred
 from .state import ApiState
 
@@ -53,7 +52,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> ApiState | None:
         metrics.forget(KIND.kind, key)
         return None
     api = KIND.parse(obj)
-    bond = bond_of(ctx, api)
+    bond = bind_instance(ctx, api)
     naming = clients_naming(ctx, bond, BY_NAMED_API, key)
     admitted = tuple(name for name in naming if admits(obj, name.partition("/")[0]))
     state = ApiState(api, bond, settings().resync, referring=admitted)
@@ -62,7 +61,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> ApiState | None:
         return state
     search = _search(ctx, state, bond.client)
     if api.metadata.deletion_timestamp:
-        return await unfinished(ctx, state, search, NOUN, is_made_here)
+        return await unfinished(ctx, state, search, NOUN, BIRTH.is_marked)
     return await _asked(ctx, state, bond.client, search)
 
 
@@ -78,7 +77,7 @@ def _search(ctx: ReconcileContext, state: ApiState, client: PocketID) -> Search[
 
 async def _asked(ctx: ReconcileContext, state: ApiState, client: PocketID, search: Search[Api]) -> ApiState:
     state = await find(ctx, state, search)
-    if overreach(state):
+    if BIRTH.denial_reason(state):
         return state
     state = await _with_barred(ctx, recognised(ctx, state, NOUN), client)
     if isinstance(decide(state), Outcome | Finalized):

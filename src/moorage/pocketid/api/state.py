@@ -56,14 +56,7 @@ class Revoke:
     client_id: str
 
 
-@dataclass(frozen=True, slots=True)
-class Delete:
-    """Delete it at the server, with its permissions and grants."""
-
-    id: str
-
-
-Plan: TypeAlias = SharedPlan | Create | Rename | SetPermissions | SetCimdAccess | Revoke | Delete
+Plan: TypeAlias = SharedPlan | Create | Rename | SetPermissions | SetCimdAccess | Revoke
 
 
 @dataclass(frozen=True)

@@ -12,11 +12,12 @@ from collections.abc import Iterable
 from typing import Final
 
 from moorage.core.meta import JsonObject
-from moorage.pocketid.export.drafts import Draft, Needed, Refs, Undeclarable, present
-from moorage.pocketid.export.inventory import Holdings
 from moorage.pocketid.rest.client import CIMD, Access, Client, Grant, GroupName, ScimProvider
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.usergroup import KIND as GROUP
+
+from .drafts import Draft, Needed, Refs, Undeclarable, present
+from .inventory import Holdings
 
 TOKEN: Final = "token"  # noqa: S105 - name of a data key
 _DURATIONS: Final = {"accessTokenDurationMinutes": 60, "refreshTokenDurationMinutes": 43200}

@@ -20,10 +20,11 @@ from moorage.http.resolver import ServiceResolver
 from moorage.http.sessions import Sessions
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import SECRETS, SERVICES
-from moorage.pocketid.export.owners import instances_of
 from moorage.pocketid.lifecycle.client_factory import data_text, facts_of, key_source
 from moorage.pocketid.rest.client import Forbidden, PocketID, PocketIDError, Server, Unauthorized
 from moorage.runtime.manifests import text_of
+
+from .owners import instances_of
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client

@@ -14,7 +14,8 @@ import yaml
 
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
-from moorage.pocketid.export.manifests import WORDS, Export
+
+from .manifests import WORDS, Export
 
 _AMBIGUOUS: Final = re.compile(r"[yYnN]|[-+]?(\d[\d_]*(\.\d*)?([eE][-+]?\d+)?|0[oO][0-7_]+|0[xX][0-9a-fA-F_]+)")
 """Texts that some reader of YAML takes for a number or a truth value: kubectl reads a member `n`, as RSA keys have one, as `false`."""

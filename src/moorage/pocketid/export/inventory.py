@@ -8,10 +8,11 @@ Source: spec/pocketid.md 4.1, 4.2, 4.6, 4.8, 4.9.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from typing import Final, TypeVar
+from typing import Any, Final, TypeVar
 
+from moorage.core.meta import JsonObject, Key
 from moorage.pocketid.rest.client import (
     STATIC_KEY_OWNER,
     Api,
@@ -24,6 +25,8 @@ from moorage.pocketid.rest.client import (
     ScimProvider,
     User,
 )
+
+from .owners import API, CLIENT, GROUP, USER, Owners
 
 AT_ONCE: Final = 8
 """Requests under way at a time."""
@@ -112,3 +115,40 @@ async def _patiently(ask: Callable[[], Awaitable[T]]) -> T:
         except RateLimited as error:
             await asyncio.sleep(min(max(error.retry_after, LEAST_WAIT), LONGEST_WAIT))
     return await ask()
+
+
+@dataclass(frozen=True, slots=True)
+class Orphan:
+    """One object of a server that nobody declares."""
+
+    kind: str
+    id: str
+    name: str
+    instance: Key
+
+    def to_wire(self) -> JsonObject:
+        """The JSON form."""
+        instance = {"namespace": self.instance.namespace, "name": self.instance.name}
+        return {"kind": self.kind, "id": self.id, "name": self.name, "instance": instance}
+
+
+def orphans(holdings: Holdings, owners: Owners, instance: Key, kinds: frozenset[str]) -> tuple[Orphan, ...]:
+    """What none of the owners has, of these kinds."""
+    found = (item for item in _everything(holdings, instance) if item.kind in kinds)
+    return tuple(sorted((item for item in found if (item.kind, item.id) not in owners.by_id), key=_order))
+
+
+def _everything(holdings: Holdings, instance: Key) -> Iterator[Orphan]:
+    rows: tuple[tuple[str, tuple[Any, ...]], ...] = (
+        (CLIENT.kind, holdings.clients),
+        (GROUP.kind, tuple(item for item in holdings.groups if not item.ldap_id)),
+        (API.kind, holdings.apis),
+        (USER.kind, tuple(item for item in holdings.users if not item.ldap_id)),
+    )
+    for kind, things in rows:
+        for item in things:
+            yield Orphan(kind, item.id, item.username if kind == USER.kind else item.name, instance)
+
+
+def _order(orphan: Orphan) -> tuple[str, str, str]:
+    return orphan.kind, orphan.name, orphan.id

@@ -13,8 +13,11 @@ from typing import Any, Final, Protocol, TypeVar
 
 from moorage.core.meta import JsonObject, Key
 from moorage.pocketid import SYSTEM
-from moorage.pocketid.export.clients import client_draft
-from moorage.pocketid.export.drafts import (
+from moorage.runtime.offline import lint
+from moorage.schema import Kind
+
+from .clients import client_draft
+from .drafts import (
     Draft,
     Drafted,
     Needed,
@@ -24,11 +27,9 @@ from moorage.pocketid.export.drafts import (
     group_draft,
     user_draft,
 )
-from moorage.pocketid.export.inventory import Holdings
-from moorage.pocketid.export.names import names_of
-from moorage.pocketid.export.owners import API, CLIENT, GROUP, USER, Owners
-from moorage.runtime.offline import lint
-from moorage.schema import Kind
+from .inventory import Holdings
+from .names import names_of
+from .owners import API, CLIENT, GROUP, USER, Owners
 
 WORDS: Final[Mapping[str, str]] = {CLIENT.kind: "client", GROUP.kind: "group", API.kind: "api", USER.kind: "user"}
 """Kind -> what one of it is called."""

@@ -11,12 +11,14 @@ from typing import TYPE_CHECKING, Final
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, key_of
-from moorage.pocketid.export.connection import attached, chosen, named, reading
-from moorage.pocketid.export.drafts import Needed
-from moorage.pocketid.export.inventory import everything, listed
-from moorage.pocketid.export.manifests import Export, Place, export
-from moorage.pocketid.export.orphans import Orphan, orphans
-from moorage.pocketid.export.owners import (
+from moorage.pocketid.tenancy.selection import Selected, one_server, select
+from moorage.pocketid.types.references import LabelSelector
+
+from .connection import attached, chosen, named, reading
+from .drafts import Needed
+from .inventory import Orphan, everything, listed, orphans
+from .manifests import Export, Place, export
+from .owners import (
     API,
     CLIENT,
     GROUP,
@@ -26,8 +28,6 @@ from moorage.pocketid.export.owners import (
     owners_among,
     resources_of,
 )
-from moorage.pocketid.tenancy.selection import Selected, one_server, select
-from moorage.pocketid.types.references import LabelSelector
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client

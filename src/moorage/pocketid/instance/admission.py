@@ -14,7 +14,6 @@ from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 from moorage.core import names
 from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
-from moorage.pocketid.instance.workload.admission import children
 from moorage.pocketid.types.instance import DOWNGRADE, KIND, PocketIDInstance, Spec
 from moorage.pocketid.types.instance_deployment import EncryptionKey, Sensitive
 from moorage.pocketid.types.references import LEAVE
@@ -22,6 +21,8 @@ from moorage.pocketid.validation import Check, Finding, admission, asked_by
 from moorage.schema.fielderror import FieldError, invalid, required
 from moorage.schema.model import Model
 from moorage.schema.review import Review
+
+from .workload.admission import children
 
 _SHARED: Final = frozenset(
     {"external", "admin_namespaces", "allowed_namespaces", "client_rotation", "app_url", "deployment_type"}

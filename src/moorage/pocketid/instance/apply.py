@@ -11,16 +11,28 @@ import string
 from dataclasses import replace
 from typing import Final
 
-from moorage.core.meta import JsonObject, is_terminating, key_of
+from moorage.core.meta import JsonObject, key_of
 from moorage.core.secret import SecretText
-from moorage.kube.errors import AlreadyExists, BadRequest, Forbidden, Invalid, NotFound, TooLarge
+from moorage.kube.errors import Forbidden, Invalid, NotFound
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.types.instance import KEY_FINALIZER
+from moorage.runtime import children
+from moorage.runtime.children import Refusal
 from moorage.runtime.context import ForeignObject, ReconcileContext
 from moorage.runtime.spec import Event
 
-from .plan import Ensure, HoldKey, MakeApiKey, MakeEncryptionKey, Plan, Remove, RetainClaim, Step
-from .state import Deployed, InstanceState, Refusal
+from .state import (
+    Deployed,
+    Ensure,
+    HoldKey,
+    InstanceState,
+    MakeApiKey,
+    MakeEncryptionKey,
+    Plan,
+    Remove,
+    RetainClaim,
+    Step,
+)
 from .workload import claims, render
 from .workload.children import is_kept_by
 from .workload.observe import HTTP_ROUTES, KINDS
@@ -56,17 +68,15 @@ async def apply(ctx: ReconcileContext, state: InstanceState, plan: Plan) -> Inst
     step = _step(plan)
     try:
         return replace(state, deployed=await _performed(ctx, state, here, plan))
-    except ForeignObject as error:
-        refusal = Refusal(step, "ForeignObject", str(error))
+    except children.REFUSED_WRITES as error:
+        refusal = children.refusal_for(step, error)
+        if refusal is None:
+            return replace(state, deployed=replace(here, namespace_ends=True))
     except NotFound as error:
         kind = plan.manifest["kind"] if isinstance(plan, Ensure) else ""
         if kind not in _UNSERVED or error.details.get("kind") == "namespaces":
             raise
         refusal = Refusal(step, *_UNSERVED[kind])
-    except (Forbidden, Invalid, BadRequest, TooLarge) as error:
-        if error.namespace_ends:
-            return replace(state, deployed=replace(here, namespace_ends=True))
-        refusal = Refusal(step, "WriteRefused", error.message)
     return replace(state, deployed=replace(here, refusal=refusal))
 
 
@@ -137,13 +147,9 @@ async def _make_encryption_key(
     manifest = render.encryption_key(state.instance, key or _fresh())
     manifest["metadata"].pop("ownerReferences", None)
     name = manifest["metadata"]["name"]
-    try:
-        answer = await ctx.create(SECRETS, manifest)
-    except AlreadyExists:
-        found = await ctx.refresh(SECRETS, key_of(manifest))
-        if found is None:
-            raise
-        return _held(here, found)
+    answer, created = await children.create_or_read(ctx, SECRETS, manifest)
+    if not created:
+        return _held(here, answer)
     how = "holds the encryption key that was made" if key is None else "holds the encryption key that was given"
     note = Event("Normal", "EncryptionKeyHeld", f'Secret "{name}" {how}: keep a backup of it')
     return replace(_held(here, answer), notes=(*here.notes, note))
@@ -165,13 +171,8 @@ async def _make_api_key(
         answer = await ctx.replace(SECRETS, body)
         note = Event("Warning", "APIKeyReplaced", f'Secret "{name}" held no usable API key; it holds a new one')
         return replace(_held(here, answer), notes=(*here.notes, note))
-    try:
-        return _held(here, await ctx.create(SECRETS, manifest))
-    except AlreadyExists:
-        found = await ctx.refresh(SECRETS, key_of(manifest))
-        if found is None:
-            raise
-        return _held(here, found)
+    secret, _ = await children.create_or_read(ctx, SECRETS, manifest)
+    return _held(here, secret)
 
 
 async def _ensured(
@@ -183,8 +184,7 @@ async def _ensured(
         found = await ctx.refresh(rt, key_of(manifest))
         if found is not None and not is_kept_by(found, state.instance):
             raise ForeignObject(rt, key_of(manifest), None)
-    answer = await ctx.ensure(rt, manifest)
-    return here.after(step, kind, name, {**answer, "kind": kind})
+    return here.after(step, kind, name, await children.ensure(ctx, children.Ensure(rt, manifest)))
 
 
 def _is_owned(manifest: JsonObject) -> bool:
@@ -193,8 +193,5 @@ def _is_owned(manifest: JsonObject) -> bool:
 
 async def _removed(ctx: ReconcileContext, here: Deployed, step: Step, live: JsonObject) -> Deployed:
     kind, key = live["kind"], key_of(live)
-    await ctx.delete(KINDS[kind], live)
-    left = await ctx.refresh(KINDS[kind], key) if not ctx.cache.holds(KINDS[kind]) else ctx.cache.get(KINDS[kind], key)
-    ending = left is not None and is_terminating(left)
-    after = here.after(step, kind, key.name, {**left, "kind": kind} if ending and left is not None else None)
+    after = here.after(step, kind, key.name, await children.remove(ctx, children.Remove(KINDS[kind], live)))
     return replace(after, done=here.done)

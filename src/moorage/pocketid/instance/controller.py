@@ -22,9 +22,8 @@ from .apply import apply
 from .decide import decide
 from .observe import observe
 from .observe_bound import BY_INSTANCE, HELD_KEYS, OBJECTS, has_left, held_in, instance_of, waits_for_the_last
-from .plan import Plan
 from .report import report
-from .state import InstanceState
+from .state import InstanceState, Plan
 from .workload.claims import retain_all
 from .workload.observe import brought, claim, made
 

@@ -11,11 +11,11 @@ from typing import Final, TypeAlias
 
 from moorage.core.outcome import Done, Outcome, Waiting
 from moorage.pocketid.types.instance import KEY_TOKEN
+from moorage.runtime.rules import first_result
 from moorage.runtime.spec import Finalized
 
 from .decide_deletion import DELETION, key_is_held, next_look, spare_keys_are_let_go
-from .plan import Plan
-from .state import InstanceState, Trouble, Unknown
+from .state import InstanceState, Plan, Trouble, Unknown
 from .workload.decide import BESIDE, SERVER
 from .workload.takeover import claims_are_retained
 
@@ -36,10 +36,10 @@ def _answers(state: InstanceState) -> Iterator[Answer]:
     if here is not None:
         yield claims_are_retained(state, here)
     if state.instance.metadata.deletion_timestamp:
-        yield from (rule(state) for rule in DELETION)
+        yield first_result(DELETION, state)
     if here is not None:
         yield from (rule(state, here) for rule in SERVER)
-    yield from (rule(state) for rule in RULES)
+    yield first_result(RULES, state)
     if here is not None:
         yield from (rule(state, here) for rule in BESIDE)
 

@@ -13,14 +13,13 @@ from typing import Final, TypeAlias
 
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.core.outcome import Done, Outcome, Waiting
+from moorage.pocketid.lifecycle.state import BLOCKED
 from moorage.pocketid.types.instance import FINALIZER, KEY_FINALIZER
 from moorage.pocketid.types.references import LEAVE
 from moorage.runtime.spec import Event, Finalized
 
-from .plan import HoldKey, Plan
-from .state import InstanceState
+from .state import HoldKey, InstanceState, Plan
 
-BLOCKED: Final = "DeletionBlocked"
 LONGEST: Final = 600.0
 """Seconds that a deletion waits for objects that are being deleted, too; then the instance goes, and they are let go by their own rooms."""
 GRACE: Final = 30.0

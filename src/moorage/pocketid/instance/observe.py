@@ -7,20 +7,22 @@ Source: spec/pocketid.md 2.1.
 
 from __future__ import annotations
 
+from collections import Counter
 from datetime import datetime
 
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, key_of
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.client_factory import Lists, NotReachable, facts_of, forget_unnamed, lists_of, reach
 from moorage.pocketid.rest.client import Forbidden, PocketID, PocketIDError, RateLimited, ServerFailed, Unreachable
 from moorage.pocketid.rest.errors import InvalidResponse
 from moorage.pocketid.settings import settings
+from moorage.pocketid.tenancy.selection import home, one_server
 from moorage.pocketid.types.instance import KIND
+from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
 
 from .observe_bound import bound_to, keys_for
-from .oversized_clients import crowd_of
 from .state import Bound, InstanceState, Look, Trouble, Unknown
 from .workload.observe import children
 from .workload.render import address
@@ -79,3 +81,30 @@ async def _shown(client: PocketID, lists: Lists, now: datetime) -> Unknown | Non
     except InvalidResponse:
         return None  # its first page was shown; that the whole is too much is told where it is needed
     return None
+
+
+def crowd_of(ctx: ReconcileContext, instance: JsonObject) -> str:
+    """How many clients are looked at one by one, and which namespace has the most of them; "" while the list holds them all."""
+    url = facts_of(instance).url
+    sketched = lists_of(ctx, url).clients.those(lambda client: not client.whole) if url else ()
+    if not sketched:
+        return ""
+    ids = {client.id for client in sketched}
+    said = f"{len(ids)} clients are too large for the list that all share and are looked at one by one"
+    spaces = Counter(_spaces(ctx, instance, ids))
+    if not spaces:
+        return said
+    space, count = min(spaces.items(), key=lambda item: (-item[1], item[0]))
+    return f"{said}, {count} of them of namespace {space}: a ResourceQuota on count/{CLIENT.resource.plural}.{CLIENT.resource.group} bounds them"
+
+
+def _spaces(ctx: ReconcileContext, instance: JsonObject, ids: set[str]) -> list[str]:
+    """The namespace of each resource that has one of them at this server."""
+    instances = ctx.cache.list(KIND.resource)
+    return [
+        key_of(item).namespace
+        for item in ctx.cache.list(CLIENT.resource)
+        if (item.get("status") or {}).get("clientID") in ids
+        and (there := home(item, instances)) is not None
+        and one_server(instance, there)
+    ]

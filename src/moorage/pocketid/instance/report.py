@@ -11,12 +11,12 @@ from typing import Final
 from moorage.core import conditions
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Outcome, Waiting
+from moorage.pocketid.lifecycle.state import BLOCKED
 from moorage.pocketid.rest.version import Version
 from moorage.pocketid.types.instance import KEY_SUFFIX
 from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Event, Report
 
-from .decide_deletion import BLOCKED
 from .state import Deployed, InstanceState, Unknown
 from .workload.children import ENCRYPTION_KEY, name_of
 from .workload.takeover import inherited_settings

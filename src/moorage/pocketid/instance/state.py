@@ -9,14 +9,77 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import Enum
-from typing import TypeAlias
+from typing import Literal, TypeAlias
 
 from moorage.core.meta import JsonObject, controlled_by, is_terminating
+from moorage.core.secret import SecretText
 from moorage.pocketid.rest.version import Version
 from moorage.pocketid.types.instance import PocketIDInstance
+from moorage.runtime.children import Refusal
 from moorage.runtime.spec import Event
 
-from .plan import Step
+Step = Literal["EncryptionKey", "APIKey", "Settings", "Volume", "Service", "Workload", "Route"]
+"""Parts of a deployed server, in the order in which they are made."""
+
+
+@dataclass(frozen=True, slots=True)
+class MakeEncryptionKey:
+    """Create the Secret that holds the encryption key, never over one that exists.
+
+    Args:
+        key: the key that a person gave; None: a fresh one.
+    """
+
+    key: SecretText | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class MakeApiKey:
+    """Put a fresh API key into its Secret.
+
+    Args:
+        live: our Secret that holds no usable key; None when there is none.
+    """
+
+    live: JsonObject | None = field(default=None, repr=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Ensure:
+    """Apply a child; no request that writes when it is as wanted."""
+
+    step: Step
+    manifest: JsonObject = field(repr=False)
+
+
+@dataclass(frozen=True, slots=True)
+class Remove:
+    """Delete exactly this live child of ours."""
+
+    step: Step
+    live: JsonObject = field(repr=False)
+
+
+@dataclass(frozen=True, slots=True)
+class HoldKey:
+    """Put our finalizer onto the Secret that a person brings, or take it off.
+
+    Args:
+        secret: as it lives.
+    """
+
+    secret: JsonObject = field(repr=False)
+    held: bool
+
+
+@dataclass(frozen=True, slots=True)
+class RetainClaim:
+    """Remove the instance's controller reference from a volume claim."""
+
+    claim: JsonObject = field(repr=False)
+
+
+Plan: TypeAlias = MakeEncryptionKey | MakeApiKey | Ensure | Remove | HoldKey | RetainClaim
 
 
 class Trouble(Enum):
@@ -46,15 +109,6 @@ Live: TypeAlias = Mapping[tuple[str, str], JsonObject]
 
 
 @dataclass(frozen=True, slots=True)
-class Refusal:
-    """A write that the API server, or we ourselves, refused: its step, the reason for the condition, and why."""
-
-    step: Step
-    reason: str
-    message: str
-
-
-@dataclass(frozen=True, slots=True)
 class Deployed:
     """What there is of a deployed server.
 
@@ -75,7 +129,7 @@ class Deployed:
     sources: Mapping[str, JsonObject] = field(default_factory=dict, repr=False)
     trouble: str = ""
     done: frozenset[Step] = frozenset()
-    refusal: Refusal | None = None
+    refusal: Refusal[Step] | None = None
     namespace_ends: bool = False
     notes: tuple[Event, ...] = ()
     controlled_claims: tuple[JsonObject, ...] = field(default=(), repr=False)

@@ -7,8 +7,6 @@ Source: spec/pocketid.md 1.6, 2.1, 3.3; contracts of issue 5.
 
 from __future__ import annotations
 
-import base64
-import binascii
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
@@ -19,6 +17,7 @@ from weakref import WeakKeyDictionary
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, controller_of, is_terminating, key_of
 from moorage.core.secret import SecretText
+from moorage.core.secret_data import secret_bytes
 from moorage.http.sessions import Sessions
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
@@ -277,7 +276,7 @@ def data_text(secret: JsonObject, name: str, *, whole: bool = False) -> str:
         whole: the value as it is, with what is no UTF-8 replaced; else without trailing line ends, and "" when it is no UTF-8.
     """
     try:
-        raw = base64.b64decode((secret.get("data") or {}).get(name) or "")
+        raw = secret_bytes(secret, name)
         return raw.decode(errors="replace") if whole else raw.decode().rstrip("\r\n")
-    except (ValueError, binascii.Error):
+    except UnicodeDecodeError:
         return ""

@@ -8,18 +8,10 @@ from __future__ import annotations
 from typing import Any
 
 from moorage.core.outcome import Waiting
-from moorage.pocketid.types.references import LEAVE
 from moorage.runtime.spec import Event, Finalized
 
-from .state import (
-    BLOCKED,
-    BLOCKED_POLL,
-    Answer,
-    ExternalResourceState,
-    instance_is_ready,
-    look_worked,
-    server_can_be_asked,
-)
+from .rules import Answer, Rule, instance_is_ready, look_worked, marked, server_can_be_asked
+from .state import BLOCKED, BLOCKED_POLL, Delete, ExternalResourceState
 
 
 def no_client_refers(state: ExternalResourceState[Any, Any]) -> Answer:
@@ -56,16 +48,30 @@ def no_heir_waits(state: ExternalResourceState[Any, Any]) -> Answer:
 
 
 def retained(state: ExternalResourceState[Any, Any]) -> Answer:
-    """The counterpart stays by policy."""
-    if not state.retains:
-        return None
-    return Finalized((Event("Normal", "Retained", f"{state.known} stays in Pocket-ID, as deletionPolicy says"),))
+    return _retain(state, by_policy=state.retains)
 
 
 def instance_leaves_it(state: ExternalResourceState[Any, Any]) -> Answer:
-    """The counterpart stays with all that hangs on it, as the instance says."""
-    if not state.bond.leaves:
-        return None
-    return Finalized(
-        (Event("Normal", "Retained", f"{state.known} stays in Pocket-ID, as {LEAVE} of its instance says"),)
+    return _retain(state, by_policy=False)
+
+
+def _retain(state: ExternalResourceState[Any, Any], *, by_policy: bool) -> Answer:
+    message = state.bond.retention_message(str(state.known), by_policy=by_policy)
+    return Finalized((Event("Normal", "Retained", message),)) if message else None
+
+
+def delete_external(state: ExternalResourceState[Any, Any]) -> Answer:
+    return instance_is_ready(state) or server_can_be_asked(state) or (Delete(state.known) if state.known else None)
+
+
+def before_deletion(client_finalizer: str) -> tuple[Rule, ...]:
+    """Return the deletion checks for groups and APIs, which clients can reference."""
+    return (
+        no_client_refers,
+        marked(client_finalizer),
+        what_was_begun_is_known,
+        nothing_is_left_there,
+        instance_leaves_it,
+        no_heir_waits,
+        retained,
     )

@@ -23,17 +23,18 @@ from moorage.pocketid.rest.client import (
 )
 from moorage.pocketid.rest.listings import Identified, Listing
 from moorage.pocketid.tenancy.ownership import age, has_it
-from moorage.pocketid.tenancy.selection import NotSelected, bound_instance, counts_at, select, trusts
+from moorage.pocketid.tenancy.selection import bound_instance, counts_at
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
-from moorage.pocketid.types.references import AWAITED, BoundInstance
+from moorage.pocketid.types.references import AWAITED
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 from moorage.schema.kind import Kind
 
-from .client_factory import Lists, NotReachable, facts_of, reach
+from .binding import InstanceBinding
+from .client_factory import Lists
 from .deletion import may_be_unfinished
-from .state import REFUSED_POLL, ExternalResourceState, InstanceBinding, Trouble
+from .state import REFUSED_POLL, ExternalResourceState, Trouble
 
 _DIRECTORY: Final = ("ldap_user_update", "ldap_user_group_update")
 T = TypeVar("T", bound=Identified)
@@ -52,32 +53,6 @@ def trouble_of(error: PocketIDError) -> Trouble:
         case Forbidden():
             return Trouble(str(error), after=REFUSED_POLL, refused_by_directory=error.reason in _DIRECTORY)
     return Trouble(str(error), after=REFUSED_POLL)
-
-
-def bond_of(ctx: ReconcileContext, resource: Any) -> InstanceBinding:
-    """The instance that the selector names; of a terminating object the one that it is bound to."""
-    instances = ctx.cache.list(INSTANCE.resource)
-    bound: BoundInstance | None = resource.status.instance
-    if resource.metadata.deletion_timestamp:
-        there = bound_instance(bound, instances)
-        if there is None:
-            return InstanceBinding(fault="the instance is gone")
-        return replace(_bond(ctx, there, None), trusts=trusts(there, resource.metadata.namespace))
-    chosen = select(resource.spec.instance_selector, resource.metadata.namespace, instances, bound)
-    if isinstance(chosen, NotSelected):
-        return InstanceBinding(fault=chosen.why)
-    bond = _bond(ctx, chosen.instance, chosen.left)
-    bond = replace(bond, trusts=trusts(chosen.instance, resource.metadata.namespace))
-    return replace(bond, ready=False, why="it is being deleted") if is_terminating(chosen.instance) else bond
-
-
-def _bond(ctx: ReconcileContext, instance: JsonObject, left: BoundInstance | None) -> InstanceBinding:
-    facts, client = facts_of(instance), reach(ctx, instance)
-    named = BoundInstance(namespace=facts.key.namespace, name=facts.key.name, url=facts.url)
-    bond = InstanceBinding(named, ready=facts.ready, why=facts.why, left=left, issuer=facts.issuer, leaves=facts.leaves)
-    if isinstance(client, NotReachable):
-        return replace(bond, why=client.why) if facts.ready else bond
-    return replace(bond, client=client)
 
 
 @dataclass(frozen=True)
@@ -144,7 +119,7 @@ class Noun:
 
 def remembered(state: Seen, id: str | None, noun: Noun) -> Seen:
     """The snapshot with the id that the status knows; after a move it is an id of the old instance, which is told."""
-    left = state.bond.left
+    left = state.bond.previous
     if left is None:
         return replace(state, known=id)
     if id is None:
@@ -183,7 +158,7 @@ async def unfinished(
     if is_ours(state) and not rival:
         return replace(state, known=there.id)
     state = replace(state, found=None)
-    if rival or not state.bond.trusts:
+    if rival or not state.bond.trusted:
         return state
     told = f"{noun.word} {getattr(there, noun.shown)!r} (id {there.id}) may be there for this resource, whose status has no id: it stays; delete it by hand if it is not wanted"
     return replace(state, happened=(*state.happened, Event("Warning", "LeftBehind", told)))
@@ -230,6 +205,5 @@ def others_having(
 
 def clients_naming(ctx: ReconcileContext, bond: InstanceBinding, index: str, key: Key) -> tuple[str, ...]:
     """PocketIDOIDCClients of the same instance that stand in an index under a key; those on their way out hold nothing."""
-    here = bound_instance(bond.instance, ctx.cache.list(INSTANCE.resource))
     found = ctx.cache.list(CLIENT.resource, index=index, value=str(key))
-    return tuple(sorted(str(key_of(item)) for item in found if not is_terminating(item) and counts_at(item, here)))
+    return tuple(sorted(str(key_of(item)) for item in found if not is_terminating(item) and counts_at(item, bond.obj)))

@@ -5,15 +5,67 @@ Enters: a kind's report. Leaves: that report, counted.
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Callable, Mapping
+from datetime import datetime
+from typing import Any, Final, Literal
 
-from moorage.core.outcome import Outcome
+from moorage.core import conditions
+from moorage.core.conditions import Condition
+from moorage.core.outcome import Done, Failed, Outcome, Waiting
+from moorage.core.timestamps import format_timestamp
 from moorage.pocketid import metrics
-from moorage.runtime.spec import Report
+from moorage.pocketid.types.references import AWAITED, READY
+from moorage.runtime.spec import Event, Report
 from moorage.schema.kind import Kind
 
-from .state import ExternalResourceState
+from .state import BLOCKED, ExternalResourceState
+
+SHARED_REASONS: Final = (
+    "Reconciled", BLOCKED, "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError", "GetError",
+    "Conflict", "ReconcileError", "Deleting", "TooManySteps",
+)  # fmt: skip
+
+SHARED_EVENTS: Final = (
+    "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError", "GetError", "Conflict", "ReconcileError",
+    "TooManySteps", "LeftBehind", "DeletedElsewhere", "InstanceMoved",
+)  # fmt: skip
+
+
+def ready_of(state: ExternalResourceState[Any, Any], outcome: Outcome) -> Condition:
+    """The one condition."""
+    if isinstance(outcome, Done):
+        return conditions.true(READY, "Reconciled", "Pocket-ID holds what is declared")
+    if outcome.reason == BLOCKED:
+        return conditions.true(READY, BLOCKED, outcome.message)
+    stored = conditions.find(stored_conditions(state.resource), READY)
+    same = state.resource.status.observed_generation == state.resource.metadata.generation
+    if isinstance(outcome, Waiting | Failed) and outcome.keep and same and stored is not None and stored.is_true:
+        return conditions.true(READY, stored.reason, stored.message)
+    return conditions.false(READY, outcome.reason, outcome.message)
+
+
+def stored_conditions(resource: Any) -> tuple[Condition, ...]:
+    """Conditions as the status holds them."""
+    return conditions.from_wire([item.to_wire() for item in resource.status.conditions])
+
+
+def said(state: ExternalResourceState[Any, Any], outcome: Outcome, status: Mapping[str, Any]) -> Report:
+    """The report of a pass with a kind's own status fields."""
+    events = list(state.happened)
+    if not isinstance(outcome, Done):
+        kind: Literal["Normal", "Warning"] = "Normal" if outcome.reason == BLOCKED else "Warning"
+        events.append(Event(kind, outcome.reason, outcome.message))
+    return Report((ready_of(state, outcome),), dict(status), tuple(events))
+
+
+def awaited(state: ExternalResourceState[Any, Any]) -> dict[str, Any]:
+    """The status field by which a resource in Conflict inherits, where it may adopt. Not for users: nobody inherits a person's passkeys."""
+    return {AWAITED: state.found.id if state.rival and state.found is not None and state.bond.trusted else None}
+
+
+def moment(time: datetime | None) -> str | None:
+    """A time for a status: RFC 3339 in UTC, whole seconds, as the server gives it back later."""
+    return None if time is None else format_timestamp(time)
 
 
 def counted(kind: Kind[Any], report: Callable[[Any, Outcome], Report]) -> Callable[[Any, Outcome], Report]:

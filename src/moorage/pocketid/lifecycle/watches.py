@@ -71,3 +71,15 @@ def named_keys(index: Index) -> Callable[[JsonObject, Caches], Iterable[Key]]:
 def own_key(obj: JsonObject) -> str:
     """How an object stands in `names_index`."""
     return str(key_of(obj))
+
+
+def client_refs(group: JsonObject) -> Iterable[JsonObject]:
+    return group["spec"].get("allowedOIDCClients") or ()
+
+
+def group_refs(client: JsonObject) -> Iterable[JsonObject]:
+    return client["spec"].get("allowedUserGroups") or ()
+
+
+def api_refs(client: JsonObject) -> Iterable[JsonObject]:
+    return [item["apiRef"] for item in client["spec"].get("apiAccess") or ()]

@@ -27,8 +27,7 @@ from .plans import (
     TakeTurn,
 )
 from .registration import apply as apply_client
-from .state import ClientState
-from .state_parts import Failure
+from .state import ClientState, Failure
 
 PERMANENT: Final = (Refused, Forbidden, Unauthorized, InvalidResponse)
 """Answers that the same request gets again: the next try is at the resync."""

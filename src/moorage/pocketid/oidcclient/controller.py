@@ -12,7 +12,15 @@ from typing import Final
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.outcome import Outcome
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.lifecycle.watches import instance_watch, named_keys, names_index, own_key
+from moorage.pocketid.lifecycle.watches import (
+    api_refs,
+    client_refs,
+    group_refs,
+    instance_watch,
+    named_keys,
+    names_index,
+    own_key,
+)
 from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, BY_HOLDER, claims, holder
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.oidcclient import FINALIZER, KIND
@@ -32,21 +40,9 @@ BY_GROUP: Final = "pocketid-client-by-group"
 BY_API: Final = "pocketid-client-by-api"
 
 
-def _clients_of(group: JsonObject) -> Iterable[JsonObject]:
-    return group["spec"].get("allowedOIDCClients") or ()
-
-
-def _groups_of(client: JsonObject) -> Iterable[JsonObject]:
-    return client["spec"].get("allowedUserGroups") or ()
-
-
-def _apis_of(client: JsonObject) -> Iterable[JsonObject]:
-    return [item["apiRef"] for item in client["spec"].get("apiAccess") or ()]
-
-
-_LISTING: Final = names_index(USER_GROUP.resource, BY_LISTED, _clients_of)
-_NAMING: Final = names_index(KIND.resource, BY_GROUP, _groups_of)
-_USING: Final = names_index(KIND.resource, BY_API, _apis_of)
+_LISTING: Final = names_index(USER_GROUP.resource, BY_LISTED, client_refs)
+_NAMING: Final = names_index(KIND.resource, BY_GROUP, group_refs)
+_USING: Final = names_index(KIND.resource, BY_API, api_refs)
 _WAITING: Final = Index(KIND.resource, BY_HOLDER, holder)
 _HOLDER: Final = named_keys(_WAITING)
 _OWNER: Final = owned(KIND)

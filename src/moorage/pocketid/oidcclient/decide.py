@@ -16,15 +16,14 @@ from moorage.runtime.spec import Finalized
 from .credentials.decide import SECRET_RULES
 from .credentials.rotation import Deferred, NotDue
 from .credentials.steps import next_retirement
-from .decide_deletion import DELETION_RULES, orphaned
-from .features.decide import ACCESS_RULES, SCIM_RULES
-from .features.decide_logos import LOGO_RULES
-from .lookups import Found
+from .decide_deletion import DELETION_RULES
+from .features.decide import ACCESS_RULES, LOGO_RULES, SCIM_RULES
 from .plans import NEEDS_LOOK, LeaveInstance, Look, LookThere, Part, Plan
-from .registration.decide import CLIENT_RULES, metadata_is_refreshed, other_instances_are_left, read_back
+from .registration.decide import CLIENT_RULES, metadata_is_refreshed, read_back
 from .registration.decide_config import CONFIG_RULES, GROUP_RULES
+from .registration.moves import orphaned, other_instances_are_left
 from .rule import Answer, Rule, first_answer, worked
-from .state import ClientState
+from .state import ClientState, Found
 
 SOONEST: Final = 1.0
 """Fewest seconds until a planned look: clocks differ a little."""

@@ -9,16 +9,14 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.outcome import Waiting
-from moorage.pocketid.types.references import LEAVE
+from moorage.pocketid.lifecycle.state import BLOCKED, BLOCKED_POLL
 from moorage.runtime.spec import Event, Finalized
 
-from .lookups import Ambiguous
 from .plans import DeleteClient, LookThere, Part
-from .registration.decide import groups_hold_it, other_instances_are_left
-from .rule import BLOCKED_POLL, Answer, Rule, worked
-from .state import ClientState
-
-BLOCKED: Final = "DeletionBlocked"
+from .registration.decide import groups_hold_it
+from .registration.moves import other_instances_are_left
+from .rule import Answer, Rule, worked
+from .state import Ambiguous, ClientState
 
 
 def no_group_needs_it(state: ClientState) -> Answer:
@@ -43,7 +41,7 @@ def what_was_begun_is_looked_for(state: ClientState) -> Answer:
         return None
     if instance is None or instance.leaves or state.held_back:
         return None
-    if state.client.status.instance is None and (state.api_fault or not instance.ready):
+    if state.client.status.instance is None and (state.bond.client_error or not instance.ready):
         return None  # nothing says that there was more of it than now
     return server_can_be_asked(state) or LookThere(instance.key)
 
@@ -60,39 +58,17 @@ def something_is_there(state: ClientState) -> Answer:
     if state.held_back:
         told = f"client {id} is that of PocketIDOIDCClient {state.rival} and stays in Pocket-ID"
         return Finalized((*state.happened, Event("Normal", "ClientRetained", told)))
-    if state.client.spec.deletion_policy == "Retain":
-        told = f"client {id} stays in Pocket-ID, as deletionPolicy says"
+    if told := state.bond.retention_message(f"client {id}", by_policy=state.client.spec.deletion_policy == "Retain"):
         return Finalized((*state.happened, Event("Normal", "ClientRetained", told)))
-    if state.instance is not None and state.instance.leaves:
-        told = f"client {id} stays in Pocket-ID, as {LEAVE} of PocketIDInstance {state.instance.key} says"
-        return Finalized((*state.happened, Event("Normal", "ClientRetained", told)))
-    if state.instance is None and not state.instance_fault:
+    if state.instance is None and not state.bond.selection_error:
         told = f"client {id} is let go: its PocketIDInstance is gone, so nobody can be asked"
         return Finalized((*state.happened, Event("Warning", "ClientOrphaned", told)))
     return None
 
 
-def orphaned(state: ClientState) -> list[Event]:
-    """What a move left behind and nobody can be asked to delete, or nobody can tell from the client of somebody else."""
-    found = []
-    for place in state.places:
-        if isinstance(place.there, Ambiguous):
-            what, why = (
-                ", ".join(place.there.ids),
-                "if it was made there for this resource, it stays; delete it by hand",
-            )
-        elif place.facts is None and not place.home:
-            what = place.id or state.client.spec.client_id or ""
-            why = "its PocketIDInstance is gone, or is another server by now"
-        else:
-            continue
-        found.append(Event("Warning", "ClientOrphaned", f"client {what} at {place.where.url} is let go: {why}"))
-    return found
-
-
 def server_can_be_asked(state: ClientState) -> Answer:
     """The instance is there: it is waited for."""
-    why = state.instance_fault or state.api_fault
+    why = state.bond.selection_error or state.bond.client_error
     if not why:
         return None
     remedy = "set deletionPolicy to Retain to leave the client in Pocket-ID"

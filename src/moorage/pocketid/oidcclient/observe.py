@@ -13,28 +13,27 @@ from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.core.secret import SecretText
 from moorage.kube.errors import NotFound as NoObject
 from moorage.kube.resources import SECRETS
+from moorage.pocketid.lifecycle.binding import bind_instance
 from moorage.pocketid.lifecycle.client_factory import NotReachable, data_text, facts_of, keeper_of, lists_of, reach
 from moorage.pocketid.metrics import EXTERNAL_DELETIONS
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.settings import settings
 from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, BY_HOLDER, claims, has_client, rival_of
-from moorage.pocketid.tenancy.selection import NotSelected, bound_instance, is_bound_to, select, trusts
+from moorage.pocketid.tenancy.selection import bound_instance, is_bound_to, trusts
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND, PocketIDOIDCClient
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.rules import Unknown
 
 from . import metrics
 from .credentials.facts import with_secrets
 from .credentials.render import foreign, owned
 from .credentials.secrets import declared_fault, source_version
-from .lookups import Place, Unknown
-from .observe_references import apis_of, groups_of, listing_groups
+from .observe_references import apis_of, groups_of, identities_of, listing_groups
 from .registration.authorization import is_another, overreach
 from .registration.observe import look, look_aside
-from .registration.observe_keys import identities_of
 from .sizes import excess
-from .state import ClientState
-from .state_parts import Declared, Kept
+from .state import ClientState, Declared, Kept, Place
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
@@ -44,7 +43,9 @@ async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
         metrics.forget(key)
         return None
     client = KIND.parse(obj)
-    state = ClientState(client, settings(), ctx.now(), annotations=client.metadata.annotations)
+    state = ClientState(
+        client, settings(), ctx.now(), bind_instance(ctx, client), annotations=client.metadata.annotations
+    )
     state = _with_rival(ctx, _with_instance(ctx, state), obj)
     state = state.after(groups=listing_groups(ctx, state))
     if state.terminating or state.remote is None or state.held_back:
@@ -58,29 +59,26 @@ async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
 
 
 def _with_instance(ctx: ReconcileContext, state: ClientState) -> ClientState:
-    """The instance and the REST client; of a resource on its way out that to which it is bound."""
-    instances, bound = ctx.cache.list(INSTANCE.resource), state.client.status.instance
-    if state.terminating and bound is not None:
-        held = bound_instance(bound, instances)
-        if held is not None:
-            state = _reached(ctx, state, held).after(trusted=trusts(held, state.key.namespace))
-        return _with_places(ctx, state, Key(bound.namespace, bound.name))
-    chosen = select(state.client.spec.instance_selector, state.key.namespace, instances, bound)
-    if isinstance(chosen, NotSelected):
-        gone = state.terminating and not instances
-        return state if gone else state.after(instance_fault=chosen.why)
-    state = _reached(ctx, state, chosen.instance).after(trusted=trusts(chosen.instance, state.key.namespace))
-    return _with_places(ctx, state.after(moved=chosen.left is not None), chosen.key)
+    """Add the features that the server lacks, and the registrations on other instances."""
+    info, bound = state.instance, state.client.status.instance
+    if info is None:
+        return (
+            _with_places(ctx, state, Key(bound.namespace, bound.name))
+            if state.terminating and bound is not None
+            else state
+        )
+    if info.ready:
+        state = state.after(lacks=lists_of(ctx, info.url).lacking(info.version, state.now))
+    return _with_places(ctx, state, info.key)
 
 
 def _with_places(ctx: ReconcileContext, state: ClientState, here: Key) -> ClientState:
     """Where else the status knows of clients, and how to reach them."""
-    status, instances = state.client.status, ctx.cache.list(INSTANCE.resource)
+    status, instances, selected = state.client.status, state.bond.instances, state.bond.obj
     told = [(item.instance, item.client_id or "", bool(item.unproven), False) for item in status.moving or ()]
     if status.instance is not None:
         told.insert(0, (status.instance, status.client_id or "", bool(status.unproven), True))
     places, elsewhere = [], {}
-    selected = next((item for item in instances if key_of(item) == here), None)
     for where, id, unproven, home in told:
         if is_bound_to(where, here):
             continue
@@ -98,21 +96,13 @@ def _with_places(ctx: ReconcileContext, state: ClientState, here: Key) -> Client
     return state.after(places=tuple(places), elsewhere=elsewhere)
 
 
-def _reached(ctx: ReconcileContext, state: ClientState, instance: JsonObject) -> ClientState:
-    facts, remote = facts_of(instance), reach(ctx, instance)
-    lacks = lists_of(ctx, facts.url).lacking(facts.version, state.now) if facts.ready else {}
-    if isinstance(remote, NotReachable):
-        return state.after(instance=facts, api_fault=f"PocketIDInstance {facts.key}: {remote.why}")
-    return state.after(instance=facts, remote=remote, lacks=lacks)
-
-
 def _with_rival(ctx: ReconcileContext, state: ClientState, obj: JsonObject) -> ClientState:
     others = {
         item["metadata"]["uid"]: item
         for claim in claims(obj)
         for item in ctx.cache.list(KIND.resource, index=BY_CLAIM, value=claim)
     }
-    rival = rival_of(obj, others.values(), ctx.cache.list(INSTANCE.resource))
+    rival = rival_of(obj, others.values(), state.bond.instances)
     state = state.after(claimed=partial(_claimant, ctx, state, obj))
     if rival is None:
         waiting = ctx.cache.list(KIND.resource, index=BY_HOLDER, value=str(state.key))

@@ -12,19 +12,20 @@ from typing import Final
 
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.core.secret_data import decode_value
+from moorage.kube.resources import CONFIG_MAPS, SECRETS
 from moorage.pocketid.lifecycle.client_factory import Facts, Lists
 from moorage.pocketid.rest.client import Access, Group, NotFound, PocketID, PocketIDError, nfc
 from moorage.pocketid.tenancy.selection import admits, counts_at, trusts
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.client_access import ApiAccess, GroupRef
-from moorage.pocketid.types.instance import KIND as INSTANCE
-from moorage.pocketid.types.oidcclient import GROUP_FINALIZER
+from moorage.pocketid.types.oidcclient import GROUP_FINALIZER, PocketIDOIDCClient
 from moorage.pocketid.types.usergroup import KIND as USER_GROUP
 from moorage.runtime.context import ReconcileContext
 
+from .registration.identities import resolved, source_of
 from .registration.observe import unknown
-from .state import ClientState
-from .state_parts import ApiNeed, Apis, Fault, Groups
+from .state import ApiNeed, Apis, ClientState, Fault, Groups
 
 BY_LISTED: Final = "pocketid-group-by-client"
 NOT_FOUND: Final = "UserGroupNotFound"
@@ -36,7 +37,7 @@ GRACE: Final = 10.0
 
 def listing_groups(ctx: ReconcileContext, state: ClientState) -> Groups:
     """The groups that list the client, stay, and may: what others list is none of its business."""
-    here = None if state.instance is None else ctx.cache.get(INSTANCE.resource, state.instance.key)
+    here = state.bond.obj
     listing = ctx.cache.list(USER_GROUP.resource, index=BY_LISTED, value=str(state.key))
     found = [item for item in listing if _may_list(item, state, here)]
     vanished = not found and state.client.spec.allowed_user_groups is None and _are_gone(ctx, state, here)
@@ -240,3 +241,29 @@ def _need(key: Key, api: JsonObject | None, entry: ApiAccess, instance: Facts | 
     )
     access = Access(entry.delegates, entry.acts_alone, delegated, own)
     return ApiNeed(key.name, status["apiID"], status.get("resource") or "", access, entry.client_permissions or ())
+
+
+async def identities_of(ctx: ReconcileContext, client: PocketIDOIDCClient) -> tuple[JsonObject, ...] | Fault:
+    """The federated identities with their keys in place."""
+    identities = client.spec.federated_identities or ()
+    sources = {
+        source
+        for identity in identities
+        for entry in identity.public_keys or ()
+        if (source := source_of(entry)) is not None
+    }
+    contents = {source: await _content(ctx, client.metadata.namespace, source) for source in sorted(sources)}
+    return resolved(identities, contents)
+
+
+async def _content(ctx: ReconcileContext, namespace: str, source: tuple[str, str, str]) -> bytes | None:
+    kind, name, key = source
+    try:
+        obj = await ctx.client.get(SECRETS if kind == "Secret" else CONFIG_MAPS, Key(namespace, name))
+    except NotFound:
+        return None
+    plain = (obj.get("data") or {}).get(key) if kind == "ConfigMap" else None
+    if plain is not None:
+        return str(plain).encode(errors="surrogatepass")
+    encoded = (obj.get("data" if kind == "Secret" else "binaryData") or {}).get(key)
+    return None if encoded is None else decode_value(encoded) or b""

@@ -13,6 +13,7 @@ from moorage.core import conditions
 from moorage.core.conditions import Condition
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
+from moorage.pocketid.lifecycle.state import BLOCKED
 from moorage.pocketid.rest.models import CIMD, Client
 from moorage.pocketid.types.client_status import Elsewhere
 from moorage.pocketid.types.references import READY
@@ -26,15 +27,13 @@ from .credentials.rotation import Deferred, happened, stamp
 from .credentials.state import Mode, Secrets
 from .credentials.steps import summary
 from .decide import first_fault
-from .decide_deletion import BLOCKED, orphaned
-from .features.decide_logos import resolved
-from .lookups import Absent, Found
+from .features.decide import resolved
 from .plans import Part, SetGrant, Side
 from .registration.adoption import weakened_settings
 from .registration.authorization import adopts, overreach
-from .registration.moves import stop_of
+from .registration.moves import orphaned, stop_of
 from .sizes import excess
-from .state import ClientState
+from .state import Absent, ClientState, Found
 
 REASONS: Final = {
     READY: (
@@ -170,10 +169,10 @@ def _status(state: ClientState, *, lasting: bool) -> JsonObject:
 def _doubts(state: ClientState) -> JsonObject:
     """That nobody looked at what the status tells of, by the word of the resource, where a person chose the id."""
     spec, status = state.client.spec, state.client.status
-    if spec.client_id is None or not (state.instance_fault or state.held_back or state.moved or excess(spec)):
+    if spec.client_id is None or not (state.bond.selection_error or state.held_back or state.moved or excess(spec)):
         return {}
     doubts: JsonObject = {"unproven": True} if status.client_id else {}
-    if state.instance_fault and status.moving:
+    if state.bond.selection_error and status.moving:
         doubts["moving"] = [{**_wire(item), "unproven": True} for item in status.moving]
     return doubts
 

@@ -6,22 +6,18 @@ Enters: rules and a snapshot. Leaves: the first answer. Pure.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Final, TypeAlias, cast
+from typing import TypeAlias, cast
 
 from moorage.core.outcome import Failed, Outcome, Waiting
+from moorage.runtime.rules import Unknown, first_result
 from moorage.runtime.spec import Finalized
 
-from .lookups import Unknown
 from .plans import Part, Plan
-from .state import ClientState
-from .state_parts import Fault
+from .state import ClientState, Fault
 
 Answer: TypeAlias = Plan | Outcome | Finalized | None
 """The next plan, what a part came to, or None for "go on"."""
 Rule: TypeAlias = Callable[[ClientState], Answer]
-
-BLOCKED_POLL: Final = 5.0
-"""Seconds until another look at what only another resource can release."""
 
 
 def first_answer(rules: Sequence[Rule], state: ClientState) -> Answer:
@@ -30,15 +26,8 @@ def first_answer(rules: Sequence[Rule], state: ClientState) -> Answer:
     key = tuple(rules)
     if key in known:
         return cast(Answer, known[key])
-    answer = known[key] = _asked(key, state)
+    answer = known[key] = first_result(key, state)
     return answer
-
-
-def _asked(rules: Sequence[Rule], state: ClientState) -> Answer:
-    for rule in rules:
-        if (answer := rule(state)) is not None:
-            return answer
-    return None
 
 
 def worked(part: Part) -> Rule:

@@ -7,33 +7,201 @@ itself; secrets in it are `SecretText`.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
 from moorage.core.meta import JsonObject, Key
+from moorage.core.secret import SecretText
 from moorage.core.snapshot import Snapshot
-from moorage.pocketid.rest.models import CIMD, Client
+from moorage.pocketid.rest.models import CIMD, Access, Client, Grant, ScimProvider
 from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.settings import Settings
 from moorage.pocketid.tenancy.selection import is_bound_to
 from moorage.pocketid.types.client_status import Elsewhere
 from moorage.pocketid.types.oidcclient import PocketIDOIDCClient
-from moorage.pocketid.types.references import READY
+from moorage.pocketid.types.references import READY, BoundInstance
+from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
 
 from .credentials.render import History
 from .credentials.state import Secrets
-from .lookups import Found, Lookup, Place
 from .plans import LeaveInstance, Part, Plan
-from .state_parts import Apis, Declared, Failure, Fault, Groups, Kept, Scim
 
 if TYPE_CHECKING:
+    from moorage.pocketid.lifecycle.binding import InstanceBinding
     from moorage.pocketid.lifecycle.client_factory import Facts
     from moorage.pocketid.rest.client import PocketID
+
+
+@dataclass(frozen=True, slots=True)
+class Absent:
+    """The server has no such client. `lost`: it had, and somebody else deleted it."""
+
+    lost: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Ambiguous:
+    """Several clients have the name; none is taken."""
+
+    ids: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Found:
+    """The client on the server. `fresh`: read in this pass, not from the shared list; `dirty`: written since it was read."""
+
+    client: Client
+    fresh: bool = False
+    dirty: bool = False
+
+
+Lookup: TypeAlias = Found | Absent | Ambiguous | Unknown | None
+"""None: the server was not asked."""
+
+
+@dataclass(frozen=True, slots=True)
+class Place:
+    """An instance where the resource has a client and is not to have one.
+
+    Args:
+        where: as the status names it.
+        id: of the client; "" when it may not have been made.
+        facts: of the instance; None when it is gone, or is another server by now.
+        home: whether the resource is bound to it still.
+        trusted: it trusts the namespace with what exists there.
+        believed: the selected instance trusts its namespace, so what was seen there says something of what is here.
+        believes: it trusts the namespace of the selected instance, so what that one says of its server counts for what is left here.
+        unproven: nobody looked at it for a while, so a declared id tells not enough.
+        there: what a look of this pass found there.
+    """
+
+    where: BoundInstance
+    id: str
+    facts: Facts | None
+    home: bool = False
+    trusted: bool = False
+    believed: bool = False
+    believes: bool = False
+    unproven: bool = False
+    there: Lookup = None
+
+    def looked_at(self, there: Lookup) -> Place:
+        """With what a look found."""
+        return replace(self, there=there, id=there.client.id if isinstance(there, Found) else "")
+
+    @property
+    def key(self) -> Key:
+        """Namespace and name of the instance."""
+        return Key(self.where.namespace, self.where.name)
+
+
+@dataclass(frozen=True, slots=True)
+class Fault:
+    """Something declared that cannot be used now. `reason`: of Ready. `look`: nobody could tell, which passes by itself."""
+
+    reason: str
+    message: str
+    look: Unknown | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Groups:
+    """Groups that may use the client, resolved at the server.
+
+    Args:
+        ids: sorted, without duplicates.
+        faults: references of the client itself that lead nowhere now.
+        unready: groups that the client names, which are at the server and count, and whose resource is not Ready.
+        pending: groups that list the client and are not on the server yet.
+        lists_us: there is a PocketIDUserGroup that lists the client and stays.
+        vanished: those that listed it are gone, and nobody has said since who may use it.
+        opens_in: seconds for which it stays restricted, though its last group was taken away.
+    """
+
+    ids: tuple[str, ...] = ()
+    faults: tuple[Fault, ...] = ()
+    unready: tuple[Fault, ...] = ()
+    pending: tuple[str, ...] = ()
+    lists_us: tuple[str, ...] = ()
+    vanished: bool = False
+    opens_in: float = 0.0
+
+    @property
+    def restricted(self) -> bool | None:
+        """Whether only they may use it; None when that cannot be told, and then nothing is changed."""
+        if self.faults:
+            return None
+        if self.ids:
+            return True
+        return None if self.pending or self.vanished or self.opens_in else False
+
+
+@dataclass(frozen=True, slots=True)
+class ApiNeed:
+    """One entry of `apiAccess`, resolved. `audience` and `scopes` go into the Secret."""
+
+    name: str
+    api_id: str
+    audience: str
+    access: Access
+    scopes: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class Apis:
+    """What is declared and what is granted.
+
+    `barred`: ids of APIs that are declared and do not admit the client. `grants` None: not asked. `narrowed`: by API, what the server made less of
+    before: (sent, granted).
+    """
+
+    needs: tuple[ApiNeed, ...] = ()
+    faults: tuple[Fault, ...] = ()
+    barred: frozenset[str] = frozenset()
+    grants: tuple[Grant, ...] | Unknown | None = None
+    narrowed: Mapping[str, tuple[Access, Access]] = field(default_factory=dict)
+
+
+@dataclass(frozen=True, slots=True)
+class Scim:
+    """The SCIM provider. `asked`: the server was asked for it, and answered. `token` is what is declared; `fault`: why it cannot be used."""
+
+    asked: bool = False
+    provider: ScimProvider | None = None
+    token: SecretText = SecretText("")  # noqa: RUF009 - immutable
+    fault: str = ""
+    look: Unknown | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Declared:
+    """The declared secret: its value and revision, or why it cannot be used."""
+
+    value: SecretText | None
+    version: str
+    fault: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Kept:
+    """Secrets of Kubernetes that matter: the one that is wanted, and the one of before a rename. `foreign`: the wanted name is somebody else's."""
+
+    live: JsonObject | None = field(default=None, repr=False)
+    former: JsonObject | None = field(default=None, repr=False)
+    foreign: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class Failure:
+    """A plan that was refused or not answered. `after`: seconds until it makes sense again, None for the queue's back-off."""
+
+    message: str
+    after: float | None = None
 
 
 @dataclass(frozen=True)
@@ -62,23 +230,19 @@ class ClientState(Snapshot):
     client: PocketIDOIDCClient
     settings: Settings
     now: datetime
-    instance: Facts | None = None
-    instance_fault: str = ""
-    trusted: bool = False
-    api_fault: str = ""
-    moved: bool = False
+    bond: InstanceBinding
     places: tuple[Place, ...] = ()
     rival: str = ""
     held_back: bool = False
     claimed: Callable[..., str | None] = field(default=lambda _id, _at=None: None, repr=False, compare=False)
     look: Lookup = None
     list_age: float = 0.0
-    groups: Groups = Groups()  # noqa: RUF009 - frozen
+    groups: Groups = Groups()
     identities: tuple[JsonObject, ...] | Fault = ()
-    apis: Apis = Apis()  # noqa: RUF009 - frozen
-    scim: Scim = Scim()  # noqa: RUF009 - frozen
+    apis: Apis = Apis()
+    scim: Scim = Scim()
     declared: Declared | None = None
-    kept: Kept = Kept()  # noqa: RUF009 - frozen
+    kept: Kept = Kept()
     secrets: Secrets | None = None
     history: History = History()  # noqa: RUF009 - frozen
     audiences: Mapping[Key, str] = field(default_factory=dict)
@@ -96,13 +260,25 @@ class ClientState(Snapshot):
     done: tuple[Plan, ...] = ()
     failures: Mapping[Part, Failure] = field(default_factory=dict)
     happened: tuple[Event, ...] = ()
-    remote: PocketID | None = field(default=None, repr=False, compare=False)
     elsewhere: Mapping[Key, PocketID] = field(default_factory=dict, repr=False, compare=False)
 
     @property
     def key(self) -> Key:
         """Key of the resource."""
         return self.client.key
+
+    @property
+    def instance(self) -> Facts | None:
+        return self.bond.info
+
+    @property
+    def remote(self) -> PocketID | None:
+        return self.bond.client
+
+    @property
+    def moved(self) -> bool:
+        """Whether the selector now points to a different instance than the status."""
+        return self.bond.previous is not None
 
     @property
     def found(self) -> Client | None:
@@ -143,7 +319,7 @@ class ClientState(Snapshot):
         """Whether the recorded id alone proves nothing: it is declared, nobody looked for a while, and the instance takes no namespace's word for clients."""
         recorded = self.way if self.moved else self.client.status
         return (
-            not self.trusted
+            not self.bond.trusted
             and self.client.spec.client_id is not None
             and recorded is not None
             and bool(recorded.unproven)

@@ -25,7 +25,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from moorage.core.errors import WireError
+from moorage.core.remote_errors import RemoteError
 
 SENTENCE_LIMIT: Final = 256
 SHORTEST_WAIT: Final = 5.0
@@ -50,14 +50,14 @@ class FieldFault:
         return f"{self.field} ({self.code})"
 
 
-class PocketIDError(WireError):
+class PocketIDError(RemoteError):
     """Base of all. `status` is the HTTP code (0 without an answer), `reason` the envelope's code ("" without one)."""
 
     code = "pocketid_error"
 
     def __init__(self, request: str, why: str, status: int = 0, reason: str = "") -> None:
-        self.status, self.reason = status, reason
-        super().__init__(request, why)
+        self.reason = reason
+        super().__init__(request, why, status)
 
 
 class Unreachable(PocketIDError):

@@ -10,11 +10,14 @@ import copy
 import unicodedata
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
-from datetime import datetime
-from typing import Any, Final
+from typing import Annotated, Any, Final
+
+from pydantic import Field, SkipValidation
 
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
+
+from .fields import Count, Flag, Ids, Items, ObjectIds, OptionalText, OptionalTime, Text, Time, Token, response_model
 
 STATIC_KEY_OWNER: Final = "00000000-0000-0000-0000-000000000000"
 """Id of the user that owns the server's static API key; it stands in user lists."""
@@ -43,15 +46,16 @@ def audience(resource: str) -> str:
     return resource.rstrip("/")
 
 
+@response_model
 @dataclass(frozen=True, slots=True)
 class ClientSecret:
     """A secret as the server lists it: its first four characters, never its value. `prefix` is "" for one that an upgrade carried over."""
 
     id: str
-    prefix: str = field(repr=False)
-    created_at: datetime
-    expires_at: datetime | None
-    is_active: bool
+    prefix: Text = field(repr=False)
+    created_at: Time
+    expires_at: OptionalTime
+    is_active: Flag
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,14 +66,16 @@ class MadeSecret:
     value: SecretText
 
 
+@response_model
 @dataclass(frozen=True, slots=True)
 class GroupName:
     """A group as it stands inside a client or a user."""
 
     id: str
-    name: str
+    name: Text
 
 
+@response_model
 @dataclass(frozen=True, slots=True)
 class Client:
     """An OIDC client. `raw` is the server's own JSON without secrets; `groups` is None where the answer does not tell (lists, the answer to a set of groups).
@@ -78,16 +84,16 @@ class Client:
     """
 
     id: str
-    name: str
-    client_type: str
-    is_group_restricted: bool
-    secrets: tuple[ClientSecret, ...]
-    groups: tuple[GroupName, ...] | None
-    group_count: int
-    has_logo: bool
-    has_dark_logo: bool
-    pkce_supported: bool
-    raw: JsonObject = field(repr=False)
+    name: Text
+    client_type: Text
+    is_group_restricted: Flag
+    secrets: Items[ClientSecret]
+    groups: Annotated[tuple[GroupName, ...] | None, Field(default=None, alias="allowedUserGroups")]
+    group_count: Annotated[Count, Field(alias="allowedUserGroupsCount")]
+    has_logo: Flag
+    has_dark_logo: Flag
+    pkce_supported: Flag
+    raw: SkipValidation[JsonObject] = field(repr=False)
     whole: bool = True
 
     def sketch(self) -> Client:
@@ -129,6 +135,7 @@ class MadeClient:
     secret: MadeSecret | None
 
 
+@response_model
 @dataclass(frozen=True, slots=True)
 class Claim:
     """One custom claim."""
@@ -137,39 +144,41 @@ class Claim:
     value: str
 
 
+@response_model
 @dataclass(frozen=True, slots=True)
 class Group:
     """A user group. `users` and `client_ids` are None in lists, which tell `user_count` only."""
 
     id: str
     name: str
-    friendly_name: str
-    claims: tuple[Claim, ...]
-    ldap_id: str
-    created_at: datetime | None
-    user_count: int
-    users: frozenset[str] | None
-    client_ids: frozenset[str] | None
+    friendly_name: Text
+    claims: Annotated[Items[Claim], Field(alias="customClaims")]
+    ldap_id: Text
+    created_at: OptionalTime
+    user_count: Count
+    users: ObjectIds
+    client_ids: Annotated[ObjectIds, Field(alias="allowedOidcClients")]
 
 
+@response_model
 @dataclass(frozen=True, slots=True)
 class User:
     """A user. `raw` is the server's own JSON, for an update that leaves alone what it does not manage."""
 
     id: str
     username: str
-    email: str | None
-    email_verified: bool
-    first_name: str
-    last_name: str
-    display_name: str
-    is_admin: bool
-    disabled: bool
-    locale: str | None
-    claims: tuple[Claim, ...]
-    groups: tuple[GroupName, ...]
-    ldap_id: str
-    raw: JsonObject = field(repr=False)
+    email: OptionalText
+    email_verified: Flag
+    first_name: Text
+    last_name: Text
+    display_name: Text
+    is_admin: Flag
+    disabled: Flag
+    locale: OptionalText
+    claims: Annotated[Items[Claim], Field(alias="customClaims")]
+    groups: Annotated[Items[GroupName], Field(alias="userGroups")]
+    ldap_id: Text
+    raw: SkipValidation[JsonObject] = field(repr=False)
 
     def body(self, managed: Mapping[str, Any] | None = None) -> JsonObject:
         """The write that changes nothing but `managed`; an update of a user is a full replacement."""
@@ -179,41 +188,44 @@ class User:
         )
 
 
+@response_model
 @dataclass(frozen=True, slots=True)
 class Permission:
     """A permission of an API. `id` is "" in what is sent: the server keeps ids by key."""
 
     key: str
-    name: str
-    description: str = ""
-    id: str = ""
-    allowed_for_cimd: bool = False
+    name: Text
+    description: Text = ""
+    id: Annotated[str, Field(min_length=1, validate_default=True)] = ""
+    allowed_for_cimd: Annotated[Flag, Field(alias="allowedForCimdClients")] = False
 
 
+@response_model
 @dataclass(frozen=True, slots=True)
 class Api:
     """An API: an audience and its permissions. `resource` has no trailing slash."""
 
     id: str
-    name: str
+    name: Text
     resource: str
-    permissions: tuple[Permission, ...] = ()
-    allow_cimd: bool = False
-    created_at: datetime | None = None
+    permissions: Items[Permission] = ()
+    allow_cimd: Annotated[Flag, Field(alias="allowCimdClients")] = False
+    created_at: OptionalTime = None
 
     def permission_ids(self) -> dict[str, str]:
         """Ids by key."""
         return {item.key: item.id for item in self.permissions}
 
 
+@response_model
 @dataclass(frozen=True, slots=True)
 class Access:
     """What a client may do with one API, in each flow."""
 
-    user_delegated: bool = False
-    client: bool = False
-    user_delegated_permissions: frozenset[str] = frozenset()
-    client_permissions: frozenset[str] = frozenset()
+    user_delegated: Annotated[Flag, Field(alias="userDelegatedAccess")] = False
+    client: Annotated[Flag, Field(alias="clientAccess")] = False
+    user_delegated_permissions: Annotated[Ids, Field(alias="userDelegatedPermissionIds")] = frozenset()
+    client_permissions: Annotated[Ids, Field(alias="clientPermissionIds")] = frozenset()
 
     @property
     def grants_anything(self) -> bool:
@@ -230,32 +242,35 @@ class Grant:
     cimd_granted: bool
 
 
+@response_model
 @dataclass(frozen=True, slots=True)
 class Holder:
     """A client that holds something on an API by a grant of its own. `id` and `name` are the client's."""
 
     id: str
-    name: str
+    name: Text
     access: Access
 
 
+@response_model
 @dataclass(frozen=True, slots=True)
 class ScimProvider:
     """Where users of a client are provisioned to. `token` is empty when there is none."""
 
     id: str
     endpoint: str
-    token: SecretText
+    token: Token
 
 
+@response_model
 @dataclass(frozen=True, slots=True)
 class ApiKey:
     """An API key of a user; its token is seen once."""
 
     id: str
     name: str
-    expires_at: datetime | None
-    description: str = ""
+    expires_at: OptionalTime
+    description: Text = ""
 
 
 @dataclass(frozen=True, slots=True)

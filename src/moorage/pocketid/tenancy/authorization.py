@@ -35,11 +35,23 @@ class Birth:
     field: str
     called: Callable[[Any], str]
 
+    def is_marked(self, state: ExternalResourceState[Any, Any]) -> bool:
+        """Whether the object found carries this resource's ownership marker."""
+        return state.found is not None and is_birthmark(self.called(state.found), state.resource.metadata.uid)
+
+    def denial_reason(self, state: ExternalResourceState[Any, Any]) -> str:
+        """Explain why the namespace may not adopt the object found. Empty if it may."""
+        found = state.found
+        if found is None or found.id == state.known or self.is_marked(state):
+            return ""
+        action = f"{self.word} {found.name!r} exists already, and would be taken over"
+        return not_trusted(state, action, taken_back(self.field))
+
 
 def not_trusted(state: ExternalResourceState[Any, Any], asked: str, further: str = "") -> str:
     """Why the namespace of a resource may not have what is asked of its instance, with the ways out; "" where the instance trusts it."""
     instance = state.bond.instance
-    if instance is None or state.bond.trusts:
+    if instance is None or state.bond.trusted:
         return ""
     return may_not(asked, state.resource.metadata.namespace, Key(instance.namespace, instance.name), further)
 
@@ -59,21 +71,7 @@ def taken_back(field: str) -> str:
 
 def first_name(state: ExternalResourceState[Any, Any], declared: str) -> str:
     """What people read of a counterpart that is created now: its birthmark, where ours must be told from those of others."""
-    return declared if state.bond.trusts else birthmark(state)
-
-
-def taken_over(state: ExternalResourceState[Any, Any], birth: Birth) -> str:
-    """Why a counterpart is not for this namespace: it exists, and this resource did not make it; "" when it may be had."""
-    there = state.found
-    if there is None or there.id == state.known or is_newborn(state, birth):
-        return ""
-    asked = f"{birth.word} {there.name!r} exists already, and would be taken over"
-    return not_trusted(state, asked, taken_back(birth.field))
-
-
-def is_newborn(state: ExternalResourceState[Any, Any], birth: Birth) -> bool:
-    """Whether what was found is called as only we call what we make."""
-    return state.found is not None and is_birthmark(birth.called(state.found), state.resource.metadata.uid)
+    return declared if state.bond.trusted else birthmark(state)
 
 
 def birthmark(state: ExternalResourceState[Any, Any]) -> str:

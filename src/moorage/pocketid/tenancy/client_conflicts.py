@@ -12,8 +12,9 @@ from typing import Final
 
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.pocketid.rest.models import nfc
-from moorage.pocketid.tenancy.ownership import age, believes, has_it, was_seen
-from moorage.pocketid.tenancy.selection import home, is_ready, one_server, trusts
+
+from .ownership import age, believes, has_it, was_seen
+from .selection import home, is_ready, one_server, trusts
 
 BY_CLAIM: Final = "pocketid-client-by-claim"
 BY_HOLDER: Final = "pocketid-client-by-holder"

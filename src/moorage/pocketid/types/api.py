@@ -7,7 +7,11 @@ from __future__ import annotations
 
 from typing import Annotated, Final, Literal
 
-from moorage.pocketid.types.references import (
+from moorage.schema.kind import Kind
+from moorage.schema.model import Model, Resource, field
+from moorage.schema.rule import Column, Rule
+
+from .references import (
     AGE_COLUMN,
     CATEGORIES,
     GROUP,
@@ -16,17 +20,12 @@ from moorage.pocketid.types.references import (
     READY_COLUMN,
     REASON_COLUMN,
     VERSION,
-    BoundInstance,
+    BoundStatus,
     LabelSelector,
-    bound_field,
     namespaces,
-    observed_generation_field,
     policy_field,
     selector_field,
 )
-from moorage.schema.kind import Kind
-from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
-from moorage.schema.rule import Column, Rule
 
 FINALIZER: Final = f"{GROUP}/api-finalizer"
 CLIENT_FINALIZER: Final = f"{GROUP}/oidc-client-api-finalizer"
@@ -94,12 +93,9 @@ class PermissionStatus(Model):
     cimd_access: bool = field(False, doc="Whether clients with a metadata document have it.", default_in_schema=False)
 
 
-class Status(Model):
+class Status(BoundStatus):
     """What the controller observed; it is its only writer."""
 
-    conditions: tuple[StoredCondition, ...] = conditions_field()
-    observed_generation: int | None = observed_generation_field()
-    instance: BoundInstance | None = bound_field()
     awaited_id: str | None = field(
         None,
         alias="awaitedID",

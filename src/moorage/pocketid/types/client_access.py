@@ -7,7 +7,10 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
-from moorage.pocketid.types.references import (
+from moorage.schema.model import Model, field
+from moorage.schema.rule import Rule
+
+from .references import (
     PERMISSION_KEY,
     SUBDOMAIN,
     ConfigMapKey,
@@ -15,8 +18,6 @@ from moorage.pocketid.types.references import (
     SecretKey,
     namespace_name,
 )
-from moorage.schema.model import Model, field
-from moorage.schema.rule import Rule
 
 PERMISSION: Any = field(doc="Key of a permission.", min_length=1, max_length=255, pattern=PERMISSION_KEY)
 

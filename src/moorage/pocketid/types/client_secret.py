@@ -7,9 +7,10 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from moorage.pocketid.types.references import DATA_KEY, SUBDOMAIN, reads, within
 from moorage.schema.model import Model, field
 from moorage.schema.rule import Rule
+
+from .references import DATA_KEY, SUBDOMAIN, reads, within
 
 
 def _key(default: str, what: str, alias: str | None = None) -> Any:

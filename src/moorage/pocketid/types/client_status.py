@@ -7,8 +7,9 @@ from __future__ import annotations
 
 from typing import Literal
 
-from moorage.pocketid.types.references import BoundInstance, bound_field, observed_generation_field
-from moorage.schema.model import Model, StoredCondition, conditions_field, field
+from moorage.schema.model import Model, field
+
+from .references import BoundInstance, BoundStatus
 
 
 class Elsewhere(Model):
@@ -59,12 +60,9 @@ class Credentials(Model):
     labels: tuple[str, ...] = field((), doc="Labels that were put on it.", list_type="atomic", default_in_schema=False)
 
 
-class Status(Model):
+class Status(BoundStatus):
     """What the controller observed; it is its only writer."""
 
-    conditions: tuple[StoredCondition, ...] = conditions_field()
-    observed_generation: int | None = observed_generation_field()
-    instance: BoundInstance | None = bound_field()
     client_id: str | None = field(None, alias="clientID", doc="Client ID in Pocket-ID.")
     unproven: bool | None = field(
         None,

@@ -7,7 +7,13 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Final, Literal
 
-from moorage.pocketid.types.references import (
+from moorage.schema.kind import Kind
+from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
+from moorage.schema.rule import Column, Rule
+
+from . import instance_deployment as deployed
+from .instance_deployment import Env
+from .references import (
     AGE_COLUMN,
     CATEGORIES,
     DURATION,
@@ -20,12 +26,6 @@ from moorage.pocketid.types.references import (
     namespaces,
     observed_generation_field,
 )
-from moorage.schema.kind import Kind
-from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
-from moorage.schema.rule import Column, Rule
-
-from . import instance_deployment as deployed
-from .instance_deployment import Env
 
 KEY_HASH: Final = f"{GROUP}/static-api-key-hash"
 """Annotation of the pod; it changes with the key."""

@@ -9,9 +9,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Annotated, Any, Literal
 
-from moorage.pocketid.types.references import SecretName, SecretSource
 from moorage.schema.model import Model, field
 from moorage.schema.rule import Rule
+
+from .references import SecretName, SecretSource
 
 
 @dataclass(frozen=True, slots=True)

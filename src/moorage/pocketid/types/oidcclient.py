@@ -8,7 +8,14 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Final, Literal
 
-from moorage.pocketid.types.references import (
+from moorage.schema.kind import Kind
+from moorage.schema.model import Model, Resource, field
+from moorage.schema.rule import Column, Rule
+
+from .client_access import ApiAccess, FederatedIdentity, GroupRef, Logo, Scim
+from .client_secret import CredentialsSecret, Rotation
+from .client_status import Status
+from .references import (
     AGE_COLUMN,
     CATEGORIES,
     GROUP,
@@ -22,13 +29,6 @@ from moorage.pocketid.types.references import (
     selector_field,
     within,
 )
-from moorage.schema.kind import Kind
-from moorage.schema.model import Model, Resource, field
-from moorage.schema.rule import Column, Rule
-
-from .client_access import ApiAccess, FederatedIdentity, GroupRef, Logo, Scim
-from .client_secret import CredentialsSecret, Rotation
-from .client_status import Status
 
 FINALIZER: Final = f"{GROUP}/oidc-client-finalizer"
 GROUP_FINALIZER: Final = f"{GROUP}/user-group-oidc-client-finalizer"

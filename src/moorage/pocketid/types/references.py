@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Final, Literal
 
-from moorage.schema.model import Model, field
+from moorage.schema.model import Model, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
 
 GROUP: Final = "pocketid.internal"
@@ -161,8 +161,9 @@ def observed_generation_field() -> Any:
     return field(None, doc="The generation last reconciled.", format="int64")
 
 
-def bound_field() -> Any:
-    """The `instance` of a status."""
-    return field(
-        None, doc="The instance that this object is bound to: its counterpart is on that server and nowhere else."
-    )
+class BoundStatus(Model):
+    """Status fields of every resource that belongs to an instance."""
+
+    conditions: tuple[StoredCondition, ...] = conditions_field()
+    observed_generation: int | None = observed_generation_field()
+    instance: BoundInstance | None = field(None, doc="The instance whose server holds this object.")

@@ -8,27 +8,26 @@ from __future__ import annotations
 
 from typing import Any, Final, Literal
 
-from moorage.pocketid.types.references import (
+from moorage.schema.kind import Kind
+from moorage.schema.model import Model, Resource, field
+from moorage.schema.rule import Column, Rule
+
+from .references import (
     AGE_COLUMN,
     CATEGORIES,
     GROUP,
     READY_COLUMN,
     REASON_COLUMN,
     VERSION,
-    BoundInstance,
+    BoundStatus,
     Claim,
     LabelSelector,
     SecretKey,
     SecretName,
     SecretSource,
-    bound_field,
-    observed_generation_field,
     policy_field,
     selector_field,
 )
-from moorage.schema.kind import Kind
-from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
-from moorage.schema.rule import Column, Rule
 
 FINALIZER: Final = f"{GROUP}/user-finalizer"
 DELETE: Final = f"{GROUP}/delete-from-pocket-id"
@@ -123,12 +122,9 @@ class ApiKeyStatus(Model):
     secret_key: str | None = field(None, doc="Key in the data of that Secret.")
 
 
-class Status(Model):
+class Status(BoundStatus):
     """What the controller observed; it is its only writer."""
 
-    conditions: tuple[StoredCondition, ...] = conditions_field()
-    observed_generation: int | None = observed_generation_field()
-    instance: BoundInstance | None = bound_field()
     user_id: str | None = field(None, alias="userID", doc="Id in Pocket-ID.")
     username: str | None = field(None, doc="Name that the user logs in with.")
     is_admin: bool | None = field(None, doc="Whether the user administers Pocket-ID.")

@@ -7,25 +7,24 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Final, Literal
 
-from moorage.pocketid.types.references import (
+from moorage.schema.kind import Kind
+from moorage.schema.model import Model, Resource, field
+from moorage.schema.rule import Column
+
+from .references import (
     AGE_COLUMN,
     CATEGORIES,
     GROUP,
     READY_COLUMN,
     REASON_COLUMN,
     VERSION,
-    BoundInstance,
+    BoundStatus,
     Claim,
     LabelSelector,
     ObjectName,
-    bound_field,
-    observed_generation_field,
     policy_field,
     selector_field,
 )
-from moorage.schema.kind import Kind
-from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
-from moorage.schema.rule import Column
 
 FINALIZER: Final = f"{GROUP}/user-group-finalizer"
 CLIENT_FINALIZER: Final = f"{GROUP}/oidc-client-finalizer"
@@ -73,12 +72,9 @@ class Spec(Model):
     deletion_policy: Literal["Delete", "Retain"] = policy_field("Delete")
 
 
-class Status(Model):
+class Status(BoundStatus):
     """What the controller observed; it is its only writer."""
 
-    conditions: tuple[StoredCondition, ...] = conditions_field()
-    observed_generation: int | None = observed_generation_field()
-    instance: BoundInstance | None = bound_field()
     awaited_id: str | None = field(
         None,
         alias="awaitedID",

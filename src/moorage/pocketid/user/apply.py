@@ -16,7 +16,7 @@ from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.apply import created, deleted, perform, updated
 from moorage.pocketid.lifecycle.client_factory import lists_of
-from moorage.pocketid.lifecycle.state import REFUSED_POLL, Trouble
+from moorage.pocketid.lifecycle.state import REFUSED_POLL, Delete, Trouble
 from moorage.pocketid.rest.client import AlreadyExists, NotFound, PocketID, ServerFailed, User
 from moorage.pocketid.types.user import ApiKey
 from moorage.runtime.context import ReconcileContext
@@ -27,7 +27,6 @@ from .keys import Held, Shelf, described, encoded, end_of, manifest, place, shel
 from .observe import NOUN
 from .state import (
     Create,
-    Delete,
     DropKey,
     FindKeys,
     MakeKey,

@@ -10,12 +10,17 @@ from datetime import timedelta
 from typing import Final
 
 from moorage.core.outcome import Done, Outcome, Stalled, Waiting
-from moorage.pocketid.lifecycle.deletion import instance_leaves_it, nothing_is_left_there, what_was_begun_is_known
-from moorage.pocketid.lifecycle.state import (
-    REFUSED_POLL,
+from moorage.core.timestamps import format_timestamp
+from moorage.pocketid.lifecycle.deletion import (
+    delete_external,
+    instance_leaves_it,
+    nothing_is_left_there,
+    what_was_begun_is_known,
+)
+from moorage.pocketid.lifecycle.rules import (
     Answer,
-    Record,
     Rule,
+    authorized,
     bound_first,
     first_answer,
     instance_is_ready,
@@ -25,13 +30,13 @@ from moorage.pocketid.lifecycle.state import (
     nobody_else_has_it,
     server_can_be_asked,
 )
+from moorage.pocketid.lifecycle.state import REFUSED_POLL, Record
 from moorage.pocketid.rest.models import STATIC_KEY_OWNER, nfc
 from moorage.pocketid.types.references import ALLOW_WEAKER
 from moorage.pocketid.types.user import DELETE
 from moorage.runtime.spec import Event, Finalized
 
-from .adoption import weakened_settings
-from .authorization import overreach
+from .authorization import overreach, weakened_settings
 from .decide_keys import (
     inherited_keys_are_recorded,
     keys_are_made,
@@ -43,7 +48,7 @@ from .decide_keys import (
     stray_keys_go,
 )
 from .keys import encoded
-from .state import Create, Delete, MakeLink, Plan, SetClaims, Update, UserState, WriteData
+from .state import Create, MakeLink, Plan, SetClaims, Update, UserState, WriteData
 
 LINK_LIFE: Final = timedelta(minutes=60)
 
@@ -67,12 +72,6 @@ def it_is_a_person(state: UserState) -> Answer:
     if STATIC_KEY_OWNER not in (state.resource.spec.user_id, state.found.id if state.found else None):
         return None
     return Stalled("ReconcileError", f"user {STATIC_KEY_OWNER} owns the API key of the operator; declare another one")
-
-
-def powers_are_given(state: UserState) -> Answer:
-    """What would make a tenant of the cluster an administrator of the server is asked of the instance."""
-    why = overreach(state)
-    return Stalled("NotPermitted", why) if why else None
 
 
 def secrets_are_ours(state: UserState) -> Answer:
@@ -101,7 +100,7 @@ def link_is_announced(state: UserState) -> Answer:
     """Written down before the user is made: after a crash it is known that the link is still owed."""
     if state.found is not None or state.link_until is not None:
         return None
-    end = (state.now + LINK_LIFE).strftime("%Y-%m-%dT%H:%M:%SZ")
+    end = format_timestamp(state.now + LINK_LIFE)
     return Record((("oneTimeLoginExpiresAt", end),), "a login link is owed to the user that is made next")
 
 
@@ -143,7 +142,7 @@ def link_is_made(state: UserState) -> Answer:
     user, end = state.found, state.link_until
     if user is None or end is None or state.link is not None or user.id != state.wanted_id or user.disabled:
         return None
-    until = end.strftime("%Y-%m-%dT%H:%M:%SZ")
+    until = format_timestamp(end)
     if state.stored_link in encoded([("x", until)]).values() or end - state.now < timedelta(minutes=1):
         return None
     return MakeLink(user.id, until)
@@ -167,7 +166,7 @@ def directory_agrees(state: UserState) -> Answer:
 
 RULES: Final[tuple[Rule, ...]] = (
     instance_is_selected, instance_is_ready, server_can_be_asked, values_are_there, look_worked, nobody_else_has_it, it_is_a_person,
-    keys_of_an_administrator_go, powers_are_given, secrets_are_ours, adoption_weakens_nothing,
+    keys_of_an_administrator_go, authorized(overreach), secrets_are_ours, adoption_weakens_nothing,
     bound_first("userID", "oneTimeLoginExpiresAt"), keys_of_a_lost_user_go, link_is_announced, user_exists,
     it_is_taken, inherited_keys_are_recorded,
     made_keys_are_kept, stray_keys_go, settings_are_current, claims_are_exact, link_is_made, data_is_written, secrets_are_tidy, keys_are_made,
@@ -191,18 +190,11 @@ def user_stays(state: UserState) -> Answer:
     return Finalized((*state.happened, *told))
 
 
-def delete(state: UserState) -> Answer:
-    """Its keys go with it."""
-    return Delete(state.known) if state.known else None
-
-
 DELETION: Final[tuple[Rule, ...]] = (
     what_was_begun_is_known,
     nothing_is_left_there,
     instance_leaves_it,
     keys_go,
     user_stays,
-    instance_is_ready,
-    server_can_be_asked,
-    delete,
+    delete_external,
 )

@@ -6,7 +6,8 @@ was made; never by its name. Only a login as the user reaches keys, and nobody i
 
 from __future__ import annotations
 
-from moorage.pocketid.lifecycle.state import Answer, Record, instance_is_ready, outcome_of, server_can_be_asked
+from moorage.pocketid.lifecycle.rules import Answer, instance_is_ready, outcome_of, server_can_be_asked
+from moorage.pocketid.lifecycle.state import Record
 from moorage.pocketid.tenancy.authorization import birthmark_of
 
 from .authorization import overreach

@@ -15,11 +15,11 @@ from moorage.core.outcome import Outcome
 from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
+from moorage.pocketid.lifecycle.binding import bind_instance
 from moorage.pocketid.lifecycle.client_factory import data_text, keeper_of, lists_of
 from moorage.pocketid.lifecycle.observe import (
     Noun,
     Search,
-    bond_of,
     find,
     look_again,
     recognised,
@@ -70,7 +70,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> UserState | None:
 def _in_the_cluster(ctx: ReconcileContext, obj: JsonObject) -> UserState:
     user = KIND.parse(obj)
     state = UserState(
-        user, bond_of(ctx, user), settings().resync, now=ctx.now(), sought=user.status.pending_api_key_mark
+        user, bind_instance(ctx, user), settings().resync, now=ctx.now(), sought=user.status.pending_api_key_mark
     )
     return _with_secrets(ctx, remembered(state, user.status.user_id, NOUN))
 

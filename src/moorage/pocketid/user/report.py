@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from moorage.core.outcome import Outcome
-from moorage.pocketid.lifecycle.state import SHARED_EVENTS, SHARED_REASONS, moment, said
+from moorage.pocketid.lifecycle.report import SHARED_EVENTS, SHARED_REASONS, moment, said
 from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Event, Report
 

@@ -14,6 +14,7 @@ from typing import Any, Final, TypeAlias
 
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
+from moorage.core.timestamps import format_timestamp
 from moorage.pocketid.lifecycle.state import ExternalResourceState, SharedPlan, Trouble
 from moorage.pocketid.rest.models import Claim, MadeApiKey, User, nfc
 from moorage.pocketid.tenancy.authorization import birthmark, first_name
@@ -109,15 +110,8 @@ class DropKey:
     id: str
 
 
-@dataclass(frozen=True, slots=True)
-class Delete:
-    """Delete the user at the server."""
-
-    id: str
-
-
 Plan: TypeAlias = (
-    SharedPlan | Create | Update | SetClaims | MakeLink | WriteData | MakeKey | WriteKeys | FindKeys | DropKey | Delete
+    SharedPlan | Create | Update | SetClaims | MakeLink | WriteData | MakeKey | WriteKeys | FindKeys | DropKey
 )
 
 
@@ -241,7 +235,7 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
             ("userID", user.id), ("username", user.username), ("email", user.email or ""), ("firstName", user.first_name),
             ("lastName", user.last_name), ("displayName", user.display_name),
         ]  # fmt: skip
-        until = "" if end is None else end.strftime("%Y-%m-%dT%H:%M:%SZ")
+        until = "" if end is None else format_timestamp(end)
         data = encoded(plain)
         if until and self.link is not None:
             code = self.link.reveal()

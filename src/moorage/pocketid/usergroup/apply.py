@@ -10,11 +10,12 @@ from functools import partial
 
 from moorage.pocketid.lifecycle.apply import created, deleted, perform, updated
 from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.lifecycle.state import Delete
 from moorage.pocketid.rest.client import AlreadyExists, Group, PocketID
 from moorage.runtime.context import ReconcileContext
 
 from .observe import NOUN
-from .state import Create, Delete, GroupState, Plan, Rename, SetClaims, SetMembers
+from .state import Create, GroupState, Plan, Rename, SetClaims, SetMembers
 
 
 async def apply(ctx: ReconcileContext, state: GroupState, plan: Plan) -> GroupState:

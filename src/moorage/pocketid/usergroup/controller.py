@@ -14,7 +14,15 @@ from moorage.core.outcome import Outcome
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.report import counted
-from moorage.pocketid.lifecycle.watches import heirs_watch, instance_watch, named_keys, names_index, own_key
+from moorage.pocketid.lifecycle.watches import (
+    client_refs,
+    group_refs,
+    heirs_watch,
+    instance_watch,
+    named_keys,
+    names_index,
+    own_key,
+)
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.pocketid.types.user import KIND as USER
 from moorage.pocketid.types.usergroup import FINALIZER, KIND
@@ -37,16 +45,8 @@ def _people_of(group: JsonObject) -> Iterable[str]:
     return [item.casefold() for field in ("usernames", "userIDs") for item in users.get(field) or ()]
 
 
-def _clients_of(group: JsonObject) -> Iterable[JsonObject]:
-    return group["spec"].get("allowedOIDCClients") or ()
-
-
-def _groups_of(client: JsonObject) -> Iterable[JsonObject]:
-    return client["spec"].get("allowedUserGroups") or ()
-
-
-_NAMING: Final = names_index(CLIENT.resource, BY_NAMED_GROUP, _groups_of)
-_LISTING: Final = names_index(KIND.resource, "pocketid-group-by-listed-client", _clients_of)
+_NAMING: Final = names_index(CLIENT.resource, BY_NAMED_GROUP, group_refs)
+_LISTING: Final = names_index(KIND.resource, "pocketid-group-by-listed-client", client_refs)
 _HAVING: Final = names_index(KIND.resource, "pocketid-group-by-user", _users_of)
 _CALLING: Final = Index(KIND.resource, "pocketid-group-by-person", _people_of, declared=True)
 _HAD_BY: Final = by_index(KIND.resource, _HAVING.name, own_key)

@@ -6,38 +6,34 @@ table has one writer, the client's room. Source: spec/pocketid.md 2.2, 4.6; deci
 
 from __future__ import annotations
 
+from operator import attrgetter
 from typing import Final
 
-from moorage.core.outcome import Outcome, Stalled, Waiting
+from moorage.core.outcome import Outcome, Waiting
 from moorage.pocketid.lifecycle.deletion import (
-    instance_leaves_it,
-    no_client_refers,
-    no_heir_waits,
-    nothing_is_left_there,
-    retained,
-    what_was_begun_is_known,
+    before_deletion,
+    delete_external,
 )
-from moorage.pocketid.lifecycle.state import (
+from moorage.pocketid.lifecycle.rules import (
     BEFORE,
-    REFUSED_POLL,
     Answer,
-    Record,
     Rule,
+    authorized,
     bound_first,
     first_answer,
-    instance_is_ready,
     it_is_taken,
     marked,
-    server_can_be_asked,
     within_limits,
 )
-from moorage.pocketid.tenancy.authorization import first_name
+from moorage.pocketid.lifecycle.state import REFUSED_POLL, Record
+from moorage.pocketid.tenancy.authorization import Birth, first_name
 from moorage.pocketid.types.usergroup import CLIENT_FINALIZER
 from moorage.runtime.spec import Event, Finalized
 
 from .admission import limits
-from .authorization import overreach
-from .state import Create, Delete, GroupState, Plan, Rename, SetClaims, SetMembers
+from .state import Create, GroupState, Plan, Rename, SetClaims, SetMembers
+
+BIRTH: Final = Birth("group", "groupID", attrgetter("friendly_name"))
 
 
 def decide(state: GroupState) -> Plan | Outcome | Finalized:
@@ -45,12 +41,6 @@ def decide(state: GroupState) -> Plan | Outcome | Finalized:
     rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
     answer: Plan | Outcome | Finalized = first_answer(rules, state)
     return answer
-
-
-def it_may_be_had(state: GroupState) -> Answer:
-    """A group that exists is not for every namespace that the instance admits."""
-    why = overreach(state)
-    return Stalled("NotPermitted", why) if why else None
 
 
 def group_exists(state: GroupState) -> Answer:
@@ -134,7 +124,7 @@ def _wanted(state: GroupState) -> frozenset[str]:
 
 
 RULES: Final[tuple[Rule, ...]] = (
-    *BEFORE, it_may_be_had, within_limits(limits), bound_first("groupID", "managedUserIDs"), marked(CLIENT_FINALIZER), group_exists, it_is_taken, names_are_current, claims_are_exact,
+    *BEFORE, authorized(BIRTH.denial_reason), within_limits(limits), bound_first("groupID", "managedUserIDs"), marked(CLIENT_FINALIZER), group_exists, it_is_taken, names_are_current, claims_are_exact,
     members_are_written_down, members_are_there, directory_agrees, users_are_found,
 )  # fmt: skip
 
@@ -152,12 +142,4 @@ def directory_keeps_it(state: GroupState) -> Answer:
     )
 
 
-def delete(state: GroupState) -> Answer:
-    """Whoever could use a client through this group alone can use it no more; the client stays restricted."""
-    return Delete(state.known) if state.known else None
-
-
-DELETION: Final[tuple[Rule, ...]] = (
-    no_client_refers, marked(CLIENT_FINALIZER), what_was_begun_is_known, nothing_is_left_there, instance_leaves_it, no_heir_waits, retained, directory_keeps_it, instance_is_ready,
-    server_can_be_asked, delete,
-)  # fmt: skip
+DELETION: Final[tuple[Rule, ...]] = (*before_deletion(CLIENT_FINALIZER), directory_keeps_it, delete_external)

@@ -13,11 +13,11 @@ from typing import Final
 from moorage.core.meta import Key
 from moorage.core.outcome import Outcome
 from moorage.pocketid import metrics
+from moorage.pocketid.lifecycle.binding import bind_instance
 from moorage.pocketid.lifecycle.client_factory import lists_of
 from moorage.pocketid.lifecycle.observe import (
     Noun,
     Search,
-    bond_of,
     clients_naming,
     find,
     look_again,
@@ -35,8 +35,7 @@ from moorage.pocketid.types.usergroup import KIND
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Finalized
 
-from .authorization import is_made_here, overreach
-from .decide import decide
+from .decide import BIRTH, decide
 from .state import GroupState
 
 BY_NAMED_GROUP: Final = "pocketid-client-by-named-group"
@@ -50,14 +49,14 @@ async def observe(ctx: ReconcileContext, key: Key) -> GroupState | None:
         metrics.forget(KIND.kind, key)
         return None
     group = KIND.parse(obj)
-    bond = bond_of(ctx, group)
+    bond = bind_instance(ctx, group)
     state = GroupState(group, bond, settings().resync, referring=clients_naming(ctx, bond, BY_NAMED_GROUP, key))
     state = remembered(state, group.status.group_id, NOUN)
     if bond.client is None or not bond.ready:
         return state
     search = _search(ctx, state, bond.client)
     if group.metadata.deletion_timestamp:
-        return await unfinished(ctx, state, search, NOUN, is_made_here)
+        return await unfinished(ctx, state, search, NOUN, BIRTH.is_marked)
     return await _asked(ctx, _with_clients(ctx, state), bond.client, search)
 
 
@@ -74,7 +73,7 @@ def _search(ctx: ReconcileContext, state: GroupState, client: PocketID) -> Searc
 
 async def _asked(ctx: ReconcileContext, state: GroupState, client: PocketID, search: Search[Group]) -> GroupState:
     state = await find(ctx, state, search)
-    if overreach(state):
+    if BIRTH.denial_reason(state):
         return state
     state = recognised(ctx, state, NOUN)
     if state.look is None and state.resource.spec.users is not None:
@@ -109,7 +108,7 @@ def _with_clients(ctx: ReconcileContext, state: GroupState) -> GroupState:
     for ref in state.resource.spec.allowed_oidc_clients or ():
         key = key_in(ref, state.resource.metadata.namespace)
         obj = ctx.cache.get(CLIENT.resource, key)
-        if key.namespace != state.resource.metadata.namespace and not state.bond.trusts:
+        if key.namespace != state.resource.metadata.namespace and not state.bond.trusted:
             barred.append(str(key))
         elif obj is None:
             absent.append(str(key))

@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any, Final
 
 from moorage.core.outcome import Done, Outcome
-from moorage.pocketid.lifecycle.state import SHARED_EVENTS, SHARED_REASONS, awaited, moment, said
+from moorage.pocketid.lifecycle.report import SHARED_EVENTS, SHARED_REASONS, awaited, moment, said
 from moorage.pocketid.tenancy.authorization import not_trusted
 from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Event, Report

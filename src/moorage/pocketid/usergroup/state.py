@@ -48,14 +48,7 @@ class SetMembers:
     users: frozenset[str]
 
 
-@dataclass(frozen=True, slots=True)
-class Delete:
-    """Delete it at the server."""
-
-    id: str
-
-
-Plan: TypeAlias = SharedPlan | Create | Rename | SetClaims | SetMembers | Delete
+Plan: TypeAlias = SharedPlan | Create | Rename | SetClaims | SetMembers
 
 
 @dataclass(frozen=True)

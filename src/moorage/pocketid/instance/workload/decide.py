@@ -13,8 +13,16 @@ from moorage.core.meta import JsonObject, is_terminating
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.quantity import parse_quantity
 from moorage.core.secret import SecretText
-from moorage.pocketid.instance.plan import Ensure, MakeApiKey, MakeEncryptionKey, Plan, Remove, Step
-from moorage.pocketid.instance.state import Deployed, InstanceState
+from moorage.pocketid.instance.state import (
+    Deployed,
+    Ensure,
+    InstanceState,
+    MakeApiKey,
+    MakeEncryptionKey,
+    Plan,
+    Remove,
+    Step,
+)
 from moorage.pocketid.lifecycle.client_factory import data_text
 from moorage.pocketid.rest.version import OLDEST, TOO_NEW, Version
 from moorage.pocketid.types.instance import DOWNGRADE, KEY_SUFFIX, KEY_TOKEN

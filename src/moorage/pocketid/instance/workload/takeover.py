@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Outcome, Stalled, Waiting
-from moorage.pocketid.instance.plan import RetainClaim
-from moorage.pocketid.instance.state import Deployed, InstanceState
+from moorage.pocketid.instance.state import Deployed, InstanceState, RetainClaim
 from moorage.runtime.drift import APPLIED
 
 from . import ldap, pods

@@ -15,7 +15,6 @@ from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.lifecycle.client_factory import Lists, lists_of
 from moorage.pocketid.oidcclient import metrics
-from moorage.pocketid.oidcclient.lookups import Absent
 from moorage.pocketid.oidcclient.plans import (
     AcceptRequest,
     ChangeSecrets,
@@ -26,18 +25,17 @@ from moorage.pocketid.oidcclient.plans import (
     TakeTurn,
     WriteSecret,
 )
-from moorage.pocketid.oidcclient.state import ClientState
+from moorage.pocketid.oidcclient.state import Absent, ClientState
 from moorage.pocketid.rest.client import NotFound, PocketID
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import GROUP_FINALIZER, KIND, REFRESH, REGENERATE
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
-from .facts import rotation_of
+from .facts import an_older_one_is_due, rotation_of
 from .observe import clients_of, confirm_stored, last_rotation
 from .render import mark_of, stored
 from .rotation import stamp
-from .rotation_spacing import an_older_one_is_due
 from .secrets import Delete, Discard, Made, Mint, Push, Trigger
 from .state import Secrets
 

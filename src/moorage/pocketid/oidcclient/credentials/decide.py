@@ -21,8 +21,7 @@ from moorage.pocketid.oidcclient.plans import (
     WriteSecret,
 )
 from moorage.pocketid.oidcclient.rule import Answer, Rule, told, worked
-from moorage.pocketid.oidcclient.state import ClientState
-from moorage.pocketid.oidcclient.state_parts import Fault
+from moorage.pocketid.oidcclient.state import ClientState, Fault
 from moorage.pocketid.rest.models import Client
 from moorage.pocketid.types.oidcclient import REGENERATE
 
@@ -118,8 +117,7 @@ def _written(state: ClientState, client: Client, secrets: Secrets | None, histor
 def facts_of(state: ClientState, client: Client, secrets: Secrets | None, history: render.History) -> render.Facts:
     """What the Secret is made from."""
     value = secrets.presented if secrets is not None else None
-    issuer = state.instance.issuer if state.instance else ""
-    return render.Facts(client.id, issuer, value, history, state.audiences, _mark(secrets, value, history))
+    return render.Facts(client.id, state.bond.issuer, value, history, state.audiences, _mark(secrets, value, history))
 
 
 def _mark(secrets: Secrets | None, value: SecretText | None, history: render.History) -> str:

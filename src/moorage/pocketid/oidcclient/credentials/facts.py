@@ -6,20 +6,24 @@ that tells in every mode which secret of the server we made or pushed last. Pure
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import Final
 
+from moorage.core import conditions
+from moorage.core.cron import EPOCH, moment
+from moorage.core.meta import JsonObject, is_terminating, key_of
 from moorage.core.secret import SecretText
 from moorage.pocketid.oidcclient.registration.desired import is_newborn, own_id
 from moorage.pocketid.oidcclient.state import ClientState
 from moorage.pocketid.rest.models import Client, ClientSecret
 from moorage.pocketid.types.client_status import ClientSecretMark
+from moorage.pocketid.types.oidcclient import KIND
 
 from . import regeneration
 from .render import DIGEST, History, mark_of, stored
-from .rotation import NEVER, Verdict, anchor_of, due, spacing_of, span_of
+from .rotation import NEVER, Rotate, Spacing, Verdict, anchor_of, due, spacing_of, span_of
 from .secrets import Made, alive, newest, prefix, present
 from .state import Mode, Secrets, mode_of, stores
 
@@ -181,3 +185,31 @@ def remembered(state: ClientState) -> ClientSecretMark | None:
 def _digest(id: str, value: SecretText) -> str | None:
     """A digest of what the server draws, or is as long, can be guessed by nobody; a shorter value may be a person's."""
     return mark_of(id, value).partition(" ")[2] if len(value.reveal()) >= DRAWN_LENGTH else None
+
+
+def an_older_one_is_due(state: ClientState, clients: Sequence[JsonObject]) -> bool:
+    """Whether another client of the instance could rotate now, and has gone longer without. Else the same ones would fill every short window."""
+    own = next((_renewed(obj) for obj in clients if key_of(obj) == state.key), EPOCH)
+    return any(
+        _renewed(obj) < own and _is_due(obj, state) for obj in clients if obj["spec"].get("clientSecretRotation")
+    )
+
+
+def _renewed(obj: JsonObject) -> datetime:
+    """When Pocket-ID made the newest secret of a client. Not its anchor: whoever may annotate a Secret could set that back and take every turn."""
+    held = (obj.get("status") or {}).get("secrets")
+    return moment(held[-1]["created"] if held else None) or EPOCH
+
+
+def _is_due(obj: JsonObject, state: ClientState) -> bool:
+    """Only a client that is Ready as it is declared now can be counted on to take its turn."""
+    status, meta = obj["status"], obj["metadata"]
+    if is_terminating(obj) or status.get("observedGeneration") != meta["generation"] or not conditions.is_ready(obj):
+        return False
+    try:
+        client = KIND.parse(obj)
+    except ValueError:  # its own pass tells
+        return False
+    anchor = anchor_of(client.status.last_rotated_at, meta["creationTimestamp"], state.now)
+    verdict = due(state.now, anchor, client.spec.client_secret_rotation, state.settings.zone, Spacing())
+    return mode_of(client) is Mode.OWN and isinstance(verdict, Rotate)

@@ -8,7 +8,6 @@ does not control is never read, written or deleted. Source: seed 004, Credential
 from __future__ import annotations
 
 import base64
-import binascii
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -19,6 +18,7 @@ from moorage.core.cron import EPOCH, moment
 from moorage.core.digest import concealed_digest
 from moorage.core.meta import JsonObject, Key, Ref, controlled_by, owner_reference, owners_of
 from moorage.core.secret import SecretText
+from moorage.core.secret_data import decode_value
 from moorage.pocketid.types.client_access import ApiAccess
 from moorage.pocketid.types.client_status import Credentials
 from moorage.pocketid.types.oidcclient import KIND, PocketIDOIDCClient
@@ -165,10 +165,8 @@ def _decoded(text: str | None) -> SecretText | None:
     """Bytes that are no text become characters that no client secret has, so that they match none."""
     if not text:
         return None
-    try:
-        return SecretText(base64.b64decode(text, validate=True).decode(errors="replace"))
-    except (binascii.Error, ValueError):
-        return SecretText("\ufffd")
+    raw = decode_value(text)
+    return SecretText("\ufffd" if raw is None else raw.decode(errors="replace"))
 
 
 # --- what is wanted

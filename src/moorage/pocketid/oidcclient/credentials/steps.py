@@ -18,6 +18,7 @@ from typing import Final, TypeAlias
 
 from moorage.core.secret import SecretText
 from moorage.pocketid.types.client_status import SecretStatus
+from moorage.runtime.rules import first_result
 
 from .rotation import NEVER, Rotate, stamp
 from .secrets import (
@@ -50,7 +51,7 @@ Rule: TypeAlias = Callable[[Secrets], Answer]
 
 def step(secrets: Secrets) -> Answer:
     """The next plan; None when nothing is left to do."""
-    return next((answer for rule in RULES[secrets.mode] if (answer := rule(secrets)) is not None), None)
+    return first_result(RULES[secrets.mode], secrets)
 
 
 # --- rules

@@ -11,7 +11,6 @@ from datetime import timedelta
 from typing import Final, TypeAlias
 
 from moorage.pocketid.lifecycle.client_factory import Narrowed, lists_of
-from moorage.pocketid.oidcclient.lookups import Found, Unknown
 from moorage.pocketid.oidcclient.plans import (
     CreateScim,
     DeleteLogo,
@@ -21,9 +20,10 @@ from moorage.pocketid.oidcclient.plans import (
     SetGrant,
     UpdateScim,
 )
-from moorage.pocketid.oidcclient.state import ClientState
+from moorage.pocketid.oidcclient.state import ClientState, Found
 from moorage.pocketid.rest.client import Access, Api, Grant, LogoRefused, NotFound, PocketID
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
 
 FeaturePlan: TypeAlias = PushLogo | DeleteLogo | CreateScim | UpdateScim | DeleteScim | SetGrant | RemoveGrant

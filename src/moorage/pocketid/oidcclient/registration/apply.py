@@ -12,7 +12,6 @@ from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.client_factory import Lists, lists_of
 from moorage.pocketid.oidcclient.credentials.facts import with_secrets
 from moorage.pocketid.oidcclient.credentials.secrets import Made, Trigger
-from moorage.pocketid.oidcclient.lookups import Absent, Found
 from moorage.pocketid.oidcclient.plans import (
     CreateClient,
     DeleteClient,
@@ -23,8 +22,7 @@ from moorage.pocketid.oidcclient.plans import (
     SetGroups,
     UpdateClient,
 )
-from moorage.pocketid.oidcclient.state import ClientState
-from moorage.pocketid.oidcclient.state_parts import Failure
+from moorage.pocketid.oidcclient.state import Absent, ClientState, Failure, Found
 from moorage.pocketid.rest.client import (
     CIMD,
     AlreadyExists,

@@ -9,8 +9,7 @@ from __future__ import annotations
 from moorage.pocketid.oidcclient.credentials import render
 from moorage.pocketid.oidcclient.credentials.rotation import stamp
 from moorage.pocketid.oidcclient.credentials.secrets import prefix
-from moorage.pocketid.oidcclient.lookups import Place
-from moorage.pocketid.oidcclient.state import ClientState
+from moorage.pocketid.oidcclient.state import ClientState, Place
 from moorage.pocketid.rest.models import Client
 from moorage.pocketid.tenancy.authorization import is_birthmark, may_not, taken_back
 
@@ -20,7 +19,7 @@ from .desired import is_newborn, own_id
 def overreach(state: ClientState) -> str:
     """Why the namespace of this client may not have what was found; "" when it may."""
     found = state.found
-    if state.instance is None or state.trusted or state.created or (found is not None and _is_ours(state, found)):
+    if state.instance is None or state.bond.trusted or state.created or (found is not None and _is_ours(state, found)):
         return ""
     if state.is_document:
         return may_not(
@@ -85,7 +84,7 @@ def _had_secrets(state: ClientState, found: Client) -> bool:
     if status.client_secret is not None and any(row.current for row in status.secrets or ()):
         return True
     settled = status.name is not None and not is_birthmark(status.name, state.client.metadata.uid)
-    return not state.trusted and settled and bool(found.secrets)
+    return not state.bond.trusted and settled and bool(found.secrets)
 
 
 def _begins_like_ours(state: ClientState, found: Client) -> bool:

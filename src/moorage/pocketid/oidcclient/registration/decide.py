@@ -10,35 +10,28 @@ from typing import Final
 
 from moorage.core.outcome import Failed, Stalled, Waiting
 from moorage.pocketid.oidcclient.credentials.state import Mode, mode_of
-from moorage.pocketid.oidcclient.lookups import Absent, Ambiguous, Found
 from moorage.pocketid.oidcclient.plans import (
     CreateClient,
     HoldForGroups,
-    LeaveInstance,
     Look,
-    LookThere,
     Part,
     RefreshMetadata,
     RemoveAnnotation,
 )
 from moorage.pocketid.oidcclient.rule import Answer, Rule, not_known, told, worked
 from moorage.pocketid.oidcclient.sizes import excess
-from moorage.pocketid.oidcclient.state import ClientState
-from moorage.pocketid.oidcclient.state_parts import Fault
+from moorage.pocketid.oidcclient.state import Absent, Ambiguous, ClientState, Fault, Found
 from moorage.pocketid.types.oidcclient import GROUP_FINALIZER, REFRESH
 from moorage.pocketid.types.references import ALLOW_WEAKER
 
 from .adoption import weakened_settings
 from .authorization import overreach
 from .desired import create_body, is_newborn
-from .moves import stop_of
+from .moves import the_way_is_written_down
 
 
 def instance_is_selected(state: ClientState) -> Answer:
-    """Exactly one; the watch on instances wakes us."""
-    if not state.instance_fault:
-        return None
-    return Waiting("InstanceSelectionError", state.instance_fault, after=state.settings.resync)
+    return state.bond.require_selected(state.settings.resync)
 
 
 def nobody_else_claims_it(state: ClientState) -> Answer:
@@ -50,19 +43,11 @@ def nobody_else_claims_it(state: ClientState) -> Answer:
 
 
 def instance_is_ready(state: ClientState) -> Answer:
-    """The watch on instances wakes us."""
-    instance = state.instance
-    if instance is None or (instance.ready and not instance.terminating):
-        return None
-    why = "it is being deleted" if instance.terminating else instance.why
-    return Waiting("InstanceNotReady", f"PocketIDInstance {instance.key}: {why}", after=state.settings.resync)
+    return state.bond.require_ready(state.settings.resync, keep_ready=False)
 
 
 def api_client_is_there(state: ClientState) -> Answer:
-    """Address and key; the instance's own pass tells more."""
-    if not state.api_fault:
-        return None
-    return Waiting("APIClientNotReady", state.api_fault, after=state.settings.resync)
+    return state.bond.require_client(state.settings.resync, keep_ready=False)
 
 
 def its_id_is_no_way_up(state: ClientState) -> Answer:
@@ -125,15 +110,6 @@ def name_is_unambiguous(state: ClientState) -> Answer:
     return Waiting(Part.IDENTITY.reason, message, after=state.settings.resync)
 
 
-def the_way_is_written_down(state: ClientState) -> Answer:
-    """What is made at another instance is known before it is made: whatever becomes of the move, it is left like any other."""
-    stop = stop_of(state)
-    if stop is None or stop == state.way or state.created:
-        return None
-    where = f"{stop.instance.namespace}/{stop.instance.name}"
-    return Waiting("Creating", f"the client is about to move to PocketIDInstance {where}", after=0.0)
-
-
 def client_exists(state: ClientState) -> Answer:
     """Create it; a bad reference creates nothing, and a metadata document is registered by the application alone.
 
@@ -178,14 +154,6 @@ CLIENT_RULES: Final[tuple[Rule, ...]] = (
     worked(Part.IDENTITY), look_worked, it_may_be_had, name_is_unambiguous, adoption_weakens_nothing,
     the_way_is_written_down, client_exists, its_id_is_written_down,
 )  # fmt: skip
-
-
-def other_instances_are_left(state: ClientState) -> Answer:
-    """The selector moved: what we made elsewhere goes last, so that there is no moment without a client and a stored secret that works."""
-    place = next(iter(state.to_leave), None)
-    if place is None:
-        return None
-    return LookThere(place.key) if state.is_doubtful(place) else LeaveInstance(place.key, place.id)
 
 
 def read_back(state: ClientState) -> Answer:

@@ -10,11 +10,9 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.outcome import Waiting
-from moorage.pocketid.oidcclient.lookups import Found
 from moorage.pocketid.oidcclient.plans import Part, SetGroups, UpdateClient
 from moorage.pocketid.oidcclient.rule import Answer, Rule, told, worked
-from moorage.pocketid.oidcclient.state import ClientState
-from moorage.pocketid.oidcclient.state_parts import Fault
+from moorage.pocketid.oidcclient.state import ClientState, Fault, Found
 from moorage.pocketid.rest.version import LACKED_FOR, Feature, Support
 
 from .desired import differing, supports, unsent, update_body

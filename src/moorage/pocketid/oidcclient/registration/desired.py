@@ -13,8 +13,7 @@ from uuid import UUID, uuid5
 
 from moorage.core.meta import JsonObject, Key
 from moorage.pocketid.oidcclient.credentials.state import Mode, mode_of
-from moorage.pocketid.oidcclient.state import ClientState
-from moorage.pocketid.oidcclient.state_parts import Fault
+from moorage.pocketid.oidcclient.state import ClientState, Fault
 from moorage.pocketid.rest.models import Client, nfc
 from moorage.pocketid.rest.version import Feature, Support
 from moorage.pocketid.tenancy.authorization import birthmark_of, is_birthmark
@@ -137,7 +136,7 @@ def drawn_id(uid: str, instance: Key) -> str:
 
 def _by_chance(state: ClientState) -> bool:
     """Whether nothing depends on who made the client that is made now."""
-    return state.trusted and mode_of(state.client) is not Mode.KEPT and not state.moving
+    return state.bond.trusted and mode_of(state.client) is not Mode.KEPT and not state.moving
 
 
 def first_name(state: ClientState) -> str:

@@ -14,7 +14,7 @@ from typing import Any, Final
 from moorage.core.meta import JsonObject
 from moorage.pocketid.oidcclient.admission import PRIVATE
 from moorage.pocketid.oidcclient.sizes import too_many_keys
-from moorage.pocketid.oidcclient.state_parts import Fault
+from moorage.pocketid.oidcclient.state import Fault
 from moorage.pocketid.types.client_access import FederatedIdentity, PublicKey
 
 KNOWN: Final = ("kty", "crv", "x", "y", "n", "e", "kid", "alg", "use")

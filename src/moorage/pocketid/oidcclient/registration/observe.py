@@ -16,13 +16,12 @@ from moorage.core.secret import SecretText
 from moorage.kube.errors import NotFound as NoObject
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.lifecycle.client_factory import Lists, data_text, keeper_of, lists_of
-from moorage.pocketid.oidcclient.lookups import Absent, Ambiguous, Found, Lookup, Place, Unknown
 from moorage.pocketid.oidcclient.plans import Part
-from moorage.pocketid.oidcclient.state import ClientState
-from moorage.pocketid.oidcclient.state_parts import Apis, Scim
+from moorage.pocketid.oidcclient.state import Absent, Ambiguous, Apis, ClientState, Found, Lookup, Place, Scim
 from moorage.pocketid.rest.client import CIMD, Access, Client, NotFound, PocketID, PocketIDError, RateLimited, nfc
 from moorage.pocketid.rest.errors import SHORTEST_WAIT
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.rules import Unknown
 
 from .authorization import is_another, is_proven
 from .desired import drawn_id, is_newborn, own_id
@@ -124,7 +123,7 @@ async def look_there(
     at = place.key if place is not None else None
     if (found := next((item for item in ours if state.claimed(item.id, at) is None), None)) is not None:
         return Found(found) if found.whole else Found(await fetch(remote, lists, found.id), fresh=True)
-    trusted = state.trusted if place is None else place.trusted
+    trusted = state.bond.trusted if place is None else place.trusted
     like = tuple(item.id for item in listed if _is_like(state, item)) if trusted else ()
     return Ambiguous(like) if like else Absent()
 

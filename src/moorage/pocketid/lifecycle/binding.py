@@ -1,0 +1,113 @@
+"""Resolve a resource's PocketIDInstance once per reconcile."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from moorage.core.meta import JsonObject
+from moorage.core.outcome import Waiting
+from moorage.pocketid.rest.client import PocketID
+from moorage.pocketid.tenancy.selection import NotSelected, bound_instance, select, trusts
+from moorage.pocketid.types.api import PocketIDAPI
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.oidcclient import PocketIDOIDCClient
+from moorage.pocketid.types.references import LEAVE, BoundInstance
+from moorage.pocketid.types.user import PocketIDUser
+from moorage.pocketid.types.usergroup import PocketIDUserGroup
+from moorage.runtime.context import ReconcileContext
+
+from .client_factory import Facts, NotReachable, facts_of, reach
+
+
+@dataclass(frozen=True, slots=True)
+class InstanceBinding:
+    """The instance that a client, user, group or API belongs to.
+
+    Args:
+        instances: all instances at the start of the reconcile. Ownership checks after an await read the cache again.
+        obj, info: the instance, or None if none is selected or the bound one is gone.
+        previous: the instance in the status, if the resource now selects another one.
+        trusted: whether the resource's namespace may create administrators and adopt existing objects.
+        client: the REST client. If it is None, `client_error` explains why.
+    """
+
+    instances: Sequence[JsonObject] = field(repr=False)
+    obj: JsonObject | None = field(default=None, repr=False)
+    info: Facts | None = None
+    selection_error: str = ""
+    previous: BoundInstance | None = None
+    trusted: bool = False
+    ready: bool = False
+    not_ready_message: str = ""
+    client: PocketID | None = field(default=None, repr=False, compare=False)
+    client_error: str = ""
+
+    @property
+    def instance(self) -> BoundInstance | None:
+        """The value for `status.instance`."""
+        info = self.info
+        return None if info is None else BoundInstance(namespace=info.key.namespace, name=info.key.name, url=info.url)
+
+    @property
+    def issuer(self) -> str:
+        return self.info.issuer if self.info else ""
+
+    @property
+    def leaves(self) -> bool:
+        """Whether the instance is annotated to keep all its objects in Pocket-ID."""
+        return self.info is not None and self.info.leaves
+
+    def require_selected(self, resync: float) -> Waiting | None:
+        return Waiting("InstanceSelectionError", self.selection_error, after=resync) if self.selection_error else None
+
+    def require_ready(self, resync: float, *, keep_ready: bool) -> Waiting | None:
+        """Wait for the instance. Users, groups and APIs stay Ready meanwhile; clients do not."""
+        if self.ready or self.info is None:
+            return None
+        message = f"PocketIDInstance {self.info.key} is not ready: {self.not_ready_message}"
+        return Waiting("InstanceNotReady", message, after=resync, keep=keep_ready)
+
+    def require_client(self, resync: float, *, keep_ready: bool) -> Waiting | None:
+        return None if self.client else Waiting("APIClientNotReady", self.client_error, after=resync, keep=keep_ready)
+
+    def retention_message(self, subject: str, *, by_policy: bool) -> str:
+        """Explain why an object outlives its resource. Empty if it should be deleted."""
+        if by_policy:
+            return f"{subject} stays in Pocket-ID because deletionPolicy is Retain"
+        if self.info is not None and self.info.leaves:
+            return f"{subject} stays in Pocket-ID because PocketIDInstance {self.info.key} has annotation {LEAVE}"
+        return ""
+
+
+def bind_instance(
+    ctx: ReconcileContext, resource: PocketIDOIDCClient | PocketIDUser | PocketIDUserGroup | PocketIDAPI
+) -> InstanceBinding:
+    """Follow the selector, or `status.instance` if the resource is being deleted."""
+    instances, bound = ctx.cache.list(INSTANCE.resource), resource.status.instance
+    namespace, deleting = resource.metadata.namespace, bool(resource.metadata.deletion_timestamp)
+    # Only a client can exist in Pocket-ID before its status names the instance.
+    may_be_unrecorded = bound is None and bool(instances) and isinstance(resource, PocketIDOIDCClient)
+    if deleting and not may_be_unrecorded:
+        obj, previous = bound_instance(bound, instances), None
+    else:
+        selection = select(resource.spec.instance_selector, namespace, instances, bound)
+        if isinstance(selection, NotSelected):
+            return InstanceBinding(instances, selection_error=selection.why)
+        obj, previous = selection.instance, selection.left
+    if obj is None:
+        return InstanceBinding(instances)
+    info, client = facts_of(obj), reach(ctx, obj)
+    # A terminating instance still serves deletions.
+    closed = info.terminating and not deleting
+    return InstanceBinding(
+        instances,
+        obj,
+        info,
+        previous=previous,
+        trusted=trusts(obj, namespace),
+        ready=info.ready and not closed,
+        not_ready_message="it is being deleted" if closed else info.why,
+        client=None if isinstance(client, NotReachable) else client,
+        client_error=f"PocketIDInstance {info.key}: {client.why}" if isinstance(client, NotReachable) else "",
+    )
