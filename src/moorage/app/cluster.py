@@ -1,4 +1,4 @@
-"""What the commands that need a server share: the connection, the kinds, one resource's state in one sentence."""
+"""Connect commands to a cluster, and resolve the kind and condition names that users type."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """Which server and namespace a command talks about."""
+    """The cluster and namespace that a command applies to."""
 
     kubeconfig: str | None = None
     context: str | None = None
@@ -44,11 +44,7 @@ def with_client(target: Target, work: Callable[[Client, str], Awaitable[T]]) -> 
 
 
 def kind_named(name: str) -> Kind[Any]:
-    """The kind of ours that a person means, as kubectl takes it: kind, singular, plural, short name, `plural.group`; any case.
-
-    Raises:
-        InputError: none of ours is named so.
-    """
+    """Find a Moorage kind by any name that kubectl accepts, or raise InputError."""
     from moorage.app.systems import KINDS
 
     wanted = name.lower()
@@ -64,11 +60,7 @@ def _qualified(kind: Kind[Any]) -> tuple[str, ...]:
 
 
 def condition_named(kind: Kind[Any], name: str) -> str:
-    """The condition of a kind that a person means, in any case.
-
-    Raises:
-        InputError: this kind has none of that name.
-    """
+    """Find a condition type, ignoring case, or raise InputError."""
     from moorage.app.systems import reasons_of
 
     known = tuple(reasons_of(kind.kind))
@@ -79,11 +71,7 @@ def condition_named(kind: Kind[Any], name: str) -> str:
 
 
 async def resource_of(client: Client, api_version: str, kind: str) -> ResourceType:
-    """How the server addresses a kind, as its discovery says.
-
-    Raises:
-        InputError: the server does not serve it.
-    """
+    """Look up a kind through discovery, or raise InputError."""
     from moorage.kube.errors import NotFound
 
     group, slash, version = api_version.rpartition("/")

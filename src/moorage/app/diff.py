@@ -15,28 +15,36 @@ from moorage.kube.client import Client
 from moorage.kube.errors import BadRequest, Forbidden, Invalid, NotFound
 from moorage.runtime.manifests import Manifest
 
-_QUIET = ("managedFields", "resourceVersion", "generation", "uid", "creationTimestamp", "selfLink", "deletionTimestamp")
-"""Metadata that the server writes: a dump of what is there carries it, and it says nothing of what is wanted."""
-_KEEPING = ("PocketIDInstance",)
-"""Kinds that take secrets inline."""
+_SERVER_METADATA = (
+    "managedFields",
+    "resourceVersion",
+    "generation",
+    "uid",
+    "creationTimestamp",
+    "selfLink",
+    "deletionTimestamp",
+)
+"""Server-managed metadata, which exported manifests often include."""
+_INLINE_SECRET_KINDS = ("PocketIDInstance",)
+"""Kinds that accept inline secrets."""
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
 async def compare_manifests(client: Client, namespace: str, found: list[Manifest]) -> tuple[list[str], list[str]]:
-    """What would change, and which documents the server would not take."""
+    """Return the diff lines, and an error for each document that the server refuses."""
     lines: list[str] = []
     refused: list[str] = []
     before: list[JsonObject] = []
     after: list[JsonObject] = []
     for manifest in found:
         resource = await resource_of(client, manifest.object["apiVersion"], manifest.kind)
-        wanted = _placed(manifest.object, resource, namespace)
+        desired = _desired(manifest.object, resource, namespace)
         try:
-            live, future = await _would_be(client, resource, wanted)
+            live, future = await _dry_run(client, resource, desired)
         except (BadRequest, Forbidden, Invalid) as error:
             refused.append(f"{manifest.file}: document {manifest.document}: {error}")
             continue
-        lines += unified(_shown(live), _shown(future), f"{manifest.kind} {_where(wanted)}")
+        lines += unified(_shown(live), _shown(future), f"{manifest.kind} {_where(desired)}")
         before += [live] if live else []
         after.append(future)
     old, new = await rendered(client, before), await rendered(client, after)
@@ -45,9 +53,9 @@ async def compare_manifests(client: Client, namespace: str, found: list[Manifest
     return lines, refused
 
 
-def _placed(obj: JsonObject, resource: ResourceType, namespace: str) -> JsonObject:
-    """What a file wants, also when it is a dump of what the server has."""
-    meta = {name: value for name, value in obj["metadata"].items() if name not in _QUIET}
+def _desired(obj: JsonObject, resource: ResourceType, namespace: str) -> JsonObject:
+    """Drop status and server-managed metadata, and default the namespace."""
+    meta = {name: value for name, value in obj["metadata"].items() if name not in _SERVER_METADATA}
     if resource.namespaced:
         meta.setdefault("namespace", namespace)
     return {**{name: value for name, value in obj.items() if name != "status"}, "metadata": meta}
@@ -58,22 +66,22 @@ def _where(obj: JsonObject) -> str:
     return f"{meta['namespace']}/{meta['name']}" if meta.get("namespace") else str(meta["name"])
 
 
-async def _would_be(client: Client, resource: ResourceType, wanted: JsonObject) -> tuple[JsonObject | None, JsonObject]:
+async def _dry_run(client: Client, resource: ResourceType, desired: JsonObject) -> tuple[JsonObject | None, JsonObject]:
     try:
-        live: JsonObject | None = await client.get(resource, key_of(wanted))
+        live: JsonObject | None = await client.get(resource, key_of(desired))
     except NotFound:
         live = None
     try:
-        future = await client.apply(resource, wanted, force=True, dry_run=True)
+        future = await client.apply(resource, desired, force=True, dry_run=True)
     except NotFound:  # its namespace is among the files and does not exist yet
-        future = wanted
+        future = desired
     return live, future
 
 
 def _shown(obj: JsonObject | None) -> Any:
     if obj is None:
         return None
-    meta = {name: value for name, value in obj["metadata"].items() if name not in _QUIET}
+    meta = {name: value for name, value in obj["metadata"].items() if name not in _SERVER_METADATA}
     notes = {k: v for k, v in (meta.get("annotations") or {}).items() if k != _LAST_APPLIED}
     meta.pop("annotations", None)
     if notes:
@@ -81,13 +89,13 @@ def _shown(obj: JsonObject | None) -> Any:
     shown = {**{name: value for name, value in obj.items() if name != "status"}, "metadata": meta}
     if obj["kind"] == "Secret":
         shown = conceal(shown)
-    elif obj["kind"] in _KEEPING:
+    elif obj["kind"] in _INLINE_SECRET_KINDS:
         shown["spec"] = _without_values(shown["spec"])
     return shown
 
 
 def _without_values(node: Any) -> Any:
-    """What stands in a field named `value`, at any depth, as a digest: it may be a password that nobody put into a Secret."""
+    """Replace every `value` field with a digest, because it may be an inline password."""
     if isinstance(node, list):
         return [_without_values(item) for item in node]
     if not isinstance(node, dict):
@@ -99,7 +107,7 @@ def _without_values(node: Any) -> Any:
 
 
 def conceal(secret: JsonObject) -> JsonObject:
-    """A Secret whose values are digests: a change is seen, the value is not."""
+    """Replace a Secret's values with digests."""
     plain = {name: b64encode(str(value).encode()).decode() for name, value in (secret.get("stringData") or {}).items()}
     data = {**(secret.get("data") or {}), **plain}
     rest = {name: value for name, value in secret.items() if name not in ("data", "stringData")}
@@ -107,7 +115,6 @@ def conceal(secret: JsonObject) -> JsonObject:
 
 
 def unified(old: Any, new: Any, title: str) -> list[str]:
-    """A unified diff of two YAML-able values or texts; empty when they are equal."""
 
     def text(value: Any) -> list[str]:
         if value is None:

@@ -25,7 +25,7 @@ _BOUNDS = {
 
 @dataclass(frozen=True, slots=True)
 class FieldSchema:
-    """A field's schema, the CEL rules on the way to it, those of its own, whether it is required, and which fields on the way are lists."""
+    """A field's schema. `rules` are its ancestors' CEL rules, and `lists` marks the list fields on its path."""
 
     node: JsonObject
     rules: list[JsonObject]
@@ -35,11 +35,7 @@ class FieldSchema:
 
 
 def find(kind: str, schema: JsonObject, fields: list[str]) -> FieldSchema:
-    """The field of a kind's schema.
-
-    Raises:
-        InputError: it does not exist; the message names the fields that do.
-    """
+    """Find a field, or raise an InputError that lists the valid ones."""
     node, rules, own, required = schema, list[JsonObject](), _rules(schema), False
     lists: list[bool] = []
     for depth, field in enumerate(fields):
@@ -56,7 +52,6 @@ def find(kind: str, schema: JsonObject, fields: list[str]) -> FieldSchema:
 
 
 def describe(kind: str, schema: JsonObject, fields: list[str]) -> list[str]:
-    """The lines that explain `fields` of a kind's schema; raises as `find` does."""
     found = find(kind, schema, fields)
     node = found.node
     lines = [".".join([kind, *fields]), ""]
@@ -71,7 +66,7 @@ def describe(kind: str, schema: JsonObject, fields: list[str]) -> list[str]:
 
 
 def _example(fields: list[str], found: FieldSchema) -> list[str]:
-    """The field where it stands in a manifest, with a value that its bounds admit; the first field of a list's item is marked as such."""
+    """Show the field in a YAML fragment with a sample value."""
     lines, indent, mark = [], "  ", ""
     for name, is_list in zip(fields[:-1], found.lists, strict=False):
         lines.append(f"{indent}{mark}{name}:")

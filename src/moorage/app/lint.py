@@ -18,7 +18,7 @@ def lint_files(paths: Sequence[str], old: Sequence[str]) -> LintResult:
 
 
 def _secret_warnings(result: LintResult, placed: Iterable[Placed]) -> Iterable[Finding]:
-    """Warnings about Secrets of the files, each at the backend that names it."""
+    """Report problems with the input's Secrets on the backends that reference them."""
     if not any(obj["kind"] == "KeystoneIdentityBackend" for obj in result.admitted):
         return
     from moorage.keystone.secret_warnings import doubts

@@ -1,7 +1,4 @@
-"""One-machine mode, wired: the API server, all controllers, and the node, started in order and stopped in order.
-
-Enters: options. Leaves: when it was told to stop. The controllers and the node use the administrator's certificate.
-"""
+"""Start and stop one-machine mode: the API server, the controllers and the node."""
 
 from __future__ import annotations
 
@@ -42,12 +39,11 @@ IMAGES = (
     Recipe(("moorage/keystone",), _SERVICE / "image"),
     Recipe(("moorage/keystone-federation-proxy",), _SERVICE / "sidecar"),
 )
-"""The images that the kinds of this version need."""
 
 
 @dataclass(frozen=True, slots=True)
 class UpOptions:
-    """What `moorage up` was told: data folder, port (0: any), history in seconds, log level, networks open to metadata, further images, where metrics are shown."""
+    """The options of `moorage up`. `history` is in seconds."""
 
     data: Path
     port: int
@@ -59,25 +55,20 @@ class UpOptions:
 
 
 def run_machine(options: UpOptions) -> None:
-    """Run until SIGINT or SIGTERM.
-
-    Raises:
-        EnvironmentError_: another `moorage up` holds the data folder.
-        StorageError: the data folder cannot be used.
-    """
+    """Run until SIGINT or SIGTERM."""
     import uvloop
 
     logs.configure(level=options.log_level)
-    with _only_one(options.data):
+    with _lock_data(options.data):
         uvloop.run(_run(options))
 
 
 @contextlib.contextmanager
-def _only_one(data: Path) -> Iterator[None]:
-    """Hold the data folder by a lock that the kernel drops with the process."""
+def _lock_data(data: Path) -> Iterator[None]:
+    """Lock the data directory. The kernel releases the lock when the process exits."""
     try:
         create_directory(data, 0o700)
-        data.chmod(0o700)  # a folder that was there before may be open to others; it holds every Secret
+        data.chmod(0o700)  # it holds every Secret, and may have existed with wider permissions
         handle = os.open(data / "lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     except OSError as error:
         raise StorageError(str(data), f"cannot be used: {error.strerror}", "Name another folder with --data") from error
@@ -110,7 +101,7 @@ async def _run(options: UpOptions) -> None:
 
 
 class _Handlers:
-    """Admission in this process: the server starts before the operator that answers it."""
+    """In-process admission handlers. They bind late, because the server starts before the operator."""
 
     def __init__(self) -> None:
         self.operator: Operator | None = None
@@ -153,11 +144,7 @@ async def _server(options: UpOptions, kubeconfig: Path, handlers: _Handlers) -> 
 
 
 def further_images(given: Sequence[str]) -> tuple[Recipe, ...]:
-    """Images of a person, each as `NAME=FOLDER`; the folder holds an `image.toml`.
-
-    Raises:
-        InputError: it is not written so, or the recipe cannot be used.
-    """
+    """Parse and validate `--image NAME=FOLDER` options."""
     found = []
     for text in given:
         name, equals, folder = text.partition("=")
@@ -172,7 +159,6 @@ def further_images(given: Sequence[str]) -> tuple[Recipe, ...]:
 
 
 def _not_started(error: OSError, options: UpOptions) -> EnvironmentError_:
-    """What a person can do about a server that did not start."""
     if error.errno == errno.EADDRINUSE:
         return EnvironmentError_(f"port {options.port}", "is taken by another process", "Choose another with --port")
     if error.errno in (errno.ENOSPC, errno.EROFS, errno.EACCES, errno.EPERM):
@@ -186,7 +172,7 @@ def _not_started(error: OSError, options: UpOptions) -> EnvironmentError_:
 
 
 async def install(client: Client, client_config: JsonObject | None = None) -> None:
-    """CRDs, people's roles and webhook configurations of this version, applied and served."""
+    """Apply the CRDs, user-facing roles and webhook configurations."""
     for kind in KINDS:
         await client.apply(resources.CRDS, kind.crd())
     for role in people_roles(KINDS):
@@ -199,9 +185,10 @@ async def install(client: Client, client_config: JsonObject | None = None) -> No
 
 
 async def _until_stopped(stop: asyncio.Event, operator: Operator, node: Node, kubeconfig: Path) -> None:
-    """Run both; controllers stop before the node ends its pods, the node before the server.
+    """Run the operator and the node, and stop them in that order.
 
-    Neither people nor controllers begin before Services listen: after a restart they would take a Keystone that runs for one that is down.
+    Controllers start, and the kubeconfig is announced, only once Services listen. Otherwise a running Keystone would
+    appear to be down after a restart.
     """
     stop_node, begin = asyncio.Event(), asyncio.Event()
 
@@ -225,13 +212,13 @@ async def _until_stopped(stop: asyncio.Event, operator: Operator, node: Node, ku
         [asyncio.create_task(stop.wait(), name="stop"), *tasks], return_when=asyncio.FIRST_COMPLETED
     )
     stop.set()
-    begin.set()  # an operator that never began ends at once
+    begin.set()  # lets an operator that never started return
     if sys.stdout.isatty():
         click.echo("stopping: controllers end their passes, then pods get their grace")
     await asyncio.gather(tasks[0], return_exceptions=True)
     stop_node.set()
     await asyncio.gather(tasks[1], return_exceptions=True)
-    _raise_first(sorted(tasks, key=lambda task: task not in done))  # the cause of the stop before what came of it
+    _raise_first(sorted(tasks, key=lambda task: task not in done))  # the cause of the stop comes first
 
 
 def _raise_first(ended: Sequence[asyncio.Task[object]]) -> None:

@@ -19,7 +19,7 @@ from moorage.runtime.offline import lint
 
 
 def load_rules(file: str, name: str | None) -> Any:
-    """Bare rules, or the declaration of the one backend that is meant."""
+    """Return a list of Keystone rules, or the spec of the selected backend."""
     if file != "-" and Path(file).is_dir():
         given = manifests.read([file])
     else:
@@ -41,7 +41,7 @@ def load_rules(file: str, name: str | None) -> Any:
 
 
 def _bare(text: str) -> Any:
-    """Rules as Keystone has them: a list, or an object with `rules`, perhaps inside `mapping`; None for manifests."""
+    """Return the rules from any of Keystone's JSON forms, or None for a manifest."""
     try:
         first = next(iter(load_all(text)), None)
     except Unreadable:
@@ -60,7 +60,7 @@ def _checked_rules(file: str, rules: Any) -> list[JsonObject]:
 
 
 def _declared(file: str, obj: JsonObject) -> Any:
-    """The admitted declaration. What admission refuses would never reach Keystone, so it is the answer."""
+    """Return the spec after admission. A refused backend would never reach Keystone, so that is an error."""
     result = lint([(file, 1, obj)], (), admissions_of([KIND.kind]))
     errors = [item.message for item in result.findings if item.severity == "error"]
     if errors:

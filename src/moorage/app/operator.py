@@ -1,4 +1,4 @@
-"""`moorage run`, wired: options of the command line become an Operator against a Kubernetes cluster."""
+"""Start the operator against a Kubernetes cluster (`moorage run`)."""
 
 from __future__ import annotations
 
@@ -30,8 +30,6 @@ from moorage.runtime.webhook.server import CertificateSource, Files, OwnAuthorit
 
 @dataclass(frozen=True, slots=True)
 class RunOptions:
-    """What `moorage run` was told."""
-
     kinds: tuple[str, ...]
     namespace: str
     leader_elect: bool
@@ -49,11 +47,7 @@ class RunOptions:
 
 
 def run_operator(options: RunOptions) -> None:
-    """Run until SIGINT or SIGTERM.
-
-    Raises:
-        InputError: an option cannot be used.
-    """
+    """Run until SIGINT or SIGTERM."""
     import uvloop
 
     logs.configure()
@@ -68,24 +62,24 @@ async def _run(options: RunOptions) -> None:
     async with Client(_connection(options)) as client:
         if options.webhooks and options.webhook_url:
             await first_of(stop.wait(), _register(client, options.webhook_url))
-        await Operator(_rooms(options.kinds), client, _options(options, client)).run(stop)
+        await Operator(_controllers(options.kinds), client, _options(options, client)).run(stop)
 
 
 def _connection(options: RunOptions) -> Connection:
-    """The kubeconfig when one is named; otherwise the ServiceAccount of the pod we run in; otherwise as kubectl would."""
+    """Prefer an explicit kubeconfig, then the pod's ServiceAccount, then kubectl's default."""
     named = options.kubeconfig or options.context or os.environ.get("KUBECONFIG")
     if not named and os.environ.get("KUBERNETES_SERVICE_HOST"):
         return in_cluster()
     return load_kubeconfig(options.kubeconfig, options.context)
 
 
-def _rooms(kinds: Sequence[str]) -> list[ControllerSpec[Any, Any]]:
-    wanted = {name.lower() for name in kinds}
-    unknown = wanted - {room.kind.kind.lower() for room in CONTROLLERS}
+def _controllers(kinds: Sequence[str]) -> list[ControllerSpec[Any, Any]]:
+    selected = {name.lower() for name in kinds}
+    unknown = selected - {spec.kind.kind.lower() for spec in CONTROLLERS}
     if unknown:
         known = ", ".join(kind.kind for kind in KINDS)
         raise InputError("--kinds", f"no such kind: {', '.join(sorted(unknown))}", f"Known kinds: {known}")
-    return [room for room in CONTROLLERS if not wanted or room.kind.kind.lower() in wanted]
+    return [spec for spec in CONTROLLERS if not selected or spec.kind.kind.lower() in selected]
 
 
 def _options(options: RunOptions, client: Client) -> Options:
@@ -104,7 +98,7 @@ def _options(options: RunOptions, client: Client) -> Options:
 
 
 def _certificates(options: RunOptions, client: Client, namespace: str) -> CertificateSource:
-    """Files that somebody else renews and whose authority he writes into the webhook configurations; without them our own authority."""
+    """Use externally managed files if given, whose manager also injects the CA bundle. Otherwise use our own CA."""
     if options.webhook_certificates:
         return Files(Path(options.webhook_certificates))
     host = urlsplit(options.webhook_url or "").hostname
@@ -112,11 +106,6 @@ def _certificates(options: RunOptions, client: Client, namespace: str) -> Certif
 
 
 def allowed_networks(text: str) -> tuple[Network, ...]:
-    """The networks of `--federation-metadata-allow-cidrs`.
-
-    Raises:
-        InputError: an entry cannot be used.
-    """
     try:
         return parse_networks(text)
     except UnusableNetwork as error:
@@ -124,9 +113,9 @@ def allowed_networks(text: str) -> tuple[Network, ...]:
 
 
 async def _register(client: Client, url: str) -> None:
-    """Webhook configurations that call this address; the admission server fills in the CA.
+    """Point the webhook configurations at a URL. The webhook server adds the CA bundle later.
 
-    The list of webhooks is replaced as a whole, because those of `moorage crds` name the Service and a webhook has one of the two.
+    The list is replaced whole, because a webhook cannot have both a URL and the Service reference from `moorage crds`.
     """
     if not url.startswith("https://"):
         raise InputError("--webhook-url", f"{url} is not https", "The API server calls webhooks over https only")
@@ -136,7 +125,7 @@ async def _register(client: Client, url: str) -> None:
 
 
 async def _registered(client: Client, rt: ResourceType, configuration: JsonObject) -> None:
-    """Create or change one configuration; a CA that is trusted already stays. Nothing is written when it calls us already."""
+    """Create or update one configuration if it differs, keeping its CA bundle."""
     try:
         stored = await client.get(rt, key_of(configuration))
     except NotFound:

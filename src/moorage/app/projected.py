@@ -1,4 +1,4 @@
-"""Projected files for `diff` and documents for `render`."""
+"""Render configuration files with secrets masked for `diff`, and load `--document` files for `render`."""
 
 from __future__ import annotations
 
@@ -18,20 +18,15 @@ _SECRETIVE = ("password", "connection")
 _SECRET_DIRECTIVES = ("OIDCCryptoPassphrase", "OIDCOAuthClientSecret")
 _SECRET_FILES = (".client", ".digest", "sp-key.pem")
 _KEY = secrets.token_bytes(32)
-"""Random for each run: a digest in a log of CI cannot be tried against a dictionary."""
+"""Random per run, so that a digest in a CI log cannot be attacked with a dictionary."""
 
 
 def digest(value: str) -> str:
-    """What is shown in place of a secret value."""
     return concealed_digest(value, _KEY)
 
 
 def documents(given: Iterable[str]) -> dict[str, bytes]:
-    """URL -> content of the files that stand for fetched documents.
-
-    Raises:
-        InputError: an entry is not URL=FILE, or its file cannot be read.
-    """
+    """Read `URL=FILE` options into content by URL."""
     found: dict[str, bytes] = {}
     for entry in given:
         url, equal, file = entry.partition("=")
@@ -45,7 +40,7 @@ def documents(given: Iterable[str]) -> dict[str, bytes]:
 
 
 async def rendered(client: Client, objects: Sequence[JsonObject]) -> dict[str, str]:
-    """File name -> text that these objects project, with the Secrets that live on the server; secret values as digests."""
+    """Render the objects' files, using the cluster's Secrets where the input has none, with secrets masked."""
     from moorage.app.systems import KINDS
     from moorage.keystone.offline import render
     from moorage.kube import resources
@@ -66,7 +61,7 @@ def _where(obj: JsonObject) -> Key:
 
 
 def concealed(text: str, name: str = "") -> str:
-    """A file of this name whose secret values are digests; of one that is secret as a whole only that it changed is seen."""
+    """Replace secret values, or a whole secret file, with digests."""
     if name.endswith(_SECRET_FILES):
         return f"<digest {digest(text)}>\n"
     lines = []

@@ -1,8 +1,7 @@
-"""What a stranger may read: objects and logs without secrets.
+"""Remove secrets from objects and logs for support bundles.
 
-Enters: JSON values, texts. Leaves: the same without what is secret, or looks so. Pure. Of an object each value that somebody wrote out goes,
-whatever it is: what stands in `value`, in a member with a telling name, behind an option with one. Deny by default: a helper misses a number
-sooner than an operator a key.
+Anything that looks like a secret is masked, including every inline `value`. Losing a harmless value is better than
+leaking a key.
 """
 
 from __future__ import annotations
@@ -16,10 +15,10 @@ _NAMES: Final = (
     r"passw(?:or)?d|pwd|passphrase|secret|token|credentials?|authorization|cookie|otp|verifier"
     r"|(?:private|encryption|access|secret|signing|license|api|fernet)[_.-]?key"
 )
-_TELLING: Final = re.compile(rf"(?i)(?:{_NAMES})s?\d*$")
-"""Names of members whose text is the secret itself; `secretName` or `tokenSecretRef` only say where one is."""
-_WRITTEN_OUT: Final = "value"
-"""The field beside `valueFrom`, in our kinds as in a container's environment."""
+_SECRET_FIELD: Final = re.compile(rf"(?i)(?:{_NAMES})s?\d*$")
+"""Names of fields that contain a secret. References such as `secretName` do not match."""
+_INLINE_VALUE: Final = "value"
+"""The alternative to `valueFrom`, in our kinds and in container environments."""
 _OPTION: Final = rf"--?[\w.-]*(?:{_NAMES}|key)"
 _ENDS_IN_OPTION: Final = re.compile(rf"(?i)(?:^|\s){_OPTION}$")
 _ASSIGNED: Final = re.compile(
@@ -37,12 +36,12 @@ _PARAMETER: Final = re.compile(
     r"(?i)([?&](?:code|state|session_state|id_token_hint|samlrequest|samlresponse)=)[^&\s\"']+"
 )
 _LONG: Final = re.compile(r"\S{400,}")
-"""What nobody reads: it may be a key, and the patterns above take the square of its length."""
+"""A long word may be a key, and the other patterns take quadratic time on it."""
 _SCHEME: Final = re.compile(r"(?i)\b(bearer|basic)\s+(?=[a-zA-Z._~+/=-]*\d)[\w.~+/=-]{8,}")
 
 
 def redacted(text: str) -> str:
-    """A text without named values, passwords in URLs, private keys, tokens; a line that is JSON is read as such."""
+    """Mask passwords, private keys and tokens. JSON lines are redacted by structure."""
     return "\n".join(map(_line, _PEM.sub("<private key>", text).split("\n")))
 
 
@@ -50,7 +49,7 @@ def _line(line: str) -> str:
     if line.lstrip().startswith(("{", "[")):
         try:
             return json.dumps(without_secrets(json.loads(line)), ensure_ascii=False)
-        except (ValueError, RecursionError):  # looks like JSON and is none, or none that anybody wrote
+        except (ValueError, RecursionError):
             return _plain(line)
     return _plain(line)
 
@@ -65,20 +64,20 @@ def _plain(text: str) -> str:
 
 
 def without_secrets(node: Any, name: str = "") -> Any:
-    """A JSON value, the member of this name, without secrets."""
+    """Redact a JSON value. `name` is the field that contains it."""
     if isinstance(node, dict):
         return {key: without_secrets(item, key) for key, item in node.items()}
     if isinstance(node, list):
         return _list(node, name)
-    if isinstance(node, str) and node and name == _WRITTEN_OUT:
+    if isinstance(node, str) and node and name == _INLINE_VALUE:
         return HIDDEN
-    if isinstance(node, str | int | float) and not isinstance(node, bool) and node != "" and _TELLING.search(name):
+    if isinstance(node, str | int | float) and not isinstance(node, bool) and node != "" and _SECRET_FIELD.search(name):
         return HIDDEN
     return redacted(node) if isinstance(node, str) else node
 
 
 def _list(items: list[Any], name: str) -> list[Any]:
-    """Its members; a text behind an option such as `--password` is that option's value."""
+    """Redact a list, including an item that follows an option such as `--password`."""
     found, hides = [], False
     for item in items:
         found.append(HIDDEN if hides and isinstance(item, str) else without_secrets(item, name))

@@ -55,11 +55,7 @@ def render_files(paths: Sequence[str], out: Path, document: Sequence[str]) -> Re
 
 
 def _write(out: Path, parts: tuple[str, ...], data: bytes) -> None:
-    """Whole or not at all, readable by the owner only (children hold secrets), and never outside `out`, through no link.
-
-    Raises:
-        InputError: the folder cannot be written.
-    """
+    """Write a file atomically with mode 0600, since it may contain secrets. Never follow a link out of `out`."""
     target = out.joinpath(*parts)
     try:
         target.parent.mkdir(parents=True, exist_ok=True, mode=0o700)

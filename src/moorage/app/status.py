@@ -17,8 +17,6 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class State:
-    """One resource in one line: ready or the first cause why not."""
-
     kind: str
     namespace: str
     name: str
@@ -45,7 +43,7 @@ _INFORMATIONAL = {"Ready", "DirectoryReachable", "ExtraConfigHealthy"}
 
 
 def state_of(obj: JsonObject) -> State:
-    """The state of one wire object; reason and message are those of the first cause, not of the aggregate."""
+    """Summarize an object. The reason and message are those of the first failing condition."""
     status = obj.get("status") or {}
     found = conditions.from_wire(status.get("conditions"))
     ready = conditions.find(found, "Ready")
@@ -75,10 +73,10 @@ def state_of(obj: JsonObject) -> State:
 
 
 async def states(client: Client, namespace: str) -> list[State]:
-    """The states of all resources of our kinds that may be seen; a kind whose CRD is absent counts as none.
+    """Summarize all Moorage resources, skipping kinds without a CRD or permission.
 
     Raises:
-        Forbidden: no kind may be seen.
+        Forbidden: nothing was found and at least one kind may not be listed.
     """
     from moorage.app.systems import KINDS
     from moorage.kube.errors import Forbidden, NotFound
@@ -102,11 +100,7 @@ async def states(client: Client, namespace: str) -> list[State]:
 
 
 async def nothing_declared(client: Client, namespace: str) -> str:
-    """What to say of a namespace in which nothing is declared.
-
-    Raises:
-        InputError: there is no such namespace.
-    """
+    """Return a hint for an empty namespace, or raise InputError if it does not exist."""
     from moorage.core.meta import Key
     from moorage.kube.errors import Forbidden, NotFound
     from moorage.kube.resources import NAMESPACES

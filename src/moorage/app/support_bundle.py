@@ -32,14 +32,14 @@ def write_archive(out: Path, files: Mapping[str, str]) -> None:
 
 
 async def collect(client: Client, namespace: str) -> tuple[dict[str, str], str]:
-    """Texts by name in the archive, and what to say when no resource is in it."""
+    """Return the files by name, and a warning if no resource was found."""
     facts = {"moorage": __version__, "python": platform.python_version(), "system": platform.platform()}
     found = await states(client, namespace)
     files = {
         "versions.json": _text({**facts, "server": await client.raw("GET", "/version")}),
         "status.json": _text([state.to_wire() for state in found]),
     }
-    for resource in (*(kind.resource for kind in KINDS), *_collected(resources)):
+    for resource in (*(kind.resource for kind in KINDS), *_collected()):
         try:
             listing = await client.list(resource, namespace)
         except ApiError as error:
@@ -51,7 +51,7 @@ async def collect(client: Client, namespace: str) -> tuple[dict[str, str], str]:
     return files, "" if found else await nothing_declared(client, namespace)
 
 
-def _collected(resources: Any) -> tuple[ResourceType, ...]:
+def _collected() -> tuple[ResourceType, ...]:
     return (
         resources.CORE_EVENTS,
         resources.DEPLOYMENTS,

@@ -1,7 +1,6 @@
-"""The systems of this version, all kinds of all of them. A further system is one line here.
+"""The list of systems, and their combined `KINDS`, `ADMISSIONS`, `CONTROLLERS` and `RULES`.
 
-Enters: nothing. Leaves: `KINDS`, `ADMISSIONS`, `CONTROLLERS` and `RULES` of all systems, each made when first asked for; kinds are light, rooms
-bring the HTTP stack.
+Each constant is loaded on first use, because controllers import the HTTP stack.
 """
 
 from __future__ import annotations
@@ -37,12 +36,12 @@ def __getattr__(name: str) -> Any:
 
 
 def admissions_of(kinds: Collection[str]) -> tuple[Admission, ...]:
-    """The admissions of these kinds only, so that a caller does not load the others; all of them when one name is not ours."""
+    """Load only these kinds' admission rules, or all of them if a name is unknown, so that errors can suggest a kind."""
     ours = {kind for system in SYSTEMS for kind in system.folders}
     wanted = kinds if ours.issuperset(kinds) else ours
     return tuple(chain.from_iterable(system.admissions_of(wanted) for system in SYSTEMS))
 
 
 def reasons_of(kind: str) -> Mapping[str, Collection[str]]:
-    """Conditions of one of our kinds and the reasons that each may have."""
+    """The possible reasons of each of a kind's conditions."""
     return next(system.reasons(kind) for system in SYSTEMS if kind in system.folders)

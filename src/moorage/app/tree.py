@@ -46,7 +46,7 @@ async def read_tree(client: Client, resource: Any, key: Key) -> JsonObject:
 
 
 async def _bound(client: Client, resource: Any) -> list[JsonObject]:
-    """What belongs to a PocketIDInstance, wherever it is: resources whose status names one. Other kinds have none."""
+    """For a PocketIDInstance, list the resources in all namespaces that could be bound to it."""
     if resource.kind != "PocketIDInstance":
         return []
     try:

@@ -1,4 +1,4 @@
-"""Waiting for resources by watching them: no polling, and a watch that ends is taken up again."""
+"""Watch resources for `moorage wait` and `moorage status --watch`."""
 
 from __future__ import annotations
 
@@ -12,11 +12,7 @@ if TYPE_CHECKING:
 
 
 async def changes(client: Client, namespace: str) -> AsyncIterator[None]:
-    """Yields whenever any resource of our kinds changes in this namespace (empty: in all).
-
-    Raises:
-        WireError: a watch cannot be taken up again.
-    """
+    """Yield whenever a Moorage resource changes. An empty namespace means all. Raises WireError if a watch fails."""
     from moorage.app.systems import KINDS
     from moorage.kube.errors import Forbidden, NotFound
 
@@ -27,7 +23,7 @@ async def changes(client: Client, namespace: str) -> AsyncIterator[None]:
             async for _ in objects(client, resource, namespace):
                 woken.set()
         except (Forbidden, NotFound):
-            return  # the other kinds are followed all the same
+            return  # keep watching the other kinds
         finally:
             woken.set()
 
@@ -49,7 +45,7 @@ async def changes(client: Client, namespace: str) -> AsyncIterator[None]:
 async def objects(
     client: Client, resource: ResourceType, namespace: str, fields: str = ""
 ) -> AsyncIterator[tuple[JsonObject | None, bool]]:
-    """Every present object, then each one that changes, and whether it still exists; (None, False) when a list has none."""
+    """Yield (object, exists) for each current object and each change, or (None, False) for an empty list."""
     from moorage.kube.errors import Expired
 
     while True:
@@ -70,6 +66,6 @@ async def objects(
 
 
 async def until(client: Client, resource: ResourceType, key: Key) -> AsyncIterator[JsonObject | None]:
-    """The states of one object, None while it does not exist, or no longer. List and watch know of one state: nothing is missed between."""
+    """Yield each state of one object, or None while it does not exist."""
     async for obj, exists in objects(client, resource, key.namespace, f"metadata.name={key.name}"):
         yield obj if exists else None

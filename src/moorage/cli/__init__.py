@@ -1,7 +1,7 @@
-"""The command `moorage`: one file a command, each calls one function of the house. Contract: spec/cli.md.
+"""The `moorage` command line, with one module per command.
 
-Exit codes: 0 done, 1 the answer is no, 2 usage or unreadable input, 3 the surroundings failed.
-Nothing heavy is imported here: `moorage --help` stays under 150 ms.
+Exit codes: 0 success, 1 a failed check, 2 invalid usage or input, 3 a failure of the environment. Import nothing heavy
+here, so that `moorage --help` stays fast.
 """
 
 from __future__ import annotations
@@ -35,21 +35,18 @@ COMMANDS = {
 
 
 class Moorage(click.Group):
-    """The command tree: a command is read when it is called, since reading one is quicker than reading fourteen."""
+    """A group that imports a command only when it is called."""
 
     def list_commands(self, _ctx: click.Context) -> list[str]:
-        """All commands, in the order of the list."""
         return [*COMMANDS]
 
     def get_command(self, _ctx: click.Context, cmd_name: str) -> click.Command | None:
-        """One command or group of commands."""
         if cmd_name not in COMMANDS:
             return None
         command: click.Command = import_module(f"{__name__}.{COMMANDS[cmd_name][0]}").command
         return command
 
     def format_commands(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """The list, without reading what the commands do."""
         width = formatter.width - 6 - max(map(len, COMMANDS))
         with formatter.section("Commands"):
             formatter.write_dl(
@@ -61,7 +58,6 @@ class Moorage(click.Group):
 
 
 def build() -> Moorage:
-    """The whole command line."""
     debug = click.Option(["--debug"], is_flag=True, help="Show a traceback when something fails.")
     return Moorage(
         "moorage",
@@ -74,7 +70,7 @@ def build() -> Moorage:
 
 
 def _options(debug: bool) -> None:
-    """Attach identity backends to OpenStack Keystone and keep them attached.
+    """Manage Keystone identity backends, Pocket-ID clients and OpenStack service delegation.
 
     Start one-machine mode:  moorage up
 
@@ -87,9 +83,9 @@ _state = {"debug": False}
 
 
 def main() -> None:
-    """Entry point: runs the command and turns foreseen errors into one line and an exit code."""
-    gc.set_threshold(20_000)  # start-up makes many objects that stay; looking through them less often saves a tenth
-    if sys.stderr is None:  # closed by the caller, who reads the exit code alone
+    """Run a command, and turn errors into one line and an exit code."""
+    gc.set_threshold(20_000)  # start-up creates many long-lived objects; fewer collections save about 10%
+    if sys.stderr is None:  # closed by the caller
         sys.stderr = open(os.devnull, "w")  # noqa: SIM115
     root = build()
     try:
@@ -107,7 +103,7 @@ def main() -> None:
             raise
         sys.exit(_explain(error))
     finally:
-        gc.freeze()  # the process ends and its memory with it: no last look for cycles, which takes as long as reading click
+        gc.freeze()  # skip the slow garbage collection at exit
 
 
 def _explain(error: Exception) -> int:
@@ -129,7 +125,7 @@ def _explain(error: Exception) -> int:
 
 
 def _misused(error: click.ClickException) -> int:
-    """A call that does not fit: one line like any other error; a call without anything shows the help."""
+    """Print a usage error on one line, or the help if there were no arguments."""
     message = error.format_message()
     if isinstance(error, click.exceptions.NoArgsIsHelpError):
         sys.stderr.write(f"{message}\n")

@@ -1,4 +1,4 @@
-"""`python -m moorage.cli`: the same command where the script is not on the path."""
+"""Entry point of `python -m moorage.cli`."""
 
 from __future__ import annotations
 

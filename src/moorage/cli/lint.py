@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from typing import TYPE_CHECKING
 
 import click
 
@@ -14,9 +13,6 @@ from moorage.cli.options import (
 )
 from moorage.core.errors import InputError
 from moorage.core.printable import printable
-
-if TYPE_CHECKING:
-    pass
 
 
 @click.command("lint")

@@ -64,7 +64,6 @@ def try_login(file: str, claims: str | None, claim: tuple[str, ...], name: str |
 
 
 def _wire(trial: Trial) -> JsonObject:
-    """The JSON form of spec/cli.md, with what arrived beside it."""
     mapped = trial.mapped
     failure = mapped.failure
     return {

@@ -14,7 +14,6 @@ from moorage.core.printable import printable
 
 
 def print_table(header: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> None:
-    """Columns padded to their widest cell, two blanks apart."""
     widths = [max(len(row[i]) for row in [header, *rows]) for i in range(len(header))]
     for row in [header, *rows]:
         line = "  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True))
@@ -22,12 +21,11 @@ def print_table(header: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> Non
 
 
 def print_json(value: Any) -> None:
-    """One JSON document on standard output."""
     click.echo(json.dumps(value, ensure_ascii=False, indent=2))
 
 
 def age(since: str) -> str:
-    """How long ago an RFC 3339 time was, as kubectl prints ages; empty for none."""
+    """Format the time since an RFC 3339 timestamp as kubectl does."""
     if not since:
         return ""
     return format_age((datetime.now(UTC) - datetime.fromisoformat(since.replace("Z", "+00:00"))).total_seconds())

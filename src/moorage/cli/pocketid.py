@@ -127,7 +127,6 @@ def orphans(
 
 
 def _print_export(found: Export, output: Output) -> None:
-    """Manifests on standard output; what to know of them above them, and on standard error, too."""
     from moorage.pocketid.export.formatting import manifests_text, notes
 
     if output is Output.json:
@@ -139,7 +138,7 @@ def _print_export(found: Export, output: Output) -> None:
 
 
 def _wire(found: Export) -> JsonObject:
-    """A `List` that kubectl takes, with what was left out and what is needed beside its items."""
+    """A `List` that kubectl accepts, with the export's notes as extra fields."""
     return {
         "apiVersion": "v1",
         "kind": "List",

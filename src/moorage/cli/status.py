@@ -63,7 +63,7 @@ def command(
 
 
 async def _full_disk(client: Client) -> str:
-    """What the API server of one machine says of its disk; "" when there is room, or where nobody knows."""
+    """Return the embedded API server's full-disk message, or ""."""
     from moorage.core.errors import WireError
     from moorage.kube.errors import ApiError
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 import click
 
@@ -18,9 +17,6 @@ from moorage.cli.options import (
 )
 from moorage.cli.output import print_json
 from moorage.core.errors import InputError
-
-if TYPE_CHECKING:
-    pass
 
 
 @click.command("support-bundle")

@@ -65,8 +65,8 @@ def command(
                 await _follow(client, wanted.resource, Key(where, name), condition, progress)
         except TimeoutError as error:
             fix = "`moorage status` and `moorage tree` show more"
-            said = progress.said.removeprefix(f"{where}/{name}: ").rstrip("?")
-            raise RefusedError(f"gave up after {timeout}: {wanted.kind} {where}/{name}", said, fix) from error
+            message = progress.message.removeprefix(f"{where}/{name}: ").rstrip("?")
+            raise RefusedError(f"gave up after {timeout}: {wanted.kind} {where}/{name}", message, fix) from error
 
     with_client(Target(kubeconfig, context, namespace), follow)
     if output is Output.json and progress.last is not None:
@@ -75,16 +75,16 @@ def command(
 
 @dataclass
 class Progress:
-    """What was said and seen last while waiting; `quiet` only remembers."""
+    """The latest progress line and object. With `quiet`, nothing is printed."""
 
-    said: str
+    message: str
     quiet: bool = False
     last: JsonObject | None = None
 
-    def tell(self, line: str) -> None:
-        """Print a line that is new."""
-        if line != self.said:
-            self.said = line
+    def report(self, line: str) -> None:
+        """Print a line unless it repeats the previous one."""
+        if line != self.message:
+            self.message = line
             if not self.quiet:
                 click.echo(printable(line))
 
@@ -94,7 +94,7 @@ async def _follow(client: Client, resource: ResourceType, key: Key, condition: s
 
     async for obj in until(client, resource, key):
         progress.last = obj
-        progress.tell(f"{key}: does not exist" if obj is None else _line(obj, condition))
+        progress.report(f"{key}: does not exist" if obj is None else _line(obj, condition))
         if obj is not None and _holds(obj, condition):
             return
 

@@ -1,1 +1,1 @@
-"""The vocabulary of the house: frozen data and pure functions, no I/O, no clock, nothing of ours imported."""
+"""Shared value types and pure functions. This package does no I/O and imports no other part of Moorage."""

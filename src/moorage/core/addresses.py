@@ -1,8 +1,6 @@
-"""Which addresses and ports a server that a stranger named may be reached at.
+"""Decide which addresses and ports a user-supplied URL may connect to (SSRF protection).
 
-Enters: an address as it is about to be connected to, and the networks that a person allowed at the command line. Leaves: why not, or
-nothing. Pure; it resolves no name. Source: seed 000, OIDCBackendSpec; spec/keystone.md 4.8 and section 7 S6; the special-purpose
-registries of IANA (RFC 6890); docs/adr/0016-fetching-metadata.md. Admission asks the same table what a declared host is.
+The ranges follow IANA's special-purpose registries (RFC 6890). See docs/adr/0016-fetching-metadata.md.
 """
 
 from __future__ import annotations
@@ -16,11 +14,11 @@ Network: TypeAlias = IPv4Network | IPv6Network
 
 _NAT64: Final = IPv6Network("64:ff9b::/96")
 _LOOPBACK: Final[tuple[Network, ...]] = (IPv4Network("127.0.0.0/8"), IPv6Network("::1/128"))
-"""Open to an entry of the list that lies inside it, never to a wider one that happens to contain it."""
+"""Allowed only by an allowlist entry inside these ranges, never by a wider one that contains them."""
 _PRIVATE: Final[tuple[Network, ...]] = tuple(
     map(ip_network, ("10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7", str(_NAT64)))
 )
-"""Open to an entry of the list that contains the address."""
+"""Allowed by any allowlist entry that contains the address."""
 _GLOBAL_6: Final = IPv6Network("2000::/3")
 _NEVER: Final[tuple[tuple[Network, str], ...]] = tuple(
     (ip_network(network), what)
@@ -59,19 +57,15 @@ _NOT_WEB: Final = frozenset(
         26379, 27017, 27018, 27019, 61616,
     }
 )  # fmt: skip
-"""Databases, caches, queues, file servers, hypervisors and the inner doors of a cluster, at the ports where they are known to listen."""
+"""Well-known ports of databases, caches, queues, file servers, hypervisors and cluster components."""
 
 
 class UnusableNetwork(ValueError):
-    """An entry of the list of allowed networks cannot be used; the text says why and what to write."""
+    """An invalid allowlist entry. The message includes the fix."""
 
 
 def parse_networks(text: str) -> tuple[Network, ...]:
-    """The networks of a comma list; a blank text is none.
-
-    Raises:
-        UnusableNetwork: an entry is empty, no network, everything, or a network that is never opened.
-    """
+    """Parse a comma-separated allowlist, or raise UnusableNetwork."""
     return tuple(map(_network, text.split(","))) if text.strip() else ()
 
 
@@ -113,17 +107,13 @@ def _within(inner: Network, outer: Iterable[Network]) -> bool:
 
 
 def port_refusal(port: int) -> str:
-    """Why a port is refused; "" when it is not. Below 1024 only 80 and 443 are open, above it what is no known other service."""
+    """Return why a port is refused, or "". Below 1024, only 80 and 443 are allowed."""
     refused = port not in _WEB and (port < 1024 or port in _NOT_WEB)
     return f"port {port} is not one of a web server" if refused else ""
 
 
 def refusal(address: str, port: int, allowed: Iterable[Network]) -> str:
-    """Why a connection to this address and port is refused; "" when it is not.
-
-    Args:
-        address: as a socket takes it; an IPv6 zone is ignored.
-    """
+    """Return why a connection is refused, or "". An IPv6 zone is ignored."""
     if why := port_refusal(port):
         return why
     try:
@@ -151,16 +141,13 @@ def _refusal(address: Address, allowed: tuple[Network, ...]) -> str:
     return ""
 
 
-# --- hosts as people write them
-
 Internal: TypeAlias = Literal["loopback", "private", "special"]
 
 
 def internal(host: str) -> tuple[Internal, str] | None:
-    """What is internal about a host that is an address in any spelling that a resolver takes, and in words; None for other hosts.
+    """Classify and describe a non-public host without resolving it, or return None.
 
-    Args:
-        host: as `urlsplit` gives it, without brackets; a name is only known when it can mean nothing but this machine.
+    `host` has no brackets. Every numeric spelling that a resolver accepts is recognized, and so is `localhost`.
     """
     if host == "localhost" or host.endswith(".localhost"):
         return "loopback", "a loopback address"
@@ -185,7 +172,7 @@ def _address(host: str) -> Address | None:
 
 
 def _numeric(host: str) -> IPv4Address | None:
-    """One to four numbers, decimal, octal or hexadecimal, the last of which fills what is left: 127.1, 0x7f000001, 2130706433."""
+    """Parse the forms that `inet_aton` accepts, such as 127.1, 0x7f000001 and 2130706433."""
     parts = host.split(".")
     try:
         *first, last = (_number(part) for part in parts)

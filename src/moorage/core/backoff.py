@@ -1,7 +1,4 @@
-"""How long to wait before the next attempt. Pure: chance and the clock are given as values.
-
-Source: RFC 9110 10.2.3 (Retry-After); client-go workqueue, item exponential failure rate limiter.
-"""
+"""Retry delays: exponential backoff as in client-go, and the Retry-After header (RFC 9110, 10.2.3)."""
 
 from __future__ import annotations
 
@@ -15,24 +12,20 @@ _DAY: Final = 86400.0
 
 @dataclass(frozen=True, slots=True)
 class Backoff:
-    """Exponential delays: `base * 2**failures`, at most `cap`, of which up to `jitter` is left to chance. Seconds."""
+    """A delay of `base * 2**failures` seconds, capped at `cap` and randomly shortened by up to the `jitter` fraction."""
 
     base: float = 0.05
     cap: float = 300.0
     jitter: float = 0.2
 
     def delay(self, failures: int, chance: float) -> float:
-        """Seconds before the attempt that follows `failures` failures (0 is the first).
-
-        Args:
-            chance: a number from 0 to 1, drawn by the caller.
-        """
+        """`failures` counts from 0, and `chance` is a random number from 0 to 1."""
         full = min(self.cap, self.base * 2.0 ** min(failures, 60))
         return full * (1.0 - self.jitter * chance)
 
 
 def parse_retry_after(text: str | None, now: datetime) -> float | None:
-    """Seconds of a Retry-After header, a day at most and never negative; None when absent or unreadable."""
+    """Return the delay in seconds, limited to one day, or None if the header is missing or invalid."""
     if not text:
         return None
     if (number := text.strip()).isdecimal():

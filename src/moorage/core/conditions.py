@@ -1,7 +1,4 @@
-"""Conditions: what a person reads first. Merging keeps `lastTransitionTime` while the status stays.
-
-Source: Kubernetes API conventions, "Typical status properties"; metav1.Condition.
-"""
+"""Status conditions (metav1.Condition)."""
 
 from __future__ import annotations
 
@@ -14,10 +11,7 @@ Status = Literal["True", "False", "Unknown"]
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """One condition as a room wants it, or as it was stored.
-
-    `observed_generation` 0 and `last_transition_time` "" mean: to be filled in by `merge`.
-    """
+    """A condition. `merge` fills in an unset `observed_generation` and `last_transition_time`."""
 
     type: str
     status: Status
@@ -44,17 +38,14 @@ class Condition:
 
 
 def true(type_: str, reason: str, message: str = "") -> Condition:
-    """A condition that holds."""
     return Condition(type_, "True", reason, message)
 
 
 def false(type_: str, reason: str, message: str = "") -> Condition:
-    """A condition that does not hold."""
     return Condition(type_, "False", reason, message)
 
 
 def from_wire(stored: Iterable[Mapping[str, Any]] | None) -> tuple[Condition, ...]:
-    """The conditions of a stored status, in their order."""
     return tuple(
         Condition(
             type=item["type"],
@@ -69,15 +60,13 @@ def from_wire(stored: Iterable[Mapping[str, Any]] | None) -> tuple[Condition, ..
 
 
 def find(conditions: Iterable[Condition], type_: str) -> Condition | None:
-    """The condition of that type, or None."""
-    for item in conditions:  # a pass asks some twenty times: a generator would cost more than the search
+    for item in conditions:  # a hot path, where a generator would cost more than the search
         if item.type == type_:
             return item
     return None
 
 
 def is_ready(obj: Mapping[str, Any]) -> bool:
-    """Whether the status of a wire object says Ready."""
     ready = find(from_wire((obj.get("status") or {}).get("conditions")), "Ready")
     return ready is not None and ready.is_true
 
@@ -85,11 +74,9 @@ def is_ready(obj: Mapping[str, Any]) -> bool:
 def merge(
     stored: Sequence[Condition], wanted: Sequence[Condition], *, generation: int, now: str
 ) -> tuple[Condition, ...]:
-    """The conditions to store: stored order first, new ones appended; types that nobody wants are dropped.
+    """Return the conditions to store, in their stored order with new ones last. Types not in `wanted` are dropped.
 
-    Args:
-        generation: `metadata.generation` that the pass looked at.
-        now: RFC 3339 UTC time with whole seconds, used where a status flips.
+    `lastTransitionTime` becomes `now` only where the status changes.
     """
     by_type = {item.type: item for item in wanted}
     ordered = [item.type for item in stored if item.type in by_type]
@@ -106,10 +93,7 @@ def merge(
 
 
 def aggregate(conditions: Sequence[Condition], required: Sequence[str]) -> Condition:
-    """`Ready` from the required types: AllReady when each is present and True, else NotAllReady naming the first cause.
-
-    Source: seed 000, Conditions; spec/keystone.md 1.2.
-    """
+    """Derive Ready from the required conditions, naming the first one that is not True."""
     for type_ in required:
         item = find(conditions, type_)
         if item is None:

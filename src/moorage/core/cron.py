@@ -1,13 +1,10 @@
-"""When a cron expression fires: the one reader of the house, for key rotations, CronJobs and rotation windows.
+"""Cron schedules as Kubernetes CronJobs read them.
 
-Enters: the text, a time zone, the time from which is counted. Leaves: moments in UTC, strictly increasing. It reads no clock.
+An expression has five fields, or is a descriptor such as `@daily` or `@every 1h`, optionally after `CRON_TZ=<zone>` or
+`TZ=<zone>`. If both day and weekday are restricted, either may match. 7 for Sunday, `L` and `#` are not supported.
 
-Five fields as cron has them (minute 0-59, hour 0-23, day 1-31, month 1-12 or JAN-DEC, weekday 0-6 or SUN-SAT; `*`, `?`, lists, ranges, steps;
-day and weekday both restricted: either is enough), the descriptors `@yearly @annually @monthly @weekly @daily @midnight @hourly`, `@every`
-with a duration, and any of them after `CRON_TZ=<zone>` or `TZ=<zone>`. So Kubernetes reads them too: 7 is no Sunday, `L` and `#` mean nothing.
-Wall time is that of the zone. A fixed time that a clock change skips comes at the first moment after the gap; one that a clock change
-repeats comes once. Where clocks change by half an hour (Lord Howe alone), a pattern over hours may lose one firing to the change.
-Source: crontab(5); Kubernetes documentation, "CronJob"; spec/pocketid.md 1.7.
+A time that a clock change skips fires right after the gap, and a repeated time fires once. Where clocks change by half
+an hour (only Lord Howe), an hourly pattern may lose one firing.
 """
 
 from __future__ import annotations
@@ -35,36 +32,35 @@ _PREFIXES: Final = ("CRON_TZ=", "TZ=")
 _PIECE: Final = re.compile(r"[,/-]")
 _WORD: Final = re.compile(r"\*|\d{1,4}|[A-Za-z]{3}")
 _OPEN_STEP: Final = re.compile(r"(?<![-\w])(\w+)/")
-"""`5/2` in the field of weekdays: from 5 to the end, which is 6 here and 7 for cronsim."""
+"""An open-ended weekday step such as `5/2`, which ends at 6 in Kubernetes but at 7 in cronsim."""
 
 
 @dataclass(frozen=True, slots=True)
 class Schedule:
-    """A cron expression that was understood. `every` is set for `@every` alone, `fields` for all others."""
+    """A parsed expression: `every` for `@every`, and `fields` otherwise."""
 
     fields: str
     zone: tzinfo
     every: timedelta | None = None
 
     def after(self, moment: datetime, origin: datetime = EPOCH) -> Iterator[datetime]:
-        """All moments strictly after this one; `@every` counts from `origin`."""
+        """Yield the firing times after `moment`, in UTC. `@every` counts from `origin`."""
         if self.every is not None:
             yield from _multiples(moment, origin, self.every)
             return
         last = moment.astimezone(UTC)
         for found in CronSim(self.fields, moment.astimezone(self.zone)):
             at = found.astimezone(UTC)
-            # two times in one gap come together, and one in a repeated hour would come before the present
+            # Around a clock change, cronsim can return a duplicate or a time in the past.
             if at > last:
                 last = at
                 yield at
 
     def next(self, moment: datetime, origin: datetime = EPOCH) -> datetime:
-        """The first moment strictly after this one."""
         return next(self.after(moment, origin))
 
     def latest(self, moment: datetime, origin: datetime = EPOCH) -> datetime | None:
-        """The last moment that is not after this one; None when there is none in fifty years, or since `origin` for `@every`."""
+        """Return the last firing at or before `moment`, or None if there is none in fifty years or since `origin`."""
         if self.every is not None:
             count = (moment - origin) // self.every
             return origin + count * self.every if count >= 1 else None
@@ -75,11 +71,7 @@ class Schedule:
 
 @lru_cache(maxsize=1024)
 def read(text: str, zone: tzinfo = UTC) -> Schedule:
-    """The schedule that a text means; `zone` is that of its wall times unless a prefix names one.
-
-    Raises:
-        InputError: the text is no cron expression, its time zone is unknown, or it never fires. It names the text.
-    """
+    """Parse an expression, or raise InputError if it is invalid or never fires. A prefix overrides `zone`."""
     rest = text.strip()
     for prefix in _PREFIXES:
         if rest.startswith(prefix):
@@ -97,11 +89,6 @@ def read(text: str, zone: tzinfo = UTC) -> Schedule:
 
 
 def time_zone(name: str) -> ZoneInfo:
-    """The zone of this name.
-
-    Raises:
-        InputError: this machine knows no such zone.
-    """
     try:
         return ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError, OSError) as error:
@@ -124,7 +111,7 @@ def _schedule(text: str, zone: tzinfo) -> Schedule:
 
 
 def _fields(text: str) -> str:
-    """The five fields in the words of cronsim, which takes more than cron does."""
+    """Validate the fields and translate them for cronsim, which accepts more than Kubernetes does."""
     fields = text.replace("?", "*").split()
     if len(fields) != 5:
         raise ValueError("it needs five fields: minute hour day month weekday")
@@ -148,7 +135,7 @@ def _multiples(moment: datetime, origin: datetime, every: timedelta) -> Iterator
 
 @lru_cache(maxsize=4096)
 def moment(text: str | None) -> datetime | None:
-    """A time as annotations and status hold it, in UTC, 1970 at the earliest; None for one that is absent or cannot be read."""
+    """Parse a stored timestamp into UTC, no earlier than 1970. Return None if it is missing or invalid."""
     try:
         found = datetime.fromisoformat((text or "").replace("Z", "+00:00"))
         return None if found.tzinfo is None else max(found.astimezone(UTC), EPOCH)

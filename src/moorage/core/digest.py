@@ -1,7 +1,4 @@
-"""Content hashes by which projected objects are named.
-
-Source: spec/keystone.md 1.4: sha256 over `len(key):key=len(value):value\\n` of the sorted keys, first eight hex digits.
-"""
+"""Content hashes. They appear in object names and annotations, so changing them restarts pods."""
 
 from __future__ import annotations
 
@@ -13,7 +10,7 @@ from typing import Any
 
 
 def content_hash(data: Mapping[str, bytes]) -> str:
-    """Eight hex digits over names and contents; map order does not matter."""
+    """Hash file names and contents to eight hex digits, regardless of their order."""
     total = hashlib.sha256()
     for name in sorted(data):
         value = data[name]
@@ -23,11 +20,11 @@ def content_hash(data: Mapping[str, bytes]) -> str:
 
 
 def concealed_digest(value: str, key: bytes) -> str:
-    """Sixteen hex digits that tell a change of a secret, and nothing to who guesses: `key` is random for each run."""
+    """Hash a secret so that a change is visible. A random `key` per run prevents guessing the value."""
     return hmac.digest(key, value.encode(), "sha256").hex()[:16]
 
 
 def json_digest(value: Any) -> str:
-    """Sixteen hex digits over a JSON value; equal values give equal digests whatever their key order."""
+    """Hash a JSON value to sixteen hex digits, regardless of key order."""
     text = json.dumps(value, sort_keys=True, separators=(",", ":"), ensure_ascii=False)
     return hashlib.sha256(text.encode()).hexdigest()[:16]

@@ -9,11 +9,7 @@ _PART = re.compile(r"(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|μs|ms|s|m|h)")
 
 
 def parse_duration(text: str) -> float:
-    """Seconds of a Go duration.
-
-    Raises:
-        ValueError: the text is not a Go duration.
-    """
+    """Parse a Go duration into seconds, or raise ValueError."""
     sign, rest = (-1.0, text[1:]) if text.startswith("-") else (1.0, text.removeprefix("+"))
     if rest == "0":
         return 0.0
@@ -34,11 +30,11 @@ _AGES = (
     (2 * _DAY, 3600, "h", 0, ""), (8 * _DAY, _DAY, "d", 3600, "h"), (730 * _DAY, _DAY, "d", 0, ""),
     (8 * 365 * _DAY, 365 * _DAY, "y", _DAY, "d"), (float("inf"), 365 * _DAY, "y", 0, ""),
 )  # fmt: skip
-"""Spans that are shorter than the first number, in this unit, and the rest in that one; 0: the rest is not told."""
+"""Upper bound, then the size and suffix of the main unit and of the remainder (0 omits it)."""
 
 
 def format_age(seconds: float) -> str:
-    """A span as kubectl prints ages: 59s, 4m10s, 3h, 2d."""
+    """Format a duration as kubectl prints ages: 59s, 4m10s, 3h, 2d."""
     whole = max(0, int(seconds))
     _, size, unit, part, small = next(row for row in _AGES if whole < row[0])
     rest = whole % size // part if part else 0

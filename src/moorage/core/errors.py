@@ -1,23 +1,23 @@
-"""The tree of errors. Each has a short code and a sentence; neither ever holds a secret.
+"""Expected errors and their exit codes. Messages never contain secrets.
 
 MoorageError
-├── InputError          what a person gave cannot be used (exit 2)
-├── RefusedError        the answer is "no" (exit 1)
-└── EnvironmentError_   the surroundings failed
-    ├── WireError       a server could not be reached or answered nonsense
-    └── StorageError    the disk refused
+├── InputError          exit 2
+├── RefusedError        exit 1
+└── EnvironmentError_   exit 3
+    ├── WireError
+    └── StorageError
 """
 
 from __future__ import annotations
 
 
 class MoorageError(Exception):
-    """Base of all foreseen errors.
+    """An error that is shown to users without a traceback.
 
     Args:
         what: the subject, such as a file or an address.
-        why: one sentence without the final full stop.
-        fix: what to do, one sentence without the final full stop.
+        why: the problem, without a final period.
+        fix: the remedy, without a final period.
     """
 
     code = "moorage_error"
@@ -38,19 +38,19 @@ class InputError(MoorageError):
 
 
 class RefusedError(MoorageError):
-    """The answer to the question is no."""
+    """A check failed or a request was denied."""
 
     code = "refused"
 
 
 class EnvironmentError_(MoorageError):
-    """The surroundings failed: no server, no permission, no disk."""
+    """A failure outside Moorage, such as a missing server or permission."""
 
     code = "environment"
 
 
 class WireError(EnvironmentError_):
-    """A server could not be reached, or its answer made no sense."""
+    """A server is unreachable or returned an invalid response."""
 
     code = "wire"
 

@@ -1,8 +1,7 @@
-"""JSON as it goes over the wire to other servers, quickly.
+"""Encode and decode JSON with orjson, falling back to the standard library where orjson fails or loses data.
 
-Enters: plain values, or bytes. Leaves: bytes, or plain values; what the quick library cannot say exactly, `json` says as before: lone
-surrogates, NaN, integers of more than 64 bits that we send, keys that are no text. An integer of more than 64 bits that comes reads as
-a float, as API servers themselves read it. Source: RFC 8259; ADR 0002.
+The fallback covers lone surrogates, NaN, non-string keys and encoding integers beyond 64 bits. Such integers decode as
+floats, as they do in the Kubernetes API server.
 """
 
 from __future__ import annotations
@@ -15,16 +14,11 @@ from typing import Any, Final
 import orjson
 
 _NULL: Final = re.compile(rb"null(?<=[:,\[]null)")
-"""A `null` that is a value, or looks like one inside a text."""
+"""A null value, or text that looks like one."""
 _STRICT: Final = orjson.OPT_PASSTHROUGH_DATACLASS | orjson.OPT_PASSTHROUGH_DATETIME
 
 
 def loads(data: bytes | str) -> Any:
-    """The value.
-
-    Raises:
-        ValueError: it is not JSON.
-    """
     try:
         return orjson.loads(data)
     except orjson.JSONDecodeError:
@@ -32,21 +26,15 @@ def loads(data: bytes | str) -> Any:
 
 
 def dumps(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
-    """The value without blanks.
-
-    Args:
-        default: makes JSON of what is none; None: that is an error.
-
-    Raises:
-        TypeError: it holds what is no JSON.
-    """
     try:
         data = orjson.dumps(value, default, _STRICT)
     except orjson.JSONEncodeError:
-        return _slowly(value, default)
+        return _standard_dumps(value, default)
     may_be_none = b"null" in data and (data == b"null" or _NULL.search(data) is not None)
-    return _slowly(value, default) if may_be_none else data  # a NaN reads `null` there, which deletes in a merge patch
+    return (
+        _standard_dumps(value, default) if may_be_none else data
+    )  # orjson writes NaN as null, which a merge patch deletes
 
 
-def _slowly(value: Any, default: Callable[[Any], Any] | None) -> bytes:
+def _standard_dumps(value: Any, default: Callable[[Any], Any] | None) -> bytes:
     return json.dumps(value, separators=(",", ":"), default=default).encode()

@@ -1,7 +1,4 @@
-"""A copy of a JSON value that shares nothing with it that can be changed; `copy.deepcopy` takes five times as long for the same.
-
-Enters: what a JSON decoder gives. Leaves: the same, made anew. It must not be given values of other types: they would be shared.
-"""
+"""Deep-copy JSON values, five times faster than `copy.deepcopy`. Only dicts and lists are copied."""
 
 from __future__ import annotations
 
@@ -12,7 +9,6 @@ _LEAVES: Final = frozenset((str, int, bool, float, type(None)))
 
 
 def copied(value: Value) -> Value:
-    """Objects and arrays anew, leaves as they are."""
     return cast(Value, _copied(value))
 
 

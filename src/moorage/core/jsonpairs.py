@@ -1,7 +1,7 @@
-"""Characters beyond the BMP as JSON writers escape them: two halves (`\\ud83d\\ude00`), which are no escapes of YAML.
+"""Rewrite JSON's surrogate pair escapes, which YAML rejects, as YAML's eight-digit escapes.
 
-Enters: text that will be read as YAML. Leaves: the same text with each pair as the one escape that YAML knows (`\\U0001f600`), and where things
-stood before. Only JSON is changed, as far as it is JSON: in YAML the halves may be plain text. Half a pair stays, and YAML refuses it at its place.
+Only the JSON parts of a text change, because the same characters may be literal in YAML. A lone surrogate is left for
+the YAML parser to report.
 """
 
 from __future__ import annotations
@@ -17,19 +17,14 @@ _SHORTER: Final = len(r"\ud83d\ude00") - len(r"\U0001f600")
 
 
 class Mended(NamedTuple):
-    """Text in which YAML can read what JSON wrote.
-
-    Args:
-        before: the text that came in, as long as it was changed.
-        pairs: where the pairs stood in it.
-    """
+    """The rewritten text. If it changed, `before` is the original and `pairs` are the offsets of the pairs in it."""
 
     text: str
     before: str = ""
     pairs: tuple[int, ...] = ()
 
     def column(self, line: int, column: int) -> int:
-        """The column of the text that came in; both count from 1."""
+        """Map a column back to the original text. Lines and columns count from 1."""
         begins = [0, *(found.end() for found in _LINE.finditer(self.before))]
         if not self.pairs or not 0 < line <= len(begins):
             return column
@@ -41,7 +36,6 @@ class Mended(NamedTuple):
 
 
 def mended(text: str) -> Mended:
-    """The text with one escape for each pair."""
     if "\\ud" not in text and "\\uD" not in text:
         return Mended(text)
     parts: list[str] = []
@@ -62,7 +56,7 @@ def _escape(high: str, low: str) -> str:
 
 
 def _json_parts(text: str) -> list[tuple[int, int]]:
-    """Where documents are JSON: from their start to their end, or to what is no JSON."""
+    """Find the span of each JSON document, up to its first syntax error."""
     decoder, parts, done = json.JSONDecoder(), [], 0
     for start in _START.finditer(text):
         if (begin := start.end()) < done:
@@ -71,7 +65,7 @@ def _json_parts(text: str) -> list[tuple[int, int]]:
             _, done = decoder.raw_decode(text, begin)
         except json.JSONDecodeError as error:
             done = error.pos
-        except (RecursionError, ValueError):  # nested without end, a number of thousands of digits: YAML says so
+        except (RecursionError, ValueError):  # too deep, or a huge number; the YAML parser reports it
             continue
         parts.append((begin, done))
     return parts

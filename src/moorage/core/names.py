@@ -1,8 +1,4 @@
-"""Rules for names, labels and annotations, worded as kube-apiserver words them.
-
-Each function returns the list of complaints about one value; empty means valid.
-Source: apimachinery `validation` (RFC 1123, RFC 1035 forms).
-"""
+"""Validate names, labels and annotations with kube-apiserver's wording. Each function returns a list of errors."""
 
 from __future__ import annotations
 
@@ -48,23 +44,23 @@ def _check(value: str, form: re.Pattern[str], text: str, longest: int) -> list[s
 
 
 def dns1123_label(value: str) -> list[str]:
-    """Complaints about an RFC 1123 label (namespaces); of a valid subdomain it can only be the dots."""
+    """Validate a namespace name."""
     dotted = "." in value and _SUBDOMAIN.fullmatch(value)
     return _check(value, _LABEL, "must not contain dots" if dotted else _LABEL_TEXT, 63)
 
 
 def dns1123_subdomain(value: str) -> list[str]:
-    """Complaints about an RFC 1123 subdomain (most object names)."""
+    """Validate the name of most objects."""
     return _check(value, _SUBDOMAIN, _SUBDOMAIN_TEXT, 253)
 
 
 def dns1035_label(value: str) -> list[str]:
-    """Complaints about an RFC 1035 label (Services)."""
+    """Validate a Service name."""
     return _check(value, _RFC1035, _RFC1035_TEXT, 63)
 
 
 def qualified_name(value: str) -> list[str]:
-    """Complaints about a label or annotation key, finalizer or condition type: `[prefix/]name`."""
+    """Validate `[prefix/]name`: a label or annotation key, a finalizer or a condition type."""
     prefix, slash, name = value.rpartition("/")
     found: list[str] = []
     if slash:
@@ -84,13 +80,12 @@ def qualified_name(value: str) -> list[str]:
 
 
 def label_value(value: str) -> list[str]:
-    """Complaints about a label value."""
     found = [] if len(value) <= 63 else ["must be no more than 63 bytes"]
     return found if not value or _QUALIFIED.fullmatch(value) else [*found, _VALUE_TEXT]
 
 
 def config_key(value: str) -> list[str]:
-    """Complaints about a data key of a ConfigMap or Secret."""
+    """Validate a data key of a ConfigMap or Secret."""
     found = _check(value, _CONFIG_KEY, _CONFIG_KEY_TEXT, 253)
     if value == ".":
         found.append("must not be '.'")

@@ -1,10 +1,4 @@
-"""What a pass came to. Exceptions are for bugs and broken wires; everything foreseen is one of these four.
-
-Done        nothing left to do; wake on a change or the resync
-Waiting     somebody else must act first; look again after `after` seconds, or only when a watch wakes us
-Stalled     a person must act; look again only on a change or the resync
-Failed      an attempt failed; try again with back-off
-"""
+"""The outcomes of a reconcile. Exceptions are reserved for bugs and transport errors."""
 
 from __future__ import annotations
 
@@ -13,16 +7,16 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Done:
-    """The world is as declared. `after`: seconds until the next look, None for the resync alone."""
+    """The desired state is reached. Reconcile again on a change, at the resync, or in `after` seconds."""
 
     after: float | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Waiting:
-    """Something else must happen first.
+    """Something else must happen first. Reconcile again on a watch event, or in `after` seconds.
 
-    `keep`: the look itself failed, so a condition that is True stays True (seed 000, transient reasons).
+    With `keep`, the cause is transient, so a condition that is True stays True.
     """
 
     reason: str
@@ -33,7 +27,7 @@ class Waiting:
 
 @dataclass(frozen=True, slots=True)
 class Stalled:
-    """Only a person can mend this; the message says how."""
+    """A user must fix this, and the message says how. Reconcile again only on a change or at the resync."""
 
     reason: str
     message: str
@@ -41,7 +35,7 @@ class Stalled:
 
 @dataclass(frozen=True, slots=True)
 class Failed:
-    """An attempt failed; the queue retries with back-off. `keep` as in Waiting."""
+    """An attempt failed and is retried with backoff. `keep` is as in Waiting."""
 
     reason: str
     message: str

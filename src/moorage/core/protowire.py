@@ -1,8 +1,4 @@
-"""Fields of a protobuf message, by number. Pure.
-
-Enters: bytes. Leaves: (field number, value), numbers for varints, bytes for everything else. It must not know messages.
-Source: protobuf.dev, "Encoding".
-"""
+"""Read the protobuf wire format without a message definition."""
 
 from __future__ import annotations
 
@@ -10,10 +6,10 @@ from collections.abc import Iterator
 
 
 def fields(data: bytes) -> Iterator[tuple[int, int | bytes]]:
-    """The fields of a message, in order.
+    """Yield each field's number and value: an int for a varint, bytes otherwise.
 
     Raises:
-        ValueError: the bytes end within a field, or hold a group.
+        ValueError: the data is truncated or contains a group.
     """
     at, end = 0, len(data)
     while at < end:

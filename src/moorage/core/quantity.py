@@ -1,4 +1,4 @@
-"""Kubernetes quantities (`100m`, `512Mi`). Source: apimachinery resource.Quantity."""
+"""Parse Kubernetes quantities such as `100m` and `512Mi`."""
 
 from __future__ import annotations
 
@@ -15,11 +15,6 @@ _FORM = re.compile(r"([+-]?(?:\d+(?:\.\d*)?|\.\d+))(?:(Ki|Mi|Gi|Ti|Pi|Ei|[numkMG
 
 
 def parse_quantity(value: str | int | float) -> Decimal:
-    """The number that a quantity stands for.
-
-    Raises:
-        ValueError: not a quantity.
-    """
     match = _FORM.fullmatch(str(value))
     if match is None:
         raise ValueError("quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'")

@@ -6,7 +6,7 @@ import hmac
 
 
 class SecretText:
-    """Holds a secret; `str`, `repr` and f-strings show a constant, only `reveal` gives the text."""
+    """A secret that `str`, `repr` and f-strings mask."""
 
     __slots__ = ("_text",)
 
@@ -14,7 +14,7 @@ class SecretText:
         self._text = text
 
     def reveal(self) -> str:
-        """The secret itself; call it only where the text is handed to its one consumer."""
+        """Return the secret. Call this only where the value is used."""
         return self._text
 
     def __repr__(self) -> str:

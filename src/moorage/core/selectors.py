@@ -1,4 +1,4 @@
-"""Label and field selectors. Source: apimachinery `labels` and `fields`."""
+"""Label and field selectors, with apimachinery's syntax and error messages."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _OPERATORS = {"in": "in", "notin": "notin", "=": "in", "==": "in", "!=": "notin"
 
 @dataclass(frozen=True, slots=True)
 class Requirement:
-    """One requirement: `op` is one of in, notin, exists, absent, gt, lt."""
+    """`op` is one of in, notin, exists, absent, gt and lt."""
 
     key: str
     op: str
@@ -46,7 +46,7 @@ def _compare_numbers(value: str | None, op: str, bound: str) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class LabelSelector:
-    """All requirements must hold; no requirement matches everything."""
+    """Matches if all requirements do, so an empty selector matches everything."""
 
     requirements: tuple[Requirement, ...] = ()
 
@@ -55,8 +55,6 @@ class LabelSelector:
 
 
 class _Parser:
-    """Reads the tokens of a selector one by one, with the complaints of apimachinery."""
-
     def __init__(self, text: str) -> None:
         self._tokens: list[str] = []
         at, text = 0, text.strip()
@@ -66,7 +64,7 @@ class _Parser:
 
     @property
     def next(self) -> str:
-        """The token that comes; empty at the end."""
+        """The next token, or "" at the end."""
         return self._tokens[0] if self._tokens else ""
 
     def take(self) -> str:
@@ -112,7 +110,7 @@ class _Parser:
         return self.take()
 
     def _values(self) -> frozenset[str]:
-        """What stands between parentheses; a missing value between commas is the empty one."""
+        """Parse a parenthesized list. A missing value counts as the empty string."""
         if (opening := self.take()) != "(":
             raise ValueError(f"found '{opening}' expected: '('")
         if self.next == ")":
@@ -141,9 +139,8 @@ def _is_word(token: str) -> bool:
     return bool(token) and token not in {"==", "!=", *"=!(),<>"}
 
 
-def _refuse(path: str, value: str, complaints: list[str]) -> None:
-    """Raises ValueError with the complaints as field errors."""
-    errors = [f'{path}: Invalid value: "{value}": {why}' for why in complaints]
+def _refuse(path: str, value: str, problems: list[str]) -> None:
+    errors = [f'{path}: Invalid value: "{value}": {why}' for why in problems]
     if errors:
         raise ValueError(errors[0] if len(errors) == 1 else f"[{', '.join(errors)}]")
 
@@ -157,20 +154,12 @@ def _checked(key: str, sign: str, values: frozenset[str]) -> frozenset[str]:
 
 
 def parse_labels(text: str) -> LabelSelector:
-    """A selector from its query form (`a=b,c in (d,e),!f`).
-
-    Raises:
-        ValueError: the text is no selector; worded as apimachinery words it.
-    """
+    """Parse `a=b,c in (d,e),!f`, or raise ValueError."""
     return LabelSelector(_Parser(text).all())
 
 
 def from_wire(selector: Mapping[str, Any] | None) -> LabelSelector:
-    """A selector from a metav1.LabelSelector (`matchLabels`, `matchExpressions`); None matches nothing.
-
-    Raises:
-        ValueError: an operator is unknown.
-    """
+    """Convert a metav1.LabelSelector, or raise ValueError. None matches nothing."""
     if selector is None:
         return LabelSelector((Requirement("", "in"),))
     found = [Requirement(key, "in", frozenset({value})) for key, value in (selector.get("matchLabels") or {}).items()]
@@ -183,7 +172,7 @@ def from_wire(selector: Mapping[str, Any] | None) -> LabelSelector:
 
 
 def text_of(selector: Mapping[str, Any] | None) -> str:
-    """A metav1.LabelSelector in its query form, by key: `a=b,c in (d,e)`."""
+    """Format a metav1.LabelSelector for a query, sorted by key."""
     found = selector or {}
     parts = {name: f"{name}={value}" for name, value in (found.get("matchLabels") or {}).items()}
     for item in found.get("matchExpressions") or ():
@@ -199,11 +188,7 @@ def text_of(selector: Mapping[str, Any] | None) -> str:
 
 
 def parse_fields(text: str) -> tuple[tuple[str, bool, str], ...]:
-    """Terms (path, equal, value) of a field selector (`metadata.name=x,status.phase!=Running`); `\\` escapes `,`, `=` and itself.
-
-    Raises:
-        ValueError: a term is not `path=value`, `path==value` or `path!=value`.
-    """
+    """Parse `metadata.name=x,status.phase!=Running` into (path, equals, value) terms, or raise ValueError."""
     terms = []
     for part in filter(None, re.split(r"(?<!\\),", text)):
         found = re.fullmatch(r"(?P<path>[^=!]*)(?P<op>==|!=|=)(?P<value>.*)", part)
@@ -214,7 +199,7 @@ def parse_fields(text: str) -> tuple[tuple[str, bool, str], ...]:
 
 
 def _unescaped(value: str) -> str:
-    made, at = "", 0
+    result, at = "", 0
     while at < len(value):
         sign = value[at]
         if sign == "\\":
@@ -224,5 +209,5 @@ def _unescaped(value: str) -> str:
                 raise ValueError(f"invalid field selector: invalid escape sequence: \\{sign}")
         elif sign in ",=":
             raise ValueError(f"invalid field selector: unescaped character in value: {ord(sign)}")
-        made, at = made + sign, at + 1
-    return made
+        result, at = result + sign, at + 1
+    return result

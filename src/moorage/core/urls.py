@@ -1,8 +1,4 @@
-"""What is wrong with the address of a server that a person declared.
-
-Enters: a URL as written. Leaves: one reason, or nothing. Pure; whether anybody answers there is not its question. Source: RFC 3986; what
-browsers make of a backslash: WHATWG URL, 4.4.
-"""
+"""Validate user-supplied HTTP URLs without connecting to them."""
 
 from __future__ import annotations
 
@@ -12,20 +8,20 @@ from urllib.parse import urlsplit
 
 from .invisible import has_unseen
 
-_WHOLE: Final = ("http://", "https://")
+_SCHEMES: Final = ("http://", "https://")
 _JOINERS: Final = "\u200c\u200d"
-"""Part of words, and of no address."""
+"""Valid in words, but not in URLs."""
 _USER: Final = re.compile(r"//[^/?#]*@")
 
 
 def without_user(url: str) -> str:
-    """A URL for people: without user information, which may hold a password."""
+    """Remove the user information, which may contain a password."""
     return _USER.sub("//", url, count=1)
 
 
 def url_fault(url: str) -> str:
-    """Why nobody can be sent to this http or https URL, or should not be; "" when they can."""
-    if not url.startswith(_WHOLE):
+    """Return why a URL is invalid or unsafe, or ""."""
+    if not url.startswith(_SCHEMES):
         return "must start with http:// or https://"
     if has_unseen(url) or any(char.isspace() or char in _JOINERS for char in url):
         return "must not hold a blank or a control character: percent-encode what belongs to the address"

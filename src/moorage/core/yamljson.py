@@ -1,7 +1,6 @@
-"""JSON in one line, as programs send it where YAML is expected: read as JSON, at a tenth of the cost, where both read the same.
+"""A fast path for YAML request bodies that are one line of JSON, which parses ten times faster.
 
-Enters: a body. Leaves: the object, or None where YAML must say what it is: it refuses, folds or tells more than JSON does. It must not read anything
-differently (a test draws objects and compares).
+It applies only where both parsers give the same result; a property test compares them.
 """
 
 from __future__ import annotations
@@ -12,58 +11,58 @@ from typing import Any, Final
 
 from moorage.core.meta import JsonObject
 
-_LONGEST: Final = 1_000_000
-_DEEPEST: Final = 150
-_KEY: Final = 1000
-"""YAML finds no key that is longer than 1,024 characters."""
+_MAX_BYTES: Final = 1_000_000
+_MAX_DEPTH: Final = 150
+_MAX_KEY_LENGTH: Final = 1000
+"""YAML limits keys to 1,024 characters."""
 _DIGITS: Final = 18
-_OTHERWISE: Final = re.compile(
+_NEEDS_YAML: Final = re.compile(
     r"[^\x20-\x7e\xa0-\u2027\u202a-\ud7ff\ue000-\ufefe\uff00-\ufffd\U00010000-\U0010ffff]|\\u"
 )
-"""Characters that YAML refuses or takes for the end of a line, and escapes, whose halves are mended elsewhere."""
+"""Characters that YAML refuses or treats as line breaks, and Unicode escapes, which may be surrogate pairs."""
 
 
-class _Otherwise(Exception):
-    """YAML may read this in another way."""
+class _NeedsYaml(Exception):
+    """The YAML parser might read this differently."""
 
 
 def plain(body: bytes) -> JsonObject | None:
-    """The object of a body that is one line of JSON without repeated keys, fractions or unusual characters."""
-    if body[:1] != b"{" or len(body) > _LONGEST:
+    """Return the object, or None if the YAML parser must handle the body."""
+    if body[:1] != b"{" or len(body) > _MAX_BYTES:
         return None
     try:
         text = body.decode()
-        if _OTHERWISE.search(text):
+        if _NEEDS_YAML.search(text):
             return None
         found: JsonObject = json.loads(
-            text, object_pairs_hook=_mapping, parse_float=_refused, parse_constant=_refused, parse_int=_whole
+            text, object_pairs_hook=_mapping, parse_float=_refused, parse_constant=_refused, parse_int=_integer
         )
-    except (ValueError, RecursionError, _Otherwise):
+    except (ValueError, RecursionError, _NeedsYaml):
         return None
     return found if _shallow(found) else None
 
 
 def _mapping(pairs: list[tuple[str, Any]]) -> JsonObject:
-    made = dict(pairs)
-    if len(made) != len(pairs) or any(len(key) > _KEY for key in made):
-        raise _Otherwise
-    return made
+    mapping = dict(pairs)
+    if len(mapping) != len(pairs) or any(len(key) > _MAX_KEY_LENGTH for key in mapping):
+        raise _NeedsYaml
+    return mapping
 
 
-def _whole(text: str) -> int:
+def _integer(text: str) -> int:
     if len(text) > _DIGITS or text == "-0":
-        raise _Otherwise
+        raise _NeedsYaml
     return int(text)
 
 
 def _refused(text: str) -> float:
-    raise _Otherwise(text)
+    raise _NeedsYaml(text)
 
 
 def _shallow(found: JsonObject) -> bool:
-    """Whether YAML would follow to the bottom."""
+    """Whether the value is within the YAML parser's depth limit."""
     level: list[Any] = [found]
-    for _ in range(_DEEPEST):
+    for _ in range(_MAX_DEPTH):
         level = [
             child
             for item in level

@@ -1,8 +1,8 @@
-"""YAML as Kubernetes reads it, from people and strangers alike.
+"""Parse untrusted YAML as Kubernetes does.
 
-Enters: text. Leaves: plain values. Plain words are what kubectl makes of them (`y` is true, `1e3` a number, `1:30` text), times stay text, keys become
-text, merge keys work, tags of other types are refused. It must not be made to work for hours by a few hundred
-bytes: aliases that multiply, aliases to themselves and endless numbers are refused before anything is built.
+Scalars resolve as in kubectl: `y` is true, `1e3` is a number, and `1:30` and timestamps are strings. Keys become
+strings, merge keys work and other tags are refused. Alias bombs, recursive aliases and huge numbers are refused before
+any value is built.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ import yaml
 from moorage.core.jsonpairs import mended
 
 NODES: Final = 1_000_000
-"""Values that one document may hold once its aliases are written out."""
+"""The most values in one document after aliases are expanded."""
 _DIGITS: Final = 400
 _DEPTH: Final = 200
 _MAP, _MERGE, _NULL = (f"tag:yaml.org,2002:{name}" for name in ("map", "merge", "null"))
@@ -28,7 +28,7 @@ _Base: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 
 class Unreadable(ValueError):
-    """Text that is no YAML, or YAML that is refused; line and column count from 1, 0 when they are not known."""
+    """Invalid or refused YAML. `line` and `column` count from 1, and are 0 if unknown."""
 
     def __init__(self, why: str, line: int = 0, column: int = 0) -> None:
         super().__init__(why)
@@ -36,7 +36,7 @@ class Unreadable(ValueError):
 
 
 class _Loader(_Base):  # type: ignore[misc]
-    """The safe loader; notes the keys that a mapping repeats."""
+    """A safe loader that records duplicate keys."""
 
     def __init__(self, text: str | bytes) -> None:
         super().__init__(text)
@@ -47,7 +47,7 @@ class _Loader(_Base):  # type: ignore[misc]
         made: dict[str, Any] = {}
         yield made
         own = sum(key.tag != _MERGE for key, _ in node.value)
-        self.flatten_mapping(node)  # puts what is merged in front of what is written
+        self.flatten_mapping(node)  # puts merged keys before the mapping's own
         inherited, written = len(node.value) - own, set()
         for position, (key_node, value_node) in enumerate(node.value):
             name = _as_text(self.construct_object(key_node, deep=True))
@@ -63,7 +63,7 @@ class _Loader(_Base):  # type: ignore[misc]
         return node.value.lower() in _TRUE
 
     def construct_number(self, node: yaml.ScalarNode) -> float:
-        """A float without a fraction is written as an integer in JSON."""
+        """Whole floats become integers, as in Go's JSON encoding."""
         try:
             found: float = (self.construct_yaml_int if node.tag == _INT else self.construct_yaml_float)(node)
         except ValueError:
@@ -101,11 +101,7 @@ for _tag, _form, _firsts in (
 
 
 def load_all(text: str) -> Iterator[Any]:
-    """The documents of a stream, one after the other; a key that is given twice is refused. JSON may escape characters in pairs.
-
-    Raises:
-        Unreadable: with the place where it is known.
-    """
+    """Yield each document. Raise Unreadable for invalid YAML or a duplicate key."""
     readable = mended(text)
     try:
         yield from _all(readable.text)
@@ -126,11 +122,7 @@ def _all(text: str) -> Iterator[Any]:
 
 
 def load(text: str | bytes, repeated: list[str]) -> Any:
-    """The one document of a body; `repeated` gets a sentence for each key that a mapping repeats, of which the last one counts.
-
-    Raises:
-        Unreadable: no YAML, or more than one document.
-    """
+    """Parse a single document, or raise Unreadable. The last duplicate key wins, and each is reported in `repeated`."""
     loader = _Loader(text)
     try:
         node = _next(loader)
@@ -173,11 +165,7 @@ def _construct(loader: _Loader, node: yaml.Node) -> Any:
 
 
 def _measure(node: yaml.Node, known: dict[int, int], depth: int) -> int:
-    """Values below a node once aliases are written out.
-
-    Raises:
-        Unreadable: an alias to itself, too many values, too deep, or a number without end.
-    """
+    """Count a node's values with aliases expanded, and raise Unreadable if it exceeds a limit."""
     if id(node) in known:
         if known[id(node)] < 0:
             raise _at(node, "an alias refers to itself")
@@ -210,7 +198,6 @@ def _at(node: yaml.Node, why: str) -> Unreadable:
 
 
 def _as_text(key: Any) -> str:
-    """Keys of JSON are text: what YAML reads as a number or a truth value is written as JSON would."""
     if isinstance(key, bool):
         return str(key).lower()
     return key if isinstance(key, str) else str(key)

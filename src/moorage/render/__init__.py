@@ -1,1 +1,1 @@
-"""Text formats and bundles, pure: values in, text and manifests out."""
+"""Encoders for configuration file formats, and content-hashed Secrets and ConfigMaps."""

@@ -1,8 +1,7 @@
-"""Apache httpd configuration text that the real server reads back byte for byte.
+"""Encode Apache httpd directives so that the server reads each value back exactly.
 
-Enters: names and values. Leaves: lines. It must never write a value that reads back as another one, nor one that becomes a second
-directive: what cannot be written is refused, and an empty value always is.
-Source: httpd `ap_getword_conf` and `ap_resolve_env`, proven by tests/render/test_apache.py on the real server; cases B18, C12.
+Values that could be misread or start another directive are refused. The rules follow httpd's `ap_getword_conf` and
+`ap_resolve_env`, and are tested against the real server.
 """
 
 from __future__ import annotations
@@ -20,11 +19,11 @@ _EXPANDED: Final = "${"
 _DOLLAR: Final = "MOORAGE_DOLLAR"
 _SECRET_DIRECTIVE: Final = re.compile(r"secret|passphrase|password", re.IGNORECASE)
 PREAMBLE: Final[Lines] = (f'Define {_DOLLAR} "$"',)
-"""What must stand before the first `exact` value."""
+"""Must precede the first directive written by `exact`."""
 
 
 class UnsafeText(ValueError):
-    """A value that cannot be written so that it reads back; its directive is named, the value never."""
+    """A value that cannot be encoded. The message names the directive but never the value."""
 
     def __init__(self, directive: str, why: str) -> None:
         self.directive, self.why = directive, why
@@ -37,22 +36,19 @@ def is_command(secret: str) -> bool:
 
 
 def directive(name: str, *values: str) -> str:
-    """One line: the directive and its arguments, each one word whatever it holds.
+    """Encode a directive with one argument per value.
 
     Raises:
-        UnsafeText: a value is empty, holds a control character, or `${`, which httpd would expand.
+        UnsafeText: a value is empty, contains a control character or `${`, or would be run as a command.
     """
     return " ".join([_named(name), *(_word(name, value) for value in values)])
 
 
 def exact(name: str, *values: str) -> str:
-    """Like `directive`, for values that may hold `${`: it is written so that httpd puts a dollar sign there and looks no further.
+    """Like `directive`, but escape `${` instead of refusing it. Requires PREAMBLE.
 
-    Only for directives that take words. One that takes the raw line (Require, RequestHeader, ProxyPass, a section) is expanded twice, and
-    that would expand the variable after all. PREAMBLE must stand before.
-
-    Raises:
-        UnsafeText: a value is empty, holds a control character, or is a secret that would be run as a command.
+    Do not use it for directives that take the raw line (Require, RequestHeader, ProxyPass, sections): httpd expands
+    those twice.
     """
     return " ".join(
         [_named(name), *(_quoted(_checked(name, value)).replace("${", f"${{{_DOLLAR}}}{{") for value in values)]
@@ -60,16 +56,11 @@ def exact(name: str, *values: str) -> str:
 
 
 def section(name: str, argument: str, lines: Iterable[str]) -> Lines:
-    """`<Name "argument">`, the lines indented, `</Name>`.
-
-    Raises:
-        UnsafeText: the argument cannot be written.
-    """
     return (f"<{_named(name)} {_word(name, argument)}>", *(f"    {line}" for line in lines), f"</{name}>")
 
 
 def text(blocks: Sequence[Sequence[str]]) -> str:
-    """The file: blocks of lines with a blank line between them; empty blocks leave nothing."""
+    """Join blocks of lines with blank lines, skipping empty blocks."""
     return "\n".join("\n".join(block) + "\n" for block in blocks if block)
 
 
@@ -96,6 +87,6 @@ def _checked(name: str, value: str) -> str:
 
 
 def _quoted(value: str) -> str:
-    r"""In double quotes; httpd undoes `\\` and `\"` there and nothing else."""
+    """Inside double quotes, httpd unescapes only backslashes and quotes."""
     escaped = value.replace("\\", "\\\\").replace('"', '\\"')
     return f'"{escaped}"'

@@ -1,8 +1,4 @@
-"""Content-hashed bundles: data under a name that changes when the data does, and never otherwise.
-
-Enters: a base name and files. Leaves: immutable Secret or ConfigMap manifests. It writes nothing.
-Source: spec/keystone.md 1.4.
-"""
+"""Immutable Secrets and ConfigMaps whose names contain a hash of their content."""
 
 from __future__ import annotations
 
@@ -16,33 +12,30 @@ from moorage.core.digest import content_hash
 from moorage.core.meta import JsonObject, Ref, owner_reference
 
 BASE_LABEL: Final = "moorage.internal/bundle"
-"""Label that holds the base name; retention finds the generations of a bundle by it."""
+"""Label with the base name, shared by all generations of a bundle."""
 
 
 @dataclass(frozen=True)
 class Bundle:
-    """Files that are projected together. `base` is the name without its hash."""
+    """Files that are mounted together. `base` is the name without the hash."""
 
     base: str
     data: Mapping[str, bytes]
 
     @cached_property
     def hash(self) -> str:
-        """Eight hex digits over names and contents."""
         return content_hash(self.data)
 
     @property
     def name(self) -> str:
-        """`<base>-<hash>`."""
         return f"{self.base}-{self.hash}"
 
     def secret(self, namespace: str, owner: Ref, labels: Mapping[str, str]) -> JsonObject:
-        """The bundle as an immutable Secret."""
         data = {key: _base64(self.data[key]) for key in sorted(self.data)}
         return {**self._manifest("Secret", namespace, owner, labels), "type": "Opaque", "data": data}
 
     def config_map(self, namespace: str, owner: Ref, labels: Mapping[str, str]) -> JsonObject:
-        """The bundle as an immutable ConfigMap; files that are not UTF-8 become binaryData."""
+        """Files that are not UTF-8 go into binaryData."""
         text: dict[str, str] = {}
         binary: dict[str, str] = {}
         for key in sorted(self.data):

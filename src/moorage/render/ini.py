@@ -1,8 +1,4 @@
-"""INI text that the real oslo.config reads back byte for byte.
-
-Enters: sections of keys and values. Leaves: text, sorted, one `key = value` a line. It must never write a value that
-reads back as another one: what cannot be written is refused. Source: decisions Keystone 6 and 7, case B02.
-"""
+"""Encode INI files so that oslo.config reads each value back exactly. Values that it would misread are refused."""
 
 from __future__ import annotations
 
@@ -12,7 +8,7 @@ from functools import lru_cache
 from typing import Final, TypeAlias
 
 IniSection: TypeAlias = Mapping[str, str | Sequence[str]]
-"""Keys of one section; a sequence is a multi-valued option, one line a value."""
+"""A sequence is a multi-valued option, written as one line per value."""
 
 _CONTROL: Final = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
 _NAME: Final = re.compile(
@@ -22,7 +18,7 @@ _QUOTES: Final = frozenset("\"'")
 
 
 class UnsafeValue(ValueError):
-    """A value, key or section name that cannot be written so that it reads back; it is named, never printed."""
+    """A value or name that cannot be encoded. The message names the option but never the value."""
 
     def __init__(self, section: str, key: str) -> None:
         self.section, self.key = section, key
@@ -30,11 +26,7 @@ class UnsafeValue(ValueError):
 
 
 def render_ini(sections: Mapping[str, IniSection]) -> str:
-    """The file, sections and keys sorted; "" when there is nothing to say.
-
-    Raises:
-        UnsafeValue: a value holds a control character, or a name could be read as something else.
-    """
+    """Encode a file with sorted sections and keys, or raise UnsafeValue."""
     return "\n".join(_section(name, sections[name]) for name in sorted(sections))
 
 
@@ -53,7 +45,7 @@ def _section(name: str, keys: IniSection) -> str:
 
 @lru_cache(maxsize=1024)
 def _is_name(name: str) -> bool:
-    """Names of options are the same few for thousands of files; values, which may be secrets, are never kept."""
+    """Names are cached because they repeat. Values are not, because they may be secrets."""
     return _NAME.fullmatch(name) is not None
 
 
@@ -62,12 +54,8 @@ def _shown(name: str) -> str:
 
 
 def encode(value: str, section: str = "", key: str = "") -> str:
-    """One value as it stands after `key = `.
-
-    Raises:
-        UnsafeValue: it holds a control character or a line separator.
-    """
-    if not value.isprintable() and _CONTROL.search(value):  # what is printable holds none of these, and is told at once
+    """Encode one value, or raise UnsafeValue."""
+    if not value.isprintable() and _CONTROL.search(value):  # isprintable is a fast pre-check
         raise UnsafeValue(section, key)
     escaped = value.replace("$", r"\$")
     return f'"{escaped}"' if _needs_quotes(value) else escaped

@@ -1,5 +1,4 @@
-"""Controllers: shared reflectors, work queues, the walk, the status writer, events, leader election, metrics, health,
-admission and projection. It knows no kind; rooms are given to it.
+"""The controller runtime: caches, work queues, the reconciler, events, leader election, metrics and webhooks.
 
-Import from the modules. `room` and `walk` are light enough for pure doors and for the command line.
+It is independent of any kind. Start with `spec` and `reconciler`.
 """

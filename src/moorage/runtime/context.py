@@ -1,7 +1,6 @@
-"""What observe and apply get: the cache to read, the client to write, and the answers of writes noted at once.
+"""The cache and clients that `observe` and `apply` use.
 
-Enters: shared reflectors and a client whose writes are fenced by leadership. Leaves: objects. It decides nothing. Every
-write goes through here, so a pass reads its own writes and a child is written only when it differs.
+Writes are fenced by leadership and update the cache immediately, so a reconcile reads its own writes.
 """
 
 from __future__ import annotations
@@ -33,14 +32,10 @@ class Caches:
     def __init__(self, reflectors: Mapping[ResourceType, Reflector]) -> None:
         self._reflectors = reflectors
         self.writing: set[tuple[ResourceType, Key]] = set()
-        """Objects that passes are writing just now: a pass knows what it writes, and need not be woken by it."""
+        """Objects that a reconcile is writing, whose watch events need not enqueue it again."""
 
     def reflector(self, rt: ResourceType) -> Reflector:
-        """The reflector of a type.
-
-        Raises:
-            KeyError: no room watches this type.
-        """
+        """Raises KeyError if no controller watches the type."""
         try:
             return self._reflectors[rt]
         except KeyError:
@@ -51,22 +46,22 @@ class Caches:
         return rt in self._reflectors
 
     def get(self, rt: ResourceType, key: Key) -> JsonObject | None:
-        """The object as last seen, own writes included, or None."""
+        """Return the cached object, which reflects our own writes, or None."""
         return self.reflector(rt).get(key)
 
     def list(
         self, rt: ResourceType, namespace: str | None = None, *, index: str = "", value: str = ""
     ) -> tuple[JsonObject, ...]:
-        """Objects of an index value, a namespace, or all namespaces (None)."""
+        """List cached objects, optionally filtered by namespace or index value."""
         return self.reflector(rt).list(namespace, index=index, value=value)
 
     def note(self, rt: ResourceType, obj: JsonObject) -> None:
-        """Take the answer of a write; types that nobody watches are not kept."""
+        """Cache the response to a write, if the type is watched."""
         if rt in self._reflectors:
             self._reflectors[rt].note(obj)
 
     def forget(self, rt: ResourceType, key: Key, uid: str) -> None:
-        """Take the answer of a delete."""
+        """Remove an object that we deleted."""
         if rt in self._reflectors:
             self._reflectors[rt].forget(key, uid)
 
@@ -77,15 +72,15 @@ def _utc_now() -> datetime:
 
 @dataclass
 class ReconcileContext:
-    """The doors to everything outside.
+    """A reconcile's access to the cluster and to other servers.
 
     Args:
-        http: sessions for other servers (Keystone, LDAP needs none); they resolve Services in one-machine mode.
-        local: one-machine mode.
-        leading: raises when this process may not write (any more); rooms ask it before they write to other servers.
-        wrote: called by rooms when they write to another server, so that the pass tells of it.
-        wakers: by kind, how a key gets into the queue of its controller after some seconds; controllers put theirs in.
-        turns: for `apply`, where passes over several objects must not decide at once.
+        http: clients for other servers. They resolve Service names in one-machine mode.
+        local: whether this is one-machine mode.
+        leading: raises unless this process may write. Call it before writing to another server.
+        wrote: call it after writing to another server, so that the reconcile's events are recorded.
+        wakers: each controller's function for enqueueing a key after a delay.
+        turns: locks for decisions that concurrent reconciles must not make at the same time.
     """
 
     client: Client
@@ -100,32 +95,28 @@ class ReconcileContext:
     _settled: dict[tuple[ResourceType, Key], tuple[str, str]] = field(default_factory=dict, init=False, repr=False)
 
     def now(self) -> datetime:
-        """The time, aware, UTC."""
         return self.clock()
 
     def wake(self, rt: ResourceType, key: Key, after: float = 0.0) -> None:
-        """Have an object looked at in `after` seconds, because something besides the API server changed; nothing if no controller runs."""
+        """Enqueue an object after a change outside the API server. Does nothing if its controller is not running."""
         if waker := self.wakers.get(rt):
             waker(key, after)
 
     def of_pass(self, guard: Callable[[], None]) -> ReconcileContext:
-        """The same world for the plans of one pass: its writes ask `guard` too, and its turns are its own."""
-        twin = object.__new__(ReconcileContext)
-        twin.__dict__.update(self.__dict__)
-        twin.client = self.client.fenced(guard)
-        twin.wrote, twin.turns = guard, self.turns.beside()
-        return twin
-
-    # --- children
+        """Return a copy for one reconcile, which calls `guard` before each write and holds its own locks."""
+        copy = object.__new__(ReconcileContext)
+        copy.__dict__.update(self.__dict__)
+        copy.client = self.client.fenced(guard)
+        copy.wrote, copy.turns = guard, self.turns.beside()
+        return copy
 
     async def ensure(self, rt: ResourceType, wanted: JsonObject) -> JsonObject:
-        """The live child, applied first when it is absent or differs; no request when it does not.
+        """Apply a child if it is missing or differs, and return it. An unchanged child costs no request.
 
-        It differs when another `wanted` was applied last (digest annotation `moorage.internal/applied`) or when it does
-        not hold a value of `wanted` (drift). Foreign additions stay.
+        It differs if another manifest was applied last or one of our values has drifted. Fields added by others stay.
 
         Raises:
-            ForeignObject: it exists and is not controlled by the controller that `wanted` names.
+            ForeignObject: the object exists and has another controller.
         """
         key, mark = key_of(wanted), fingerprint(wanted)
         live = await self._live(rt, key)
@@ -133,9 +124,9 @@ class ReconcileContext:
             refuse_foreign(rt, live, wanted)
             if self._is_current(rt, live, wanted, mark):
                 return live
-        answer = await self._apply(rt, _marked(wanted, mark), known=live is not None)
-        self._settled[rt, key] = (json_digest(wanted), answer["metadata"]["resourceVersion"])
-        return answer
+        response = await self._apply(rt, _marked(wanted, mark), known=live is not None)
+        self._settled[rt, key] = (json_digest(wanted), response["metadata"]["resourceVersion"])
+        return response
 
     async def _live(self, rt: ResourceType, key: Key) -> JsonObject | None:
         if self.cache.holds(rt):
@@ -146,9 +137,9 @@ class ReconcileContext:
             return None
 
     def _is_current(self, rt: ResourceType, live: JsonObject, wanted: JsonObject, mark: str) -> bool:
-        """Also current when nobody wrote since we applied just this: the server stores some values in another form.
+        """An object untouched since our last apply is current, even if the server normalized its values.
 
-        The mark says nothing of what a Secret holds; what is remembered here, in memory alone, does.
+        The annotation does not cover Secret values, so their digest is kept in memory only.
         """
         meta = live["metadata"]
         if (meta.get("annotations") or {}).get(APPLIED) != mark:
@@ -158,30 +149,27 @@ class ReconcileContext:
         return contains(live, wanted)
 
     async def _apply(self, rt: ResourceType, obj: JsonObject, *, known: bool) -> JsonObject:
-        """Apply; one that we believe absent is not forced, so that a stranger's object is noticed, not seized."""
+        """Force only if the object is known to be ours, so that a foreign one is detected and not taken over."""
         try:
-            answer = await self.client.apply(rt, obj, force=known)
+            response = await self.client.apply(rt, obj, force=known)
         except Conflict:
             if known:
                 raise
             refuse_foreign(rt, await self.client.get(rt, key_of(obj)), obj)
-            answer = await self.client.apply(rt, obj)
-        self.cache.note(rt, answer)
-        return answer
-
-    # --- plain writes
+            response = await self.client.apply(rt, obj)
+        self.cache.note(rt, response)
+        return response
 
     async def create(self, rt: ResourceType, obj: JsonObject) -> JsonObject:
-        """Create; AlreadyExists is the caller's to judge."""
-        answer = await self.client.create(rt, obj)
-        self.cache.note(rt, answer)
-        return answer
+        response = await self.client.create(rt, obj)
+        self.cache.note(rt, response)
+        return response
 
     async def replace(self, rt: ResourceType, obj: JsonObject) -> JsonObject:
-        """Replace; `metadata.resourceVersion` guards it."""
-        answer = await self.client.replace(rt, obj)
-        self.cache.note(rt, answer)
-        return answer
+        """Replace an object, guarded by its `metadata.resourceVersion`."""
+        response = await self.client.replace(rt, obj)
+        self.cache.note(rt, response)
+        return response
 
     async def patch(
         self,
@@ -192,26 +180,25 @@ class ReconcileContext:
         type: PatchType = PatchType.MERGE,
         subresource: str = "",
     ) -> JsonObject:
-        """Patch an object or a subresource."""
-        answer = await self.client.patch(rt, key, patch, type=type, subresource=subresource)
-        self.cache.note(rt, answer)
-        return answer
+        response = await self.client.patch(rt, key, patch, type=type, subresource=subresource)
+        self.cache.note(rt, response)
+        return response
 
     async def delete(self, rt: ResourceType, obj: JsonObject, *, propagation: str | None = None) -> None:
-        """Delete exactly this object (by uid); one that is gone, or was replaced by another, is done."""
+        """Delete an object by UID. It is not an error if it was already deleted or replaced."""
         key, uid = key_of(obj), str(obj["metadata"].get("uid", ""))
         try:
-            answer = await self.client.delete(rt, key, uid=uid or None, propagation=propagation)
+            response = await self.client.delete(rt, key, uid=uid or None, propagation=propagation)
         except (NotFound, Conflict):
-            answer = None
+            response = None
         self._settled.pop((rt, key), None)
-        if answer is not None and (answer.get("metadata") or {}).get("deletionTimestamp"):
-            self.cache.note(rt, answer)
+        if response is not None and (response.get("metadata") or {}).get("deletionTimestamp"):
+            self.cache.note(rt, response)
         else:
             self.cache.forget(rt, key, uid)
 
     async def refresh(self, rt: ResourceType, key: Key) -> JsonObject | None:
-        """The object as the server has it now, noted; None when it is gone."""
+        """Read an object from the API server and cache it. Return None if it does not exist."""
         try:
             obj = await self.client.get(rt, key)
         except NotFound:

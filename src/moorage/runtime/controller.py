@@ -1,7 +1,6 @@
-"""One controller: what wakes it, its queue, its workers.
+"""Run one kind's watches, queue and workers.
 
-Enters: a room, the world, shared reflectors. Leaves: passes, one at a time for each key. A pass that raises becomes a log
-line, a metric and a back-off, never a crash and never a condition.
+Each key is reconciled by one worker at a time. An exception is logged, counted and retried with backoff.
 """
 
 from __future__ import annotations
@@ -34,9 +33,9 @@ _log = structlog.get_logger("moorage.controller")
 
 @dataclass(frozen=True, slots=True)
 class Pace:
-    """Passes at once, seconds between looks at everything, the longest pass, and how failures slow down."""
+    """Concurrent reconciles, the resync interval and reconcile timeout in seconds, and the retry backoff."""
 
-    workers: int = 8  # as many as one server is asked at once (net/calls.py)
+    workers: int = 8  # matches the HTTP client's limit per server
     resync: float = 600.0
     longest_pass: float = 300.0
     backoff: Backoff = Backoff()  # noqa: RUF009  frozen
@@ -46,7 +45,7 @@ _PACE = Pace()
 
 
 class Controller:
-    """Runs one room while this process leads."""
+    """Reconciles one kind while this process is the leader."""
 
     def __init__(
         self,
@@ -66,7 +65,7 @@ class Controller:
         self._tasks: list[asyncio.Task[None]] = []
 
     def start(self) -> None:
-        """Listen and work; all objects that are there are looked at."""
+        """Start the workers and enqueue every existing object."""
         cache = self.world.cache
         self.world.wakers[self.room.kind.resource] = self.queue.add_after
         own = cache.reflector(self.room.kind.resource)
@@ -78,7 +77,7 @@ class Controller:
         self._tasks.append(asyncio.create_task(self._resync(), name=f"{self.room.name}-resync"))
 
     async def stop(self, grace: float) -> None:
-        """Take nothing new, let passes end for `grace` seconds, then cut them short."""
+        """Stop taking work, and cancel the reconciles that are still running after `grace` seconds."""
         while self._ends:
             self._ends.pop()()
         self.queue.close()
@@ -89,8 +88,6 @@ class Controller:
         for task in late:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
-
-    # --- waking
 
     def _own_changed(self, old: JsonObject | None, new: JsonObject | None) -> None:
         if declared_change(old, new):
@@ -105,7 +102,7 @@ class Controller:
         return changed
 
     def _woken(self, watch: Watch, old: JsonObject | None, new: JsonObject | None) -> Iterable[Key]:
-        """Keys of the object before and after, so that a moved reference wakes both ends."""
+        """Map both versions of an object to keys, so that a changed reference enqueues its old and new target."""
         found: dict[Key, None] = {}
         for obj in (old, new):
             if obj is not None:
@@ -118,8 +115,6 @@ class Controller:
             for obj in self.world.cache.list(self.room.kind.resource):
                 self.queue.add_after(key_of(obj), self.pace.resync * 0.1 * random.random())  # noqa: S311
 
-    # --- working
-
     async def _work(self) -> None:
         while (key := await self.queue.get()) is not None:
             began = time.monotonic()
@@ -130,7 +125,7 @@ class Controller:
             self._metrics.passed(result, time.monotonic() - began)
 
     async def _pass(self, key: Key) -> str:
-        """One pass and what follows from it; the result for the metric."""
+        """Reconcile a key and requeue it as needed. Return the metric's result label."""
         try:
             async with asyncio.timeout(self.pace.longest_pass):
                 outcome = await self.walk(key)
@@ -144,7 +139,7 @@ class Controller:
             why = str(error) or "the pass took too long"
             self._log(key).warning("pass failed", error=why, type=type(error).__name__, after=self.queue.retry(key))
             return "error"
-        except Exception:  # noqa: BLE001  logged with its traceback, and tried again
+        except Exception:  # noqa: BLE001  logged and retried
             self._log(key).exception("bug in a pass", after=self.queue.retry(key))
             return "error"
         return self._follow(key, outcome)
@@ -159,7 +154,7 @@ class Controller:
                 self._log(key).warning("pass failed", reason=reason, error=message, after=delay)
                 return "error"
             case Done(after=after) | Waiting(after=after) if after is not None and after <= 0:
-                self.queue.retry(key)  # soon, and less soon each time: what never gets on must not take the whole loop
+                self.queue.retry(key)  # with backoff, so that an object that never progresses cannot hog the loop
                 return "requeue"
             case Done(after=after) | Waiting(after=after):
                 self.queue.forget(key)

@@ -1,7 +1,4 @@
-"""Differences between JSON values, as patches. Pure.
-
-Source: RFC 6902 (JSON patch), RFC 7386 (merge patch).
-"""
+"""Compute JSON patches (RFC 6902) and merge patches (RFC 7386)."""
 
 from __future__ import annotations
 
@@ -12,7 +9,7 @@ from moorage.core.meta import JsonObject
 
 
 def merge_patch(old: Mapping[str, Any], new: Mapping[str, Any]) -> JsonObject:
-    """The merge patch that makes `new` of `old`; empty when they are equal. Lists are replaced whole."""
+    """Return the merge patch from `old` to `new`. Lists are replaced whole."""
     patch: JsonObject = {name: None for name in old if name not in new}
     for name, value in new.items():
         before = old.get(name)
@@ -26,7 +23,7 @@ def merge_patch(old: Mapping[str, Any], new: Mapping[str, Any]) -> JsonObject:
 
 
 def without_nulls(value: Mapping[str, Any]) -> JsonObject:
-    """The object without null members, at any depth: what is left of it on a server."""
+    """Remove null fields recursively, as the API server does."""
     return {
         name: without_nulls(item) if isinstance(item, Mapping) else item
         for name, item in value.items()
@@ -35,7 +32,7 @@ def without_nulls(value: Mapping[str, Any]) -> JsonObject:
 
 
 def pruned(sent: Any, kept: Any, path: str) -> Iterable[str]:
-    """Paths of the members that a merge patch set and that the server's answer lacks."""
+    """Yield the paths that a patch set but the server's response lacks."""
     if isinstance(sent, dict) and isinstance(kept, dict):
         for name, value in sent.items():
             if value is not None and name not in kept:
@@ -48,7 +45,6 @@ def pruned(sent: Any, kept: Any, path: str) -> Iterable[str]:
 
 
 def json_patch(old: Any, new: Any, path: str = "") -> Iterable[JsonObject]:
-    """The operations of a JSON patch that makes `new` of `old`."""
     if isinstance(old, dict) and isinstance(new, dict):
         for name in old.keys() - new.keys():
             yield {"op": "remove", "path": f"{path}/{_escape(name)}"}

@@ -1,7 +1,6 @@
-"""Whether a live object still holds what was applied, defaults and foreign additions apart. Pure.
+"""Detect whether a live object has drifted from the manifest that we applied.
 
-Enters: the wanted and the live object. Leaves: yes or no. Servers add defaults, other managers add fields and list
-entries: none of that is drift. A changed or missing value of ours is.
+A changed or missing value is drift. Server defaults, and fields or list items added by others, are not.
 """
 
 from __future__ import annotations
@@ -14,19 +13,18 @@ from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
 
 APPLIED = "moorage.internal/applied"
-"""Annotation with the digest of what we applied last: it tells removed fields apart from foreign ones."""
+"""Annotation with the digest of the last applied manifest, which reveals fields that we no longer set."""
 
 
 def fingerprint(desired: JsonObject) -> str:
-    """The digest that stands in the annotation. Of a Secret only the names of its keys enter it: contents are
-    compared with the live object, and nothing about a secret is written beside it (case B77)."""
+    """Compute the annotation's digest. It covers only a Secret's key names, so it reveals nothing about the values."""
     if desired.get("kind") == "Secret":
         desired = {**desired, **{name: sorted(desired[name]) for name in ("data", "stringData") if name in desired}}
     return json_digest(desired)
 
 
 def contains(live: Any, desired: Any) -> bool:
-    """Whether `live` holds every value of `wanted`."""
+    """Whether `live` has every value of `desired`."""
     if isinstance(desired, Mapping):
         return isinstance(live, Mapping) and all(_holds(live, name, value) for name, value in desired.items())
     if isinstance(desired, list):
@@ -41,7 +39,7 @@ def _holds(live: Mapping[str, Any], name: str, value: Any) -> bool:
 
 
 def _list_contains(live: Sequence[Any], desired: Sequence[Any]) -> bool:
-    """Lists of plain values are equal; lists of objects hold ours in our order, others may stand between."""
+    """Scalar lists must be equal. Lists of objects must contain ours in order, possibly with others between them."""
     if not any(isinstance(item, Mapping) for item in desired):
         return len(live) == len(desired) and all(map(contains, live, desired))
     rest = iter(live)

@@ -1,8 +1,7 @@
-"""Events that people read in `kubectl describe`: deduplicated, counted, never in the way of a pass.
+"""Record Kubernetes Events in the background, deduplicated and rate-limited.
 
-Enters: a reference and an Event. Leaves: core/v1 Events, one for each distinct message about an object, with a count. Telling
-never blocks and never raises; what cannot be written is logged and counted, not retried for ever. The name of an Event
-follows from its content, so the count goes on after a restart.
+Recording never blocks or raises; a failed write is logged and counted. An Event's name is a hash of its content, so its
+count continues after a restart.
 """
 
 from __future__ import annotations
@@ -20,6 +19,7 @@ import structlog
 
 from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject, Key, Ref
+from moorage.core.timestamps import format_timestamp
 from moorage.kube.client import Client
 from moorage.kube.errors import AlreadyExists, NotFound
 from moorage.kube.resources import CORE_EVENTS
@@ -28,15 +28,18 @@ from .spec import Event
 
 _log = structlog.get_logger("moorage.events")
 
-_MESSAGE = 1024
-"""Longest message that the API takes; bytes."""
+_MAX_MESSAGE_BYTES = 1024
+"""The API's limit, in bytes."""
 
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
-    """`waiting`: Events in memory at most. An object may say `burst` at once, then one each `refill` seconds.
+    """Limits of the recorder.
 
-    `at_once`: Events that are written side by side; one writer alone falls behind passes that run side by side.
+    Args:
+        waiting: queued events.
+        at_once: concurrent writes. A single writer cannot keep up with concurrent reconciles.
+        burst: events that one object may emit at once. It gets another every `refill` seconds.
     """
 
     waiting: int = 1000
@@ -50,12 +53,7 @@ _BOUNDS = Bounds()
 
 
 class Recorder:
-    """Writes Events in the background.
-
-    Args:
-        component: who speaks, such as `moorage`.
-        dropped: called with a cause for each Event that is not written.
-    """
+    """Writes Events as `component`, and calls `dropped` with the cause for each one that is not written."""
 
     def __init__(
         self,
@@ -69,23 +67,23 @@ class Recorder:
         self._bounds, self._dropped = bounds, dropped
         self._waiting: OrderedDict[tuple[Ref, Event], int] = OrderedDict()
         self._budgets = _Budgets(bounds)
-        self._log = _log.bind()  # once: a lazy logger puts itself together for each line
+        self._log = _log.bind()  # bound once, because a lazy logger is rebuilt for every line
         self._wake = asyncio.Event()
         self._idle = asyncio.Event()
         self._idle.set()
 
     def tell(self, regarding: Ref, event: Event) -> None:
-        """Take an Event; one that waits already only counts up."""
+        """Queue an event, or increase the count of an identical queued one."""
         self._log.info("event", object=f"{regarding.kind} {regarding.key}", reason=event.reason, message=event.message)
-        said = (regarding, event)
-        if said in self._waiting:
-            self._waiting[said] += 1
+        entry = (regarding, event)
+        if entry in self._waiting:
+            self._waiting[entry] += 1
         elif len(self._waiting) >= self._bounds.waiting:
             self._dropped("full")
         elif not self._budgets.take(regarding):
             self._dropped("spam")
         else:
-            self._waiting[said] = 1
+            self._waiting[entry] = 1
             self._idle.clear()
             self._wake.set()
 
@@ -99,7 +97,7 @@ class Recorder:
             self._idle.set()
 
     def _oldest(self) -> dict[Ref, list[tuple[Event, int]]]:
-        """Take what is written next, by object."""
+        """Take the next batch, grouped by object."""
         taken: dict[Ref, list[tuple[Event, int]]] = {}
         for _ in range(min(len(self._waiting), self._bounds.at_once)):
             (regarding, event), count = self._waiting.popitem(last=False)
@@ -107,12 +105,12 @@ class Recorder:
         return taken
 
     async def _write_all(self, regarding: Ref, events: list[tuple[Event, int]]) -> None:
-        """Those of one object, in the order in which they were told."""
+        """Write one object's events in order."""
         for event, count in events:
             await self._write(regarding, event, count)
 
     async def drain(self, seconds: float = 5.0) -> None:
-        """Wait until all that was told is written, at most `seconds`."""
+        """Wait up to `seconds` for the queue to empty."""
         try:
             async with asyncio.timeout(seconds):
                 await self._idle.wait()
@@ -125,7 +123,7 @@ class Recorder:
         except MoorageError as error:
             self._dropped("refused")
             _log.warning("event not written", object=str(regarding.key), reason=event.reason, error=str(error))
-        except Exception:  # noqa: BLE001  an Event is never worth a controller
+        except Exception:  # noqa: BLE001  a failed event must not stop the controller
             self._dropped("bug")
             _log.exception("event not written", object=str(regarding.key), reason=event.reason)
 
@@ -169,7 +167,7 @@ class Recorder:
 
 
 class _Budgets:
-    """A token bucket for each object, least recently used ones forgotten."""
+    """A token bucket per object. The least recently used are dropped."""
 
     def __init__(self, bounds: Bounds) -> None:
         self._bounds = bounds
@@ -187,7 +185,7 @@ class _Budgets:
 
 
 def _stamp() -> str:
-    return datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return format_timestamp(datetime.now(UTC))
 
 
 def _name(regarding: Ref, event: Event) -> str:
@@ -198,4 +196,6 @@ def _name(regarding: Ref, event: Event) -> str:
 
 def _shorten(message: str) -> str:
     data = message.encode()
-    return message if len(data) <= _MESSAGE else data[: _MESSAGE - 4].decode(errors="ignore") + " ..."
+    return (
+        message if len(data) <= _MAX_MESSAGE_BYTES else data[: _MAX_MESSAGE_BYTES - 4].decode(errors="ignore") + " ..."
+    )

@@ -1,6 +1,6 @@
-"""What a cluster needs before the operator runs: CRDs, RBAC, webhook configurations. Pure: declarations in, manifests out.
+"""Generate the operator's CRDs, RBAC rules and webhook configurations.
 
-The webhook configurations name the Service moorage-system/moorage-webhook; the running operator fills in the CA (admission server).
+The webhooks point to the Service moorage-system/moorage-webhook. The running operator adds their CA bundle.
 """
 
 from __future__ import annotations
@@ -23,11 +23,7 @@ CONFIGURATION = "moorage"
 
 @dataclass(frozen=True, slots=True)
 class Access:
-    """What a system needs of other people's resources: one line of RBAC.
-
-    Attributes:
-        names: the only objects that are meant; RBAC cannot bind `create` or `list` to names.
-    """
+    """One RBAC rule that a system needs. `names` limits it to these objects, which does not work for create or list."""
 
     group: str
     resources: tuple[str, ...]
@@ -44,15 +40,15 @@ _OWN: tuple[Access, ...] = (
         (CONFIGURATION,),
     ),
 )
-_AT_HOME: tuple[Access, ...] = (
+_OWN_NAMESPACE: tuple[Access, ...] = (
     Access("coordination.k8s.io", ("leases",), ("get", "create", "update")),
     Access("", ("secrets",), ("get", "create", "update")),
 )
-"""In our own namespace only: the Lease of the leader, the Secret of the webhooks' authority."""
+"""Granted only in the operator's namespace, for the leader Lease and the webhook CA's Secret."""
 
 
 def rules(kinds: Sequence[Kind[Any]], access: Iterable[Access]) -> list[JsonObject]:
-    """RBAC rules: our kinds read and finalised, never created or deleted; the rest as each system says."""
+    """Build the operator's rules. It reads and finalizes its own kinds, but never creates or deletes them."""
     found: list[JsonObject] = []
     for kind in kinds:
         found.append(_rule(kind.group, (kind.plural,), ("get", "list", "watch", "patch")))
@@ -68,7 +64,7 @@ def _rule(group: str, resources: Sequence[str], verbs: Sequence[str], names: Seq
 
 
 def rbac(kinds: Sequence[Kind[Any]], access: Iterable[Access]) -> list[JsonObject]:
-    """Namespace, ServiceAccount, ClusterRole and binding of the operator; what people's own roles gain."""
+    """Build the operator's namespace, ServiceAccount, roles and bindings, and the user-facing roles."""
     subject = {"kind": "ServiceAccount", "name": ACCOUNT, "namespace": NAMESPACE}
     role = "moorage-operator"
     return [
@@ -92,7 +88,7 @@ def rbac(kinds: Sequence[Kind[Any]], access: Iterable[Access]) -> list[JsonObjec
             "apiVersion": "rbac.authorization.k8s.io/v1",
             "kind": "Role",
             "metadata": {"name": role, "namespace": NAMESPACE},
-            "rules": [_rule(item.group, item.resources, item.verbs) for item in _AT_HOME],
+            "rules": [_rule(item.group, item.resources, item.verbs) for item in _OWN_NAMESPACE],
         },
         {
             "apiVersion": "rbac.authorization.k8s.io/v1",
@@ -104,19 +100,18 @@ def rbac(kinds: Sequence[Kind[Any]], access: Iterable[Access]) -> list[JsonObjec
     ]
 
 
-_PEOPLE = {
+_USER_VERBS = {
     "view": ("get", "list", "watch"),
     "edit": ("get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"),
 }
 
 
 def people_roles(kinds: Sequence[Kind[Any]]) -> list[JsonObject]:
-    """What the roles `view`, `edit` and `admin` gain for our kinds."""
-    return [_for_people(kinds, to, verbs) for to, verbs in _PEOPLE.items()]
+    """Build ClusterRoles that aggregate into `view`, `edit` and `admin`."""
+    return [_aggregated_role(kinds, to, verbs) for to, verbs in _USER_VERBS.items()]
 
 
-def _for_people(kinds: Sequence[Kind[Any]], to: str, verbs: Sequence[str]) -> JsonObject:
-    """A ClusterRole that Kubernetes adds to its own `view`, or to `edit` and `admin`: our kinds are used like any other."""
+def _aggregated_role(kinds: Sequence[Kind[Any]], to: str, verbs: Sequence[str]) -> JsonObject:
     groups = ("edit", "admin") if to == "edit" else (to,)
     found: dict[str, list[str]] = {}
     for kind in kinds:
@@ -135,10 +130,10 @@ def _for_people(kinds: Sequence[Kind[Any]], to: str, verbs: Sequence[str]) -> Js
 def webhook_configurations(
     admissions: Sequence[Admission], client_config: Mapping[str, Any] | None = None
 ) -> list[JsonObject]:
-    """One mutating and one validating configuration for all kinds; DELETE is not registered, so deletion never hangs on us.
+    """Build the mutating and validating configurations. DELETE is not intercepted, so it works without the operator.
 
     Args:
-        client_config: takes the place of the Service reference, for an operator outside the cluster; the path is appended to its URL.
+        client_config: replaces the Service reference for an operator outside the cluster.
     """
     return [
         _configuration("MutatingWebhookConfiguration", "mutate", admissions, client_config),
@@ -191,7 +186,7 @@ def _webhook(
 def manifest_files(
     kinds: Sequence[Kind[Any]], admissions: Sequence[Admission], access: Iterable[Access]
 ) -> dict[str, str]:
-    """File name -> YAML, in the order in which they are applied."""
+    """Return YAML by file name, in the order in which to apply it."""
     files = {f"crds/{kind.plural}.{kind.group}.yaml": to_yaml([kind.crd()]) for kind in kinds}
     files["rbac.yaml"] = to_yaml(rbac(kinds, access))
     files["webhooks.yaml"] = to_yaml(webhook_configurations(admissions))

@@ -1,9 +1,8 @@
-"""Leader election by a coordination.k8s.io Lease.
+"""Leader election with a Lease, modeled on client-go.
 
-Enters: a client and our identity. Leaves: `Leadership`, whose `check` refuses when our claim may have run out. Two leaders
-never write: a claim counts from the moment before the renewing request was sent, and ends `lease - deadline` seconds before
-others may take over. Other clocks are not trusted: a foreign claim is old when we have seen it unchanged for its duration.
-Source: client-go leaderelection; KEP-589.
+Two leaders never write at once: leadership counts from just before the renewal request, and ends `duration - deadline`
+seconds before another replica may take over. Other machines' clocks are not trusted, so a Lease counts as expired only
+after we have seen it unchanged for its whole duration.
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ _log = structlog.get_logger("moorage.lease")
 
 
 class NotLeading(EnvironmentError_):
-    """This process does not lead, or its claim ran out: the write was not sent."""
+    """A write was not sent because this process is not the leader."""
 
     code = "not_leading"
 
@@ -46,17 +45,13 @@ _TERMS = Terms()
 
 
 def awake_or_not() -> float:
-    """Seconds that also count while the machine is suspended: a leader that wakes up knows that its claim ran out."""
+    """A monotonic clock that includes suspended time, so that a resumed leader knows that its Lease has expired."""
     return time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic()
 
 
 @dataclass
 class Election:
-    """One candidate.
-
-    Args:
-        identity: unique to this process, such as `pod_uuid`.
-    """
+    """One candidate. `identity` must be unique to the process."""
 
     client: Client
     key: Key
@@ -69,30 +64,25 @@ class Election:
 
     @property
     def leading(self) -> bool:
-        """Whether our claim holds at this moment."""
         return self.clock() < self._until
 
     def check(self) -> None:
-        """Refuse unless our claim holds.
-
-        Raises:
-            NotLeading: it does not.
-        """
+        """Raise NotLeading unless this process is the leader."""
         if not self.leading:
             raise NotLeading(f"Lease {self.key}", "this process does not lead", "Another replica goes on")
 
     def left(self) -> float:
-        """Seconds until another candidate may lead; a write that hangs must be given up before."""
+        """Seconds until another candidate may lead. A pending write must be abandoned before then."""
         return self._until + self.terms.duration - self.terms.deadline - self.clock()
 
     async def acquire(self) -> None:
-        """Wait until we lead."""
+        """Wait until this process is the leader."""
         while not await self.attempt():
             await self.sleep(self.terms.retry * (1.0 + random.random() * 0.2))  # noqa: S311
         _log.info("leading", lease=str(self.key), identity=self.identity)
 
     async def hold(self) -> None:
-        """Renew until the claim is lost. Returns when it is; the caller stops writing and may `acquire` again."""
+        """Renew the Lease, and return when it is lost."""
         while True:
             await self.sleep(self.terms.retry)
             left = self._until - self.clock()
@@ -107,14 +97,14 @@ class Election:
         _log.warning("no longer leading", lease=str(self.key), identity=self.identity)
 
     async def release(self) -> None:
-        """Give the claim back, so that another candidate need not wait."""
+        """Release the Lease, so that another candidate need not wait."""
         if not self.leading:
             return
         self._until = float("-inf")
         try:
             try:
                 await self._vacate()
-            except Conflict:  # with our last renewal: it was cut short here, and the server stored it all the same
+            except Conflict:  # our last renewal was cancelled here, but the server stored it
                 await self._vacate()
         except MoorageError as error:
             _log.warning("the lease was not released", lease=str(self.key), error=str(error))
@@ -126,7 +116,7 @@ class Election:
             await self.client.replace(LEASES, lease)
 
     async def attempt(self) -> bool:
-        """Try once to take or renew the claim; whether we lead now. Failures of the server are logged."""
+        """Try once to acquire or renew the Lease, and return whether we lead. Server errors are only logged."""
         asked = self.clock()
         try:
             won = await self._claim()
@@ -152,7 +142,7 @@ class Election:
         return True
 
     def _is_old(self, spec: JsonObject) -> bool:
-        """Whether a foreign claim stood unchanged, before our own eyes, for as long as it said it would hold."""
+        """Whether we have seen another holder's Lease unchanged for its whole duration."""
         claim = (spec.get("holderIdentity"), spec.get("renewTime"), spec.get("leaseTransitions"))
         if claim != self._seen[0]:
             self._seen = (claim, self.clock())

@@ -1,7 +1,6 @@
-"""Turns: of passes that run at once, one at a time decides about something that their objects share.
+"""Serialize concurrent reconciles that make decisions about a shared resource.
 
-Enters: the name of what is shared. Leaves: a wait. A turn lasts until its pass hands it on, at the latest with its last plan. Turns live in
-memory, since only the leader makes passes; what must outlast a death is read again once the turn has come.
+The locks are in memory, because only the leader reconciles. Read any durable state again after acquiring one.
 """
 
 from __future__ import annotations
@@ -14,23 +13,23 @@ from weakref import WeakValueDictionary
 
 @dataclass(frozen=True, slots=True)
 class KeyedLocks:
-    """The turns of one pass."""
+    """The locks of one reconcile. They are released after its last plan at the latest."""
 
     _locks: WeakValueDictionary[Hashable, asyncio.Lock] = field(default_factory=WeakValueDictionary)
     _held: list[asyncio.Lock] = field(default_factory=list)
 
     def beside(self) -> KeyedLocks:
-        """Those of another pass of this process."""
+        """Return a holder for another reconcile that shares the same locks."""
         return KeyedLocks(self._locks)
 
     async def take(self, shared: Hashable) -> None:
-        """Wait until no other pass has that turn; first come, first served."""
+        """Acquire a lock in FIFO order, unless this reconcile already holds it."""
         lock = self._locks.setdefault(shared, asyncio.Lock())
         if lock not in self._held:
             await lock.acquire()
             self._held.append(lock)
 
     def end(self) -> None:
-        """Hand all of them on."""
+        """Release all held locks."""
         while self._held:
             self._held.pop().release()

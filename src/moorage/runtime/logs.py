@@ -1,4 +1,4 @@
-"""How the process logs: lines for people or JSON for machines, without secrets and without the variables of a traceback."""
+"""Configure console or JSON logging. Secrets are redacted, and tracebacks omit local variables."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _SECRET_TEXT = re.compile(r"(?i)\b(bearer|basic)\s+[A-Za-z0-9._~+/=-]{8,}")
 
 
 def redact(_logger: Any, _method: str, event: MutableMapping[str, Any]) -> MutableMapping[str, Any]:
-    """Hide values under secret names, and Authorization values in any text."""
+    """Mask fields with secret names, and Authorization values in any text."""
     for name, value in event.items():
         if _is_secret(name):
             event[name] = "***"
@@ -29,18 +29,16 @@ def redact(_logger: Any, _method: str, event: MutableMapping[str, Any]) -> Mutab
 
 @lru_cache(maxsize=256)
 def _is_secret(name: str) -> bool:
-    """Names are the same few for all lines."""
     return _SECRET_NAME.search(name) is not None
 
 
 def _may_hold_one(text: str) -> bool:
-    """A quick look, so that the search, which tries every letter, runs over few texts."""
+    """A fast pre-check for the regular expression."""
     lower = text.lower()
     return "bearer" in lower or "basic" in lower
 
 
 def _line(event: MutableMapping[str, Any], default: Callable[[Any], Any]) -> str:
-    """A line for machines; values that are no JSON read as `default` says."""
     return wire.dumps(event, default).decode()
 
 
@@ -48,11 +46,7 @@ _LEVELS = {"debug": 10, "info": 20, "warning": 30, "error": 40}
 
 
 def configure(*, json: bool | None = None, level: str = "info") -> None:
-    """Set up logging to standard error; `json` None means: JSON unless a person is looking.
-
-    Raises:
-        InputError: no such level.
-    """
+    """Log to standard error. By default the format is JSON unless that is a terminal."""
     if level not in _LEVELS:
         raise InputError("--log-level", f"{level} is no level", f"Use one of {', '.join(_LEVELS)}")
     machine = not sys.stderr.isatty() if json is None else json

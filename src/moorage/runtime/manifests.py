@@ -1,7 +1,4 @@
-"""Manifests read from files, folders and standard input: YAML with several documents, JSON, `List`.
-
-Leaves: objects with the place they came from. An unreadable file is an InputError with file, line and column.
-"""
+"""Read YAML and JSON manifests from files, directories and standard input. Problems raise InputError."""
 
 from __future__ import annotations
 
@@ -19,7 +16,7 @@ _SUFFIXES = (".yaml", ".yml", ".json")
 
 
 class Manifest(NamedTuple):
-    """One object and where it stands: file and the number of its document, from 1."""
+    """An object with its file and its document number, which counts from 1."""
 
     file: str
     document: int
@@ -35,30 +32,20 @@ class Manifest(NamedTuple):
         return Key(str(meta.get("namespace") or "default"), str(meta.get("name") or ""))
 
 
-_LARGEST = 64 * 1024 * 1024
-"""Bytes that one file may have."""
+_MAX_FILE_BYTES = 64 * 1024 * 1024
 
 
 def read(paths: Iterable[str]) -> list[Manifest]:
-    """All objects of these paths, in order.
-
-    Raises:
-        InputError: a path is missing or unreadable, or a document is no Kubernetes object.
-    """
     return [manifest for path in paths for manifest in _read_path(path)]
 
 
 def text_of(path: str) -> str:
-    """The text of one file, or of standard input for `-`.
-
-    Raises:
-        InputError: it is missing, unreadable, too large or no UTF-8 text.
-    """
+    """Read a UTF-8 file, or standard input for `-`."""
     return sys.stdin.read() if path == "-" else _checked(Path(path))
 
 
 def parsed(text: str, file: str) -> list[Manifest]:
-    """All objects of a text; `file` is what complaints call it. Raises InputError."""
+    """Parse manifests from text. `file` names it in errors."""
     return list(_read_text(text, file))
 
 
@@ -96,12 +83,11 @@ def _checked(file: Path) -> str:
 
 
 def _text_of(file: Path) -> str:
-    """Raises InputError for what is no regular file of a sensible size."""
     facts = file.stat()
     if not stat.S_ISREG(facts.st_mode):
         raise InputError(str(file), "is not a regular file", "Name a file, a folder, or - for standard input")
-    if facts.st_size > _LARGEST:
-        raise InputError(str(file), f"has {facts.st_size} bytes, at most {_LARGEST} are read", "Split it")
+    if facts.st_size > _MAX_FILE_BYTES:
+        raise InputError(str(file), f"has {facts.st_size} bytes, at most {_MAX_FILE_BYTES} are read", "Split it")
     return file.read_text(encoding="utf-8")
 
 

@@ -1,8 +1,4 @@
-"""Metrics with the names that controller-runtime users know.
-
-Enters: what queues, workers, client and election report. Leaves: Prometheus text. Labels are controller and result names
-only: no object name, no message, no secret. Source: controller-runtime `pkg/metrics`, client-go workqueue provider.
-"""
+"""Operator metrics, named as in controller-runtime. Labels never contain object names or messages."""
 
 from __future__ import annotations
 
@@ -21,7 +17,7 @@ from .series import Labels, Series
 
 CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 
-_PASS_BUCKETS = (
+_RECONCILE_BUCKETS = (
     0.005, 0.01, 0.025, 0.05, 0.1, 0.15, 0.2, 0.25, 0.3, 0.35, 0.4, 0.45, 0.5, 0.6, 0.7, 0.8, 0.9, 1.0,
     1.25, 1.5, 1.75, 2.0, 2.5, 3.0, 3.5, 4.0, 4.5, 5.0, 6.0, 7.0, 8.0, 9.0, 10.0, 15.0, 20.0, 25.0, 30.0, 40.0, 50.0, 60.0,
 )  # fmt: skip
@@ -31,53 +27,54 @@ RESULTS = ("success", "requeue", "requeue_after", "error")
 
 
 class Metrics:
-    """All metrics of one operator, in a registry of its own."""
-
     def __init__(self) -> None:
         self.registry = CollectorRegistry(auto_describe=True)
         self._queues: dict[str, Queue] = {}
-        made = _Maker(self.registry)
-        self.reconciles = made.counter(
+        factory = _Factory(self.registry)
+        self.reconciles = factory.counter(
             "controller_runtime_reconcile", "Passes per controller and result.", "controller", "result"
         )
-        self.errors = made.counter("controller_runtime_reconcile_errors", "Passes that failed.", "controller")
-        self.seconds = made.histogram(
-            "controller_runtime_reconcile_time_seconds", "Length of a pass.", _PASS_BUCKETS, "controller"
+        self.errors = factory.counter("controller_runtime_reconcile_errors", "Passes that failed.", "controller")
+        self.seconds = factory.histogram(
+            "controller_runtime_reconcile_time_seconds", "Length of a pass.", _RECONCILE_BUCKETS, "controller"
         )
-        self.active = made.series("gauge", "controller_runtime_active_workers", "Workers that work now.", "controller")
-        self.workers = made.gauge("controller_runtime_max_concurrent_reconciles", "Workers at most.", "controller")
-        self.depth = made.series("gauge", "workqueue_depth", "Keys that wait.", "name")
-        self.adds = made.series("counter", "workqueue_adds", "Keys that were added.", "name")
-        self.retries = made.counter("workqueue_retries", "Keys that come again after back-off.", "name")
-        self.waited = made.histogram(
+        self.active = factory.series(
+            "gauge", "controller_runtime_active_workers", "Workers that work now.", "controller"
+        )
+        self.workers = factory.gauge("controller_runtime_max_concurrent_reconciles", "Workers at most.", "controller")
+        self.depth = factory.series("gauge", "workqueue_depth", "Keys that wait.", "name")
+        self.adds = factory.series("counter", "workqueue_adds", "Keys that were added.", "name")
+        self.retries = factory.counter("workqueue_retries", "Keys that come again after back-off.", "name")
+        self.waited = factory.histogram(
             "workqueue_queue_duration_seconds", "How long a key waits.", _QUEUE_BUCKETS, "name"
         )
-        self.worked = made.histogram(
+        self.worked = factory.histogram(
             "workqueue_work_duration_seconds", "How long a worker holds a key.", _QUEUE_BUCKETS, "name"
         )
-        self.requests = made.series(
+        self.requests = factory.series(
             "counter", "rest_client_requests", "Requests to the API server per code.", "code", "method", "host"
         )
-        self.leading = made.gauge("leader_election_master_status", "1 while this process leads.", "name")
-        self.events_dropped = made.counter("moorage_events_dropped", "Events that were not written, by cause.", "cause")
-        self.reviews = made.counter(
+        self.leading = factory.gauge("leader_election_master_status", "1 while this process leads.", "name")
+        self.events_dropped = factory.counter(
+            "moorage_events_dropped", "Events that were not written, by cause.", "cause"
+        )
+        self.reviews = factory.counter(
             "controller_runtime_webhook_requests", "Admission reviews per webhook and code.", "webhook", "code"
         )
         self.registry.register(_Unfinished(self._queues))
 
     def text(self) -> bytes:
-        """The exposition that /metrics answers: ours, and what rooms and the process keep in the common registry."""
+        """Render these metrics and those of the global registry."""
         return generate_latest(self.registry) + generate_latest(REGISTRY)
 
     def controller(self, name: str, workers: int) -> ControllerMetrics:
-        """The metrics of one controller and its queue; series exist from the start, at zero."""
+        """Create a controller's series, starting at zero."""
         self.workers.labels(name).set(workers)
         for series in (self.active, self.depth, self.adds):
             series.begin((name,))
         return ControllerMetrics(self, name)
 
     def watch_queue(self, name: str, queue: Queue) -> None:
-        """Show unfinished work of a queue."""
         self._queues[name] = queue
 
     def client_observer(self, host: str) -> Callable[[str, int], None]:
@@ -91,7 +88,9 @@ class Metrics:
 
 
 class ControllerMetrics:
-    """What one controller reports; also a `QueueWatcher`. Its series are looked up once: a pass reports a dozen numbers."""
+    """One controller's metrics, and its `QueueWatcher`. Series are looked up once, because every reconcile updates
+    them.
+    """
 
     def __init__(self, metrics: Metrics, name: str) -> None:
         self._results = {result: metrics.reconciles.labels(name, result) for result in RESULTS}
@@ -116,7 +115,7 @@ class ControllerMetrics:
         self._worked.observe(worked)
 
     def passed(self, result: str, seconds: float) -> None:
-        """A pass ended; `result` is one of RESULTS."""
+        """Count a finished reconcile. `result` is one of RESULTS."""
         self._results[result].inc()
         self._seconds.observe(seconds)
         if result == "error":
@@ -124,14 +123,14 @@ class ControllerMetrics:
 
 
 @dataclass(frozen=True)
-class _Maker:
+class _Factory:
     registry: CollectorRegistry
 
     def counter(self, name: str, doc: str, *labels: str) -> Counter:
         return Counter(name, doc, labels, registry=self.registry)
 
     def series(self, kind: Literal["gauge", "counter"], name: str, doc: str, *labels: str) -> Series:
-        """A number that every pass or request changes: a dict costs it a third of a lock and a series object."""
+        """For values that change with every reconcile or request, at a third of the cost of a library metric."""
         return Series(kind, name, doc, labels, registry=self.registry)
 
     def gauge(self, name: str, doc: str, *labels: str) -> Gauge:
@@ -142,7 +141,7 @@ class _Maker:
 
 
 class _Unfinished(Collector):
-    """Work in progress, measured when asked: a worker that hangs shows up while it hangs."""
+    """Measures work in progress at scrape time, so that a stuck worker is visible."""
 
     def __init__(self, queues: Mapping[str, Queue]) -> None:
         self._queues = queues

@@ -1,8 +1,4 @@
-"""Admission without a server: what the API server would say of files.
-
-Enters: objects in the order in which they would be created, stored objects, the rooms' admissions. Leaves: findings. It writes nothing
-and asks nobody; the time is a value. Contract: spec/cli.md, `moorage lint`; decisions, Admission 1.
-"""
+"""Run defaulting, schema validation and admission on manifests without an API server."""
 
 from __future__ import annotations
 
@@ -19,12 +15,10 @@ from moorage.schema import Admission, FieldError, Review
 
 _OURS = re.compile(r"(^|\.)(c5c3\.io|moorage\.internal|pocketid\.internal)$")
 Placed = tuple[str, int, JsonObject]
-"""File, number of the document in it, object."""
+"""File, document number and object."""
 
 
 class Finding(NamedTuple):
-    """One complaint about one object of one file."""
-
     file: str
     document: int
     kind: str
@@ -37,7 +31,7 @@ class Finding(NamedTuple):
 
 
 class LintResult(NamedTuple):
-    """What a whole call found. `admitted` are the completed objects of our kinds, `others` Secrets and ConfigMaps."""
+    """`admitted` are the valid Moorage objects with their defaults, and `others` are Secrets and ConfigMaps."""
 
     objects: int
     findings: tuple[Finding, ...]
@@ -45,24 +39,22 @@ class LintResult(NamedTuple):
     others: tuple[JsonObject, ...] = ()
 
     def valid(self, *, strict: bool = False) -> bool:
-        """Whether everything is admitted; with `strict` a warning counts, too."""
         return not any(strict or finding.severity == "error" for finding in self.findings)
 
     def to_wire(self, *, strict: bool = False) -> JsonObject:
-        """The JSON form of spec/cli.md."""
         rows = [{name: getattr(finding, name) for name in Finding._fields} for finding in self.findings]
         return {"valid": self.valid(strict=strict), "objects": self.objects, "findings": rows}
 
 
 def unreadable(why: str) -> JsonObject:
-    """The answer of a call whose input could not be read, in the JSON form of spec/cli.md."""
+    """The JSON result for input that could not be read."""
     finding = Finding("", 0, "", "", "", "error", "", "Unreadable", why)
     return LintResult(0, (finding,)).to_wire()
 
 
 @dataclass
-class _World:
-    """What stands on the imagined server so far."""
+class _Cluster:
+    """The objects stored so far in the simulated cluster."""
 
     stored: dict[tuple[str, Key], JsonObject] = field(default_factory=dict)
 
@@ -79,7 +71,7 @@ class _World:
 
 
 def kinds_in(objects: Iterable[JsonObject]) -> frozenset[str]:
-    """The kinds of our groups that these objects claim, known or not: whose admissions `lint` needs."""
+    """The kinds in Moorage's API groups that the objects name, including unknown ones."""
     return frozenset(obj["kind"] for obj in objects if _OURS.search(_type_of(obj)[0]))
 
 
@@ -88,17 +80,17 @@ def lint(
     old: Iterable[JsonObject],
     admissions: Sequence[Admission],
 ) -> LintResult:
-    """Admit every object of our kinds, one after the other, each seeing those before it and the stored ones.
+    """Admit each Moorage object in order, as if the earlier ones had been created.
 
     Args:
-        old: stored objects; an object of the same kind, namespace and name is an update of it.
+        old: stored objects. An object with the same kind, namespace and name is admitted as an update.
     """
     moment = datetime.now(UTC)
     by_type = {(a.kind.group, a.kind.kind): a for a in admissions}
-    world = _World()
+    cluster = _Cluster()
     for obj in old:
         if admission := by_type.get(_type_of(obj)):
-            world.stored[(admission.kind.kind, _key(obj))] = _complete(admission, _with_defaults(obj), None)
+            cluster.stored[(admission.kind.kind, _key(obj))] = _complete(admission, _with_defaults(obj), None)
     findings: list[Finding] = []
     others: list[JsonObject] = []
     admitted: list[JsonObject] = []
@@ -115,9 +107,9 @@ def lint(
                 report("error", "kind", "UnknownKind", _unknown_kind(obj, admissions))
             continue
         count += 1
-        whole = _admit(admission, obj, world, moment, report)
+        whole = _admit(admission, obj, cluster, moment, report)
         if whole is not None:
-            world.stored[(kind, _key(whole))] = whole
+            cluster.stored[(kind, _key(whole))] = whole
             admitted.append(whole)
     return LintResult(count, tuple(findings), tuple(admitted), tuple(others))
 
@@ -134,8 +126,10 @@ def _reporter(findings: list[Finding], file: str, document: int, obj: JsonObject
     return report
 
 
-def _admit(admission: Admission, obj: JsonObject, world: _World, now: datetime, report: _Report) -> JsonObject | None:
-    """The completed object when it is admitted, None when it is refused; everything found is reported."""
+def _admit(
+    admission: Admission, obj: JsonObject, cluster: _Cluster, now: datetime, report: _Report
+) -> JsonObject | None:
+    """Report all findings, and return the defaulted object, or None if it is refused."""
     kind = admission.kind
     if obj["apiVersion"] != kind.resource.api_version:
         known = kind.resource.api_version
@@ -147,7 +141,7 @@ def _admit(admission: Admission, obj: JsonObject, world: _World, now: datetime, 
     unknown = kind.structural.unknown(desired)
     for path in unknown:
         report("error", path, "UnknownField", f'unknown field "{path}"{_nearest(path, kind.schema())}')
-    stored = world.stored.get((kind.kind, key))
+    stored = cluster.stored.get((kind.kind, key))
     whole = _complete(admission, desired, stored)
     if stored is not None:
         whole["metadata"] = {**stored["metadata"], **whole["metadata"]}
@@ -160,7 +154,7 @@ def _admit(admission: Admission, obj: JsonObject, world: _World, now: datetime, 
         warnings += rules.warnings
     if not errors:
         operation: Literal["CREATE", "UPDATE"] = "CREATE" if stored is None else "UPDATE"
-        siblings, parent = world.siblings(kind.kind, key), world.parent(admission, whole, key.namespace)
+        siblings, parent = cluster.siblings(kind.kind, key), cluster.parent(admission, whole, key.namespace)
         verdict = admission.judge(Review(operation, whole, stored, siblings, now, parent))
         errors += verdict.errors
         warnings += verdict.warnings
@@ -172,7 +166,7 @@ def _admit(admission: Admission, obj: JsonObject, world: _World, now: datetime, 
 
 
 def _complete(admission: Admission, obj: JsonObject, old: JsonObject | None) -> JsonObject:
-    """Defaults of the CRD, then of the webhook, then of the CRD again, as the API server runs them."""
+    """Apply CRD defaults, webhook defaults and CRD defaults again, in the API server's order."""
     whole = copied(obj)
     admission.kind.structural.prune(whole)
     admission.kind.structural.default(whole)

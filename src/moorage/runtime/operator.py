@@ -1,8 +1,7 @@
-"""The operator: everything that runs, wired together, started in order and stopped in order.
+"""Run the caches, controllers, webhooks and leader election of one operator process.
 
-Enters: rooms, a client, options, and an event that says stop. Leaves: nothing but what the rooms write. Reflectors run from the
-first moment on every replica, so that admission knows siblings and a new leader starts warm; controllers run while this
-process leads.
+Every replica fills its caches, so that admission can check for conflicts and a new leader starts warm. Only the leader
+runs controllers.
 """
 
 from __future__ import annotations
@@ -42,7 +41,7 @@ from .webhook.server import AdmissionServer, CertificateSource
 
 @dataclass(frozen=True, slots=True)
 class Leadership:
-    """The Lease by which one replica of several leads. `identity` empty: made from the host name."""
+    """Leader election settings. An empty `identity` is generated from the host name."""
 
     lease: Key = Key("moorage-system", "moorage")  # noqa: RUF009  frozen
     identity: str = ""
@@ -51,7 +50,7 @@ class Leadership:
 
 @dataclass(frozen=True, slots=True)
 class WebhookServing:
-    """Where webhooks listen and where their certificate comes from."""
+    """The webhook listener's address and certificate source."""
 
     bind: str
     source: CertificateSource
@@ -60,17 +59,17 @@ class WebhookServing:
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """How an operator runs.
+    """Operator settings.
 
     Args:
-        namespace: watch only this one; empty means all.
-        local: one-machine mode; names of Services are resolved here.
-        leadership: None means that this process is the only one.
-        health_bind, metrics_bind: addresses; empty means no listener. Equal addresses share one.
+        namespace: watch only this namespace; empty means all.
+        local: one-machine mode, in which the operator resolves Service names itself.
+        leadership: None if this is the only replica.
+        health_bind, metrics_bind: listen addresses; empty means off. Equal addresses share a listener.
         admissions: rules for the webhooks and for `Operator.handlers`.
-        webhooks: None means that no webhooks are served here.
-        grace: seconds that passes get to end at stop.
-        allowed: networks from which metadata documents may be fetched besides public ones.
+        webhooks: None if this process serves no webhooks.
+        grace: seconds for running reconciles to finish at shutdown.
+        allowed: private networks from which metadata may be fetched.
     """
 
     namespace: str = ""
@@ -86,18 +85,18 @@ class Options:
 
 
 _OPTIONS = Options()
-_BY_MEETING = "meeting-siblings"
-"""Index of the objects that `Admission.meets` brings together, by namespace and value."""
+_CONFLICT_INDEX = "meeting-siblings"
+"""Index of objects that may conflict, by namespace and `Admission.meets` value."""
 
 
-def _meeting(meets: Callable[[JsonObject], Iterable[str]], obj: JsonObject) -> Iterable[str]:
+def _conflict_keys(meets: Callable[[JsonObject], Iterable[str]], obj: JsonObject) -> Iterable[str]:
     namespace = obj["metadata"].get("namespace", "")
     return [f"{namespace}/{value}" for value in meets(obj)]
 
 
 @dataclass
 class Operator:
-    """Runs rooms against one API server. `client` must be open; it is not closed here."""
+    """Runs controllers against one API server. The caller opens and closes `client`."""
 
     rooms: Sequence[ControllerSpec[Any, Any]]
     client: Client
@@ -115,13 +114,13 @@ class Operator:
         self._election = self._candidate(self.options.leadership)
         for rt in self._cached_types():
             self._reflectors[rt] = Reflector(self.client, rt, namespace=self.options.namespace)
-        for room in self.rooms:
-            for index in room.indices:
+        for spec in self.rooms:
+            for index in spec.indices:
                 self._reflectors[index.resource].add_index(index.name, index.values, declared=index.declared)
         for item in self.options.admissions:
             if item.meets is not None:
-                meeting = partial(_meeting, item.meets)
-                self._reflectors[item.kind.resource].add_index(_BY_MEETING, meeting, declared=True)
+                conflict_keys = partial(_conflict_keys, item.meets)
+                self._reflectors[item.kind.resource].add_index(_CONFLICT_INDEX, conflict_keys, declared=True)
         self.cache = Caches(self._reflectors)
         resolver = ServiceResolver(self._cluster_ip) if self.options.local else None
         http = Sessions(resolver=resolver, fence=self._may_write, allowed=self.options.allowed)
@@ -130,28 +129,28 @@ class Operator:
         self.client.observe(self.metrics.client_observer(self.client.connection.server.partition("//")[2]))
 
     def _cached_types(self) -> Iterable[ResourceType]:
-        for room in self.rooms:
-            yield room.kind.resource
-            yield from (watch.resource for watch in room.watches)
-            yield from (index.resource for index in room.indices)
+        for spec in self.rooms:
+            yield spec.kind.resource
+            yield from (watch.resource for watch in spec.watches)
+            yield from (index.resource for index in spec.indices)
         yield from (item.kind.resource for item in self.options.admissions)
         if self.options.local:
             yield SERVICES
 
     def handlers(self) -> dict[str, Handler]:
-        """Webhook path to handler, for an API server in this process."""
+        """Admission handlers by webhook path, for an API server in this process."""
         return dict(Webhooks(self.options.admissions, self.siblings).handlers())
 
     def siblings(
         self, rt: ResourceType, namespace: str, shared: Collection[str] | None = None, /
     ) -> Sequence[JsonObject]:
-        """Objects of a kind in a namespace, as last seen: all, or those that have one of the `shared` values."""
+        """List a namespace's cached objects: all, or those with one of the `shared` index values."""
         if not self.cache.holds(rt):
             return ()
         if shared is None:
             return self.cache.list(rt, namespace)
         values = [f"{namespace}/{value}" for value in shared]
-        found = {id(obj): obj for value in values for obj in self.cache.list(rt, index=_BY_MEETING, value=value)}
+        found = {id(obj): obj for value in values for obj in self.cache.list(rt, index=_CONFLICT_INDEX, value=value)}
         return tuple(found.values())
 
     def _cluster_ip(self, namespace: str, name: str) -> str | None:
@@ -160,7 +159,7 @@ class Operator:
         return None if address in ("", "None") else str(address)
 
     def _may_write(self) -> None:
-        """Ask leadership, and whatever fences the client that was given, before a write to any server."""
+        """Check leadership and the client's own fence before a write to any server."""
         self.client.check_write()
         self._leads()
 
@@ -171,10 +170,8 @@ class Operator:
         if self._election is not None:
             self._election.check()
 
-    # --- running
-
     async def run(self, stop: asyncio.Event) -> None:
-        """Run until `stop` is set, then let passes end, give leadership back, and close what was opened.
+        """Run until `stop` is set, then finish the running reconciles and release the Lease.
 
         Raises:
             EnvironmentError_: an address cannot be bound.
@@ -192,9 +189,9 @@ class Operator:
             await self._lead(stop)
 
     async def _lead(self, stop: asyncio.Event) -> None:
-        """Work while leading, again and again, until `stop`."""
+        """Run the controllers whenever this process leads."""
         await first_of(stop.wait(), self._synced())
-        if stop.is_set():  # a pass would take what is not listed yet for absent
+        if stop.is_set():  # with unsynced caches, a reconcile would take existing objects for missing
             return
         if self._election is None:
             await self._work(stop.wait())
@@ -209,11 +206,11 @@ class Operator:
                     await self._term(self._election, stop)
                     gauge.set(0)
         finally:
-            lapse = asyncio.sleep(self._election.left())  # after it there is nothing to give back
+            lapse = asyncio.sleep(self._election.left())  # an expired Lease needs no release
             await first_of(self._election.release(), lapse)
 
     async def _term(self, election: Election, stop: asyncio.Event) -> None:
-        """One term. The claim is renewed until the last pass has ended."""
+        """Lead for one term, renewing the Lease until the last reconcile has finished."""
         async with background(election.hold(), "lease", endless=False) as holding:
             await self._work(first_of(stop.wait(), asyncio.shield(holding)))
 
@@ -228,13 +225,13 @@ class Operator:
         return Election(self.client, leadership.lease, identity, leadership.terms)
 
     async def _work(self, until: Awaitable[Any]) -> None:
-        """Run all controllers until `until` ends. While they stop, what they write is fenced, not trusted."""
+        """Run all controllers until `until` completes. Their writes stay fenced while they stop."""
         recorder = Recorder(self.world.client, "moorage", dropped=lambda c: self.metrics.events_dropped.labels(c).inc())
         async with background(recorder.run(), "events"):
-            for room in self.rooms:
-                made = Controller(room, self.world, self.metrics, tell=recorder.tell, pace=self.options.pace)
-                self.controllers[room.name] = made
-                made.start()
+            for spec in self.rooms:
+                controller = Controller(spec, self.world, self.metrics, tell=recorder.tell, pace=self.options.pace)
+                self.controllers[spec.name] = controller
+                controller.start()
             self.working.set()
             try:
                 await until
@@ -243,8 +240,6 @@ class Operator:
                 grace = self.options.grace if self._election is None or self._election.leading else 0.0
                 await asyncio.gather(*(item.stop(grace) for item in self.controllers.values()))
                 await recorder.drain()
-
-    # --- listeners
 
     def _listeners(self) -> list[Listener]:
         options = self.options

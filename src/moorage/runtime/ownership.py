@@ -1,4 +1,4 @@
-"""Whose object it is: nothing foreign is ever seized. Pure."""
+"""Refuse to take over objects that belong to someone else."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from moorage.core.meta import JsonObject, Key, Ref, ResourceType, controller_of,
 
 
 class ForeignObject(WireError):
-    """An object of the wanted name exists and belongs to somebody else; it is not touched."""
+    """An object with the desired name exists but is not ours."""
 
     code = "foreign_object"
 
@@ -18,11 +18,7 @@ class ForeignObject(WireError):
 
 
 def refuse_foreign(rt: ResourceType, live: JsonObject, desired: JsonObject) -> None:
-    """Refuse to write over a live object that the controller named by `wanted` does not control.
-
-    Raises:
-        ForeignObject: somebody else, or nobody, controls it. A `wanted` that names no controller is never refused.
-    """
+    """Raise ForeignObject if `desired` has a controller and `live` has another one or none."""
     ours = controller_of(desired)
     if ours is None:
         return

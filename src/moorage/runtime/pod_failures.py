@@ -1,7 +1,4 @@
-"""Why pods do not work, in the words of their containers: one line for each Job, and one for the pods of no Job.
-
-Enters: pods as they stand on the wire, and how a line is made fit to be shown. Leaves: sentences for conditions. Pure.
-"""
+"""Extract failure messages from pod statuses, for use in conditions."""
 
 from __future__ import annotations
 
@@ -11,24 +8,20 @@ from typing import Final
 from moorage.core.meta import JsonObject, is_terminating
 
 SERVING: Final = ""
-"""Stands for pods of no Job where others are called by the name of their Job."""
+"""The key of pods that belong to no Job."""
 _JOB: Final = "batch.kubernetes.io/job-name"
 _ORDINARY: Final = frozenset({"PodInitializing", "CrashLoopBackOff"})
 _CREATING: Final = "ContainerCreating"
-"""Says something only when a volume cannot be mounted."""
+"""This state has a message only when a volume cannot be mounted."""
 
 
 def troubles(pods: Iterable[JsonObject], clean: Callable[[str], str]) -> dict[str, str]:
-    """What the newest pod that has something to say says, by name of its Job. Ready and ended-well pods say nothing.
-
-    Args:
-        clean: shortens a text and blots secrets out.
-    """
+    """Return the newest failing pod's message for each Job name. `clean` shortens and redacts it."""
     found = dict[str, str]()
     for pod in sorted(pods, key=lambda item: str(item["metadata"].get("creationTimestamp", "")), reverse=True):
         owner = str((pod["metadata"].get("labels") or {}).get(_JOB, SERVING))
-        if owner not in found and not _works(pod) and (said := next(_said(pod), "")):
-            found[owner] = clean(said)
+        if owner not in found and not _works(pod) and (message := next(_messages(pod), "")):
+            found[owner] = clean(message)
     return found
 
 
@@ -38,8 +31,8 @@ def _works(pod: JsonObject) -> bool:
     return ready or is_terminating(pod) or status.get("phase") == "Succeeded"
 
 
-def _said(pod: JsonObject) -> Iterator[str]:
-    """The last words of containers that failed, then what containers wait for."""
+def _messages(pod: JsonObject) -> Iterator[str]:
+    """Yield the last output line of each failed container, then the reasons why containers are waiting."""
     status = pod.get("status") or {}
     states = [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
     for item in states:

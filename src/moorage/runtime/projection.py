@@ -1,8 +1,4 @@
-"""Content-hashed bundles in the cluster: put there, kept for a while; and when a roll of the pods that use them has ended.
-
-Enters: immutable manifests of `render.bundle`. Leaves: objects; deletions of old generations. An object of the same name that
-somebody else controls is an error, never seized. Source: spec/keystone.md 1.4.
-"""
+"""Create and prune content-hashed Secrets and ConfigMaps, and tell when a rollout has finished."""
 
 from __future__ import annotations
 
@@ -19,17 +15,13 @@ if TYPE_CHECKING:
     from .context import ReconcileContext
 
 KEEP = 3
-"""Old generations that are kept for a roll back; 0 when nothing of the type is projected any more."""
+"""Old generations kept for rollback."""
 
 _TYPES = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS}
 
 
 async def ensure_bundle(ctx: ReconcileContext, manifest: JsonObject) -> JsonObject:
-    """The live object of an immutable manifest, created when absent; its name says its content.
-
-    Raises:
-        ForeignObject: the name is taken by an object that our owner does not control.
-    """
+    """Create an immutable bundle unless it exists. Raises ForeignObject if the name belongs to someone else."""
     rt, key = _TYPES[manifest["kind"]], key_of(manifest)
     live = ctx.cache.get(rt, key) if ctx.cache.holds(rt) else None
     if live is None:
@@ -54,13 +46,12 @@ async def prune(
     keep: int = KEEP,
     confidential: tuple[str, ...] = (),
 ) -> tuple[str, ...]:
-    """Delete old generations of a bundle, newest kept; returns the names deleted.
+    """Delete all but the newest `keep` old generations that `owner` controls, and return their names.
 
-    Only objects that `owner` controls, whose name is `<base>-<hash>`, and that are not `current`, count. Call it after
-    the Deployment reported that all its pods use `current`.
+    Call it only after every pod uses `current`.
 
     Args:
-        confidential: ends of data keys. A generation that holds something else there than `current` is not worth a roll back: it goes.
+        confidential: suffixes of data keys. A generation with an outdated value under one of them is never kept.
     """
     found = [obj for obj in ctx.cache.list(rt, owner.key.namespace) if _is_generation(obj, base, owner)]
     present = next((obj.get("data") or {} for obj in found if obj["metadata"]["name"] == current), {})
@@ -74,7 +65,7 @@ async def prune(
 
 
 def _agrees(data: Mapping[str, str], present: Mapping[str, str], confidential: tuple[str, ...]) -> bool:
-    """Whether everything confidential of a generation is still in use."""
+    """Whether all of a generation's confidential values are still in use."""
     return all(present.get(key) == data[key] for key in data if key.endswith(confidential)) if confidential else True
 
 
@@ -85,12 +76,12 @@ def _is_generation(obj: JsonObject, base: str, owner: Ref) -> bool:
 
 
 def rolled_out(deployment: JsonObject | None) -> bool:
-    """Whether every pod is of the newest template and ready, and no other pod is left."""
+    """Whether all pods use the current template and are ready."""
     return _all_are(deployment, "replicas", "updatedReplicas", "readyReplicas")
 
 
 def replaced(deployment: JsonObject | None) -> bool:
-    """Whether every pod is of the newest template, ready or not, and no other pod is left."""
+    """Whether all pods use the current template, ready or not."""
     return _all_are(deployment, "replicas", "updatedReplicas")
 
 

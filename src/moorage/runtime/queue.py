@@ -1,8 +1,7 @@
-"""The work queue of one controller.
+"""A FIFO work queue with the guarantees of client-go's.
 
-Enters: keys, now or later. Leaves: each key to one worker at a time, first come first served. Adding a key that waits
-changes nothing; adding one that is being worked on makes it come again afterwards: no add is lost. It knows no objects.
-Source: client-go workqueue (its properties, not its code).
+A key is queued at most once and processed by one worker at a time. A key that is added while it is being processed is
+queued again afterwards.
 """
 
 from __future__ import annotations
@@ -19,41 +18,25 @@ from moorage.core.meta import Key
 
 
 class Timer(Protocol):
-    """What asyncio's call_later gives."""
+    """The handle that `call_later` returns."""
 
-    def cancel(self) -> None:
-        """Do not call."""
-        ...
+    def cancel(self) -> None: ...
 
 
 class QueueWatcher(Protocol):
-    """Hears what happens, for metrics."""
+    """Receives queue activity for metrics. Durations are in seconds."""
 
-    def added(self, depth: int) -> None:
-        """A key joined the waiting ones."""
-        ...
+    def added(self, depth: int) -> None: ...
 
-    def retried(self) -> None:
-        """A key will come again after back-off."""
-        ...
+    def retried(self) -> None: ...
 
-    def taken(self, depth: int, waited: float) -> None:
-        """A worker took a key that waited this many seconds."""
-        ...
+    def taken(self, depth: int, waited: float) -> None: ...
 
-    def finished(self, worked: float) -> None:
-        """A worker gave a key back after this many seconds."""
-        ...
+    def finished(self, worked: float) -> None: ...
 
 
 class Queue:
-    """Keys to work on.
-
-    Args:
-        clock: monotonic seconds.
-        later: call a function after seconds; None is the running loop's call_later.
-        chance: a number from 0 to 1 for jitter.
-    """
+    """`clock`, `later` and `chance` replace monotonic time, `call_later` and random jitter in tests."""
 
     def __init__(
         self,
@@ -79,13 +62,10 @@ class Queue:
         return len(self._waiting)
 
     def working(self) -> dict[Key, float]:
-        """Keys that workers hold, with the monotonic time at which they were taken."""
+        """The keys being processed, with their monotonic start times."""
         return dict(self._working)
 
-    # --- adding
-
     def add(self, key: Key) -> None:
-        """Work on the key soon."""
         if self._closed or key in self._since or key in self._again:
             return
         if key in self._working:
@@ -94,7 +74,7 @@ class Queue:
         self._push(key)
 
     def add_after(self, key: Key, seconds: float) -> None:
-        """Work on the key in `seconds`; of several wishes the earliest counts."""
+        """Add a key after a delay. The earliest request wins."""
         if seconds <= 0:
             self.add(key)
             return
@@ -104,10 +84,10 @@ class Queue:
             return
         if known is not None:
             known[1].cancel()
-        self._timers[key] = (due, self._later(seconds, lambda: self._ring(key)))
+        self._timers[key] = (due, self._later(seconds, lambda: self._on_timer(key)))
 
     def retry(self, key: Key) -> float:
-        """Work on the key after its back-off; the delay in seconds. Each call makes the next one longer."""
+        """Add a key after its growing backoff, and return the delay."""
         failures = self._failures.get(key, 0)
         self._failures[key] = failures + 1
         delay = self._backoff.delay(failures, self._chance())
@@ -117,17 +97,14 @@ class Queue:
         return delay
 
     def forget(self, key: Key) -> None:
-        """The key did well: its back-off starts from the beginning."""
+        """Reset a key's backoff."""
         self._failures.pop(key, None)
 
     def failures(self, key: Key) -> int:
-        """How often the key failed in a row."""
         return self._failures.get(key, 0)
 
-    # --- working
-
     async def get(self) -> Key | None:
-        """The next key, to be given back with `done`; None when the queue is closed."""
+        """Wait for a key, or return None once the queue is closed. Call `done` afterwards."""
         while not self._waiting:
             if self._closed:
                 return None
@@ -142,7 +119,6 @@ class Queue:
         return self._take()
 
     def done(self, key: Key) -> None:
-        """The worker is finished with the key; it comes again if it was added meanwhile."""
         began = self._working.pop(key)
         if self._watcher:
             self._watcher.finished(self._clock() - began)
@@ -151,7 +127,7 @@ class Queue:
             self._push(key)
 
     def close(self) -> None:
-        """Take no more keys and hand out none; workers finish what they hold."""
+        """Drop all queued keys and accept no more."""
         self._closed = True
         for _, timer in self._timers.values():
             timer.cancel()
@@ -180,7 +156,7 @@ class Queue:
             self._watcher.added(len(self._waiting))
         self._wake_one()
 
-    def _ring(self, key: Key) -> None:
+    def _on_timer(self, key: Key) -> None:
         self._timers.pop(key, None)
         self.add(key)
 

@@ -1,10 +1,8 @@
-"""The walk: one pass of one object through the doors of its room. The only way a kind is written.
+"""Reconcile one object: observe, apply plans, then patch its status if it changed.
 
-    finalizer first -> observe once -> (decide -> apply)* -> report -> one status patch, or none
+    add finalizer -> observe -> (decide -> apply)* -> report
 
-Enters: a room, the world, a key: never the event that woke it. Leaves: the outcome by which the queue goes on. It touches
-no finalizer but the room's own, and writes the status subresource only. A conflict means that the pass looked at an old
-object: it is run again on a fresh one. An object that is gone is done (case B78).
+Reconciliation is level-triggered: it receives a key, never the event that caused it.
 """
 
 from __future__ import annotations
@@ -18,6 +16,7 @@ from pydantic import ValidationError
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.core.timestamps import format_timestamp
 from moorage.kube.errors import ApiError, Conflict, Invalid, NotFound
 
 from .diff import merge_patch, pruned, without_nulls
@@ -30,20 +29,20 @@ if TYPE_CHECKING:
 __all__ = ["OUTDATED", "UNPARSEABLE", "ControllerSpec", "Event", "Finalized", "Reconciler", "Report", "Watch"]
 
 Tell = Callable[[Ref, Event], None]
-"""Takes an event; never blocks, never raises."""
+"""Records an event without blocking or raising."""
 
 OUTDATED: Final = "CRDOutdated"
-"""Reason of the event that the walk itself tells, of any kind."""
+"""Event reason for a CRD that is older than the operator."""
 UNPARSEABLE: Final = "InvalidStoredObject"
 """Condition and event reason for a stored object that does not fit the schema of its kind."""
 
 
 @dataclass
 class Reconciler:
-    """Runs passes of one room. `tell` hands events to the recorder.
+    """Reconciles the objects of one kind.
 
-    It remembers, for each object, the events of the pass before: what is still so is not told again, and the first pass of
-    a process stays silent unless it wrote to the API server.
+    Events that the previous reconcile reported are not recorded again. After a restart, an object's first reconcile
+    records events only if it wrote something.
     """
 
     room: ControllerSpec[Any, Any]
@@ -52,11 +51,11 @@ class Reconciler:
     _told: dict[Key, tuple[str, frozenset[Event]]] = field(default_factory=dict, init=False)
 
     async def __call__(self, key: Key) -> Outcome:
-        """One pass.
+        """Reconcile one object.
 
         Raises:
-            Conflict, Invalid: the pass looked at an old object; run it again.
-            MoorageError: a wire broke. Anything else is a bug.
+            Conflict, Invalid: the cached object was stale; retry.
+            MoorageError: a request failed.
         """
         obj = self.world.cache.get(self.room.kind.resource, key)
         if obj is None:
@@ -105,7 +104,7 @@ class Reconciler:
         return Failed(UNPARSEABLE, message)
 
     async def _gone(self, key: Key) -> Outcome:
-        """Nothing is left to do. The room is asked for a snapshot all the same: it finds none, and drops what it remembers of the object."""
+        """Call `observe` for a deleted object too, so that the controller drops its cached data and metrics."""
         self._told.pop(key, None)
         if self.world.cache.get(self.room.kind.resource, key) is None:
             await self.room.observe(self.world, key)
@@ -143,10 +142,8 @@ class Reconciler:
         text = f"no end after {room.rounds} steps; the next one would be {type(answer).__name__}"
         return Failed("TooManySteps", text), state
 
-    # --- finalizers
-
     async def _with_finalizer(self, obj: JsonObject) -> JsonObject | None:
-        """The object with our finalizer; a terminating one is left as it is."""
+        """Add our finalizer, unless the object is being deleted."""
         ours = self.room.finalizer
         if ours is None or is_terminating(obj) or ours in _finalizers(obj):
             return obj
@@ -158,9 +155,9 @@ class Reconciler:
             await self._edit_finalizers(obj, lambda stored: [item for item in stored if item != ours])
 
     async def _edit_finalizers(self, obj: JsonObject, edit: Callable[[list[str]], list[str]]) -> JsonObject | None:
-        """Patch the list, guarded by resourceVersion, so that foreign finalizers are never lost or brought back.
+        """Patch the finalizers under a resourceVersion guard, so that those of others are never lost or restored.
 
-        On a conflict the object is read again, a few times; None when it is gone.
+        Conflicts are retried a few times. Returns None if the object no longer exists.
         """
         rt, uid = self.room.kind.resource, obj["metadata"].get("uid")
         for _ in range(4):
@@ -184,17 +181,14 @@ class Reconciler:
             obj = fresh
         raise refused
 
-    # --- status
-
     async def _write_status(self, obj: JsonObject, report: Report) -> tuple[JsonObject, JsonObject]:
-        """One merge patch with what differs, or no request. Answers the patch and the status that came of it; both empty without one.
+        """Patch the status if it differs. Return the patch and the stored status, both empty if nothing was sent.
 
-        It is guarded by resourceVersion: the status subresource takes no other precondition, and an object that was made
-        anew under the same name must not get this status. When somebody else wrote meanwhile, it is computed again on
-        what they wrote: what this pass found out is not lost.
+        resourceVersion is the only precondition that the status subresource accepts, and it keeps the status off an
+        object that was recreated under the same name. After a conflict, the patch is computed again.
         """
         rt, uid, generation = self.room.kind.resource, obj["metadata"].get("uid"), obj["metadata"].get("generation", 0)
-        now, key = self.world.now().strftime(_TIME), key_of(obj)
+        now, key = format_timestamp(self.world.now()), key_of(obj)
         live: JsonObject | None = self.world.cache.get(rt, key) or obj
         for _ in range(4):
             if live is None or live["metadata"].get("uid") != uid:
@@ -213,15 +207,13 @@ class Reconciler:
         raise refused
 
     def _outdated(self, patch: JsonObject, stored: JsonObject) -> tuple[Event, ...]:
-        """A server drops what the CRD of an older version does not know, and the next pass lacks it. Helm upgrades no CRD."""
+        """Warn if an old CRD pruned status fields. Helm does not upgrade CRDs."""
         lost = ", ".join(sorted(set(pruned(patch, stored, "status"))))
         if not lost:
             return ()
         crd = f"{self.room.kind.plural}.{self.room.kind.group}"
         text = f"the API server dropped {lost}: CRD {crd} is older than the operator. Apply the CRDs of this version"
         return (Event("Warning", OUTDATED, text),)
-
-    # --- events
 
     def _announce(self, obj: JsonObject, events: tuple[Event, ...], *, changed: bool) -> None:
         ref = ref_of(obj)
@@ -236,7 +228,7 @@ class Reconciler:
 
 
 class _Counter:
-    """Counts the writes of one pass, as a guard that refuses none."""
+    """A write guard that only counts."""
 
     def __init__(self) -> None:
         self.count = 0
@@ -245,16 +237,8 @@ class _Counter:
         self.count += 1
 
 
-_TIME = "%Y-%m-%dT%H:%M:%SZ"
-
-
 def desired_status(obj: JsonObject, report: Report, generation: int, now: str) -> JsonObject:
-    """The whole status after a report: stored fields, the report's over them, conditions merged.
-
-    Args:
-        generation: that the pass looked at.
-        now: RFC 3339 with whole seconds.
-    """
+    """Overlay a report on the stored status."""
     stored: JsonObject = obj.get("status") or {}
     merged = conditions.merge(
         conditions.from_wire(stored.get("conditions")), report.conditions, generation=generation, now=now

@@ -1,11 +1,8 @@
-"""The shared memory of one resource type: list, then watch for ever.
+"""Cache one resource type by listing and watching it.
 
-Enters: a client and a scope. Leaves: objects by key and by index, and a call to each listener for each change. Objects are
-kept without `managedFields` and must not be changed by readers. It survives 410, ERROR events, silence and server restarts;
-what changed meanwhile reaches the listeners from the fresh list (case B76).
-
-Revisions of one type are ordered, so `note` (the answer of our own write) counts until the stream has passed it, and an
-older event never undoes it.
+Cached objects have no `managedFields` and must not be modified. After an expired watch or a server restart, listeners
+receive the missed changes from a new list. The responses to our own writes are cached immediately, and an older watch
+event never undoes them.
 """
 
 from __future__ import annotations
@@ -25,14 +22,12 @@ from moorage.kube.errors import ApiError, ConnectionFailed, Expired, NotFound
 from moorage.kube.watch import WatchEvent, follow, scope
 
 Listener = Callable[[JsonObject | None, JsonObject | None], None]
-"""Called with (old, new): None, new is an addition; old, None a deletion. It must not block."""
+"""Called with (old, new); None marks an addition or a deletion. It must not block."""
 
 _log = structlog.get_logger("moorage.reflector")
 
 
 class Reflector:
-    """One resource type, in one namespace or all."""
-
     def __init__(self, client: Client, resource: ResourceType, *, namespace: str = "") -> None:
         self.resource = resource
         self.synced = asyncio.Event()
@@ -43,21 +38,14 @@ class Reflector:
         self._namespaces: dict[str, dict[Key, JsonObject]] = {}
         self._indices: dict[str, _Index] = {}
         self._listeners: list[Listener] = []
-        self._passed = 0
+        self._watched_version = 0
         self._gone: dict[Key, str] = {}
 
-    # --- reading
-
     def get(self, key: Key) -> JsonObject | None:
-        """The object as last seen."""
         return self._objects.get(key)
 
     def list(self, namespace: str | None = None, *, index: str = "", value: str = "") -> tuple[JsonObject, ...]:
-        """Objects of an index value, a namespace, or all; in no promised order.
-
-        Raises:
-            KeyError: no such index.
-        """
+        """List objects in no particular order, optionally by namespace or index value."""
         if index:
             keys: Iterable[Key] = self._indices[index].keys(value)
             return tuple(self._objects[key] for key in keys if namespace is None or key.namespace == namespace)
@@ -68,51 +56,42 @@ class Reflector:
     def __len__(self) -> int:
         return len(self._objects)
 
-    # --- declaring
-
     def add_index(self, name: str, values: Callable[[JsonObject], Iterable[str]], *, declared: bool = False) -> None:
-        """Make an index (`room.Index`); objects that are there already are put into it."""
+        """Add an index (see `spec.Index`) that also covers the existing objects."""
         index = self._indices[name] = _Index(values, declared=declared)
         for key, obj in self._objects.items():
             index.put(key, obj)
 
     def subscribe(self, listener: Listener) -> Callable[[], None]:
-        """Hear of every change from now on, and of all objects that are there as additions; the answer ends it."""
+        """Report existing objects as additions, then every change. Return a function that unsubscribes."""
         self._listeners.append(listener)
         for obj in tuple(self._objects.values()):
             listener(None, obj)
         return lambda: self._listeners.remove(listener)
 
-    # --- our own writes
-
     def note(self, obj: JsonObject) -> None:
-        """Take the answer of our own write, so that the next pass reads it."""
+        """Cache the response to our own write."""
         key, version = key_of(obj), _version(obj)
         known = self._objects.get(key)
-        if version <= self._passed or (known is not None and version <= _version(known)):
+        if version <= self._watched_version or (known is not None and version <= _version(known)):
             return
         self._store(key, obj)
 
     def forget(self, key: Key, uid: str) -> None:
-        """Take the answer of our own delete: the object of this uid is gone."""
+        """Remove an object that we deleted."""
         known = self._objects.get(key)
         if known is not None and known["metadata"].get("uid", "") == uid:
             self._gone[key] = uid
             self._remove(key)
 
-    # --- the loop
-
     async def run(self) -> None:
-        """List and watch until cancelled.
-
-        A type that the server provably does not serve (its CRD is not there yet) counts as synced and empty.
-        """
+        """List and watch until cancelled. A type whose CRD is not installed counts as synced and empty."""
         failures = 0
         while True:
             try:
                 since = await self._list()
                 failures = 0
-                async with aclosing(follow(self._client, self._scope, since, trouble=self._trouble)) as events:
+                async with aclosing(follow(self._client, self._scope, since, trouble=self._log_error)) as events:
                     async for event in events:
                         self._take(event)
             except Expired as error:
@@ -121,17 +100,17 @@ class Reflector:
                 failures += 1
                 if not self.synced.is_set() and await self._is_absent():
                     self.synced.set()
-                self._trouble(error)
+                self._log_error(error)
             except (ApiError, ConnectionFailed) as error:
-                self._trouble(error)
+                self._log_error(error)
                 failures += 1
-            except Exception:  # noqa: BLE001  an answer that nobody foresaw must not end the reflector
+            except Exception:  # noqa: BLE001  an unexpected response must not stop the reflector
                 _log.exception("bug in a reflector", resource=self.resource.group_resource)
                 failures += 1
             await asyncio.sleep(self.backoff.delay(failures, random.random()))  # noqa: S311
 
     async def _is_absent(self) -> bool:
-        """Whether discovery says that the type is not served; a stray 404 of a proxy proves nothing."""
+        """Ask discovery whether the type is missing, because a 404 could come from a proxy."""
         group, version = self.resource.group, self.resource.version
         try:
             if not group:
@@ -145,7 +124,7 @@ class Reflector:
         except (ApiError, ConnectionFailed, KeyError, TypeError):
             return False
 
-    def _trouble(self, error: Exception) -> None:
+    def _log_error(self, error: Exception) -> None:
         _log.warning("cannot watch", resource=self.resource.group_resource, error=str(error))
 
     async def _list(self) -> str:
@@ -155,24 +134,26 @@ class Reflector:
         return listing.resource_version
 
     def _replace(self, items: Iterable[JsonObject], version: int) -> None:
-        """Take a fresh list. A list older than the stream means that the server's history began anew: it counts whole."""
+        """Merge a new list. One that is older than the watch means that the server was restored, and replaces
+        everything.
+        """
         fresh = {key_of(item): item for item in items}
-        began_anew = version < self._passed
+        restored = version < self._watched_version
         self._gone.clear()
-        self._passed = version
+        self._watched_version = version
         for key, obj in list(self._objects.items()):
-            if key not in fresh and (began_anew or _version(obj) <= version):
+            if key not in fresh and (restored or _version(obj) <= version):
                 self._remove(key)
         for key, obj in fresh.items():
             known = self._objects.get(key)
-            if known is None or began_anew or _version(obj) > _version(known):
+            if known is None or restored or _version(obj) > _version(known):
                 self._store(key, obj)
 
     def _take(self, event: WatchEvent) -> None:
         version = _number(event.resource_version)
-        if event.type != "BOOKMARK" and (not version or version > self._passed):
+        if event.type != "BOOKMARK" and (not version or version > self._watched_version):
             self._change(event, version)
-        self._passed = max(self._passed, version)
+        self._watched_version = max(self._watched_version, version)
 
     def _change(self, event: WatchEvent, version: int) -> None:
         key = key_of(event.object)
@@ -185,8 +166,6 @@ class Reflector:
         elif self._gone.get(key) != _uid(event.object) and (known is None or version > _version(known)):
             self._store(key, event.object)
 
-    # --- the store
-
     def _store(self, key: Key, obj: JsonObject) -> None:
         obj = _slim(obj)
         old = self._objects.get(key)
@@ -196,7 +175,7 @@ class Reflector:
         for index in self._indices.values():
             if not (same and index.declared):
                 index.put(key, obj)
-        self._tell(old, obj)
+        self._notify(old, obj)
 
     def _remove(self, key: Key) -> None:
         old = self._objects.pop(key)
@@ -205,9 +184,9 @@ class Reflector:
             del self._namespaces[key.namespace]
         for index in self._indices.values():
             index.put(key, None)
-        self._tell(old, None)
+        self._notify(old, None)
 
-    def _tell(self, old: JsonObject | None, new: JsonObject | None) -> None:
+    def _notify(self, old: JsonObject | None, new: JsonObject | None) -> None:
         for listener in tuple(self._listeners):
             try:
                 listener(old, new)
@@ -216,7 +195,7 @@ class Reflector:
 
 
 class _Index:
-    """Which objects have a value; what each had before is kept, because finding it out may cost a whole parse."""
+    """Keys by index value. Each key's previous values are stored, because computing them may need a full parse."""
 
     def __init__(self, values: Callable[[JsonObject], Iterable[str]], *, declared: bool) -> None:
         self._values, self.declared = values, declared
@@ -226,7 +205,7 @@ class _Index:
     def _of(self, obj: JsonObject) -> frozenset[str]:
         try:
             return frozenset(self._values(obj))
-        except Exception:  # noqa: BLE001  a room's bug must not stop the shared reflector
+        except Exception:  # noqa: BLE001  one controller's bug must not stop the shared reflector
             _log.exception("an index function failed", kind=obj.get("kind"))
             return frozenset()
 
@@ -234,7 +213,7 @@ class _Index:
         return tuple(self._keys.get(value, ()))
 
     def put(self, key: Key, obj: JsonObject | None) -> None:
-        """Take the object as it is now; None when it is gone."""
+        """Update a key. None removes it."""
         before = self._held.get(key, frozenset())
         after = frozenset() if obj is None else self._of(obj)
         if before == after:
@@ -259,7 +238,7 @@ def _slim(obj: JsonObject) -> JsonObject:
 
 
 def _is_same_declaration(old: JsonObject, new: JsonObject) -> bool:
-    """Whether both are one object with one spec; a type without generations never says so."""
+    """Whether UID and generation are unchanged. False for types without generations."""
     before, after = old["metadata"], new["metadata"]
     generation = after.get("generation", 0)
     return bool(generation) and before.get("generation") == generation and before.get("uid") == after.get("uid")
@@ -274,5 +253,5 @@ def _version(obj: JsonObject) -> int:
 
 
 def _number(version: str) -> int:
-    """Since Kubernetes 1.35 resourceVersions of a type are decimal numbers that grow; no number reads as 0."""
+    """Since Kubernetes 1.35, a type's resourceVersions are guaranteed to be increasing integers."""
     return int(version) if version.isdecimal() else 0

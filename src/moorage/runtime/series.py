@@ -1,7 +1,6 @@
-"""Numbers about objects that come and go: a dict for each metric, written out when somebody asks.
+"""A Prometheus collector for per-object metrics.
 
-Enters: values by object. Leaves: samples, in a registry of prometheus_client. Its own series are made for the few that stay: one costs ten
-microseconds to make and three to find, and to drop those of an object means to look through all. A pass sets several for each object.
+prometheus_client's own series are slow to create, and removing one object's series scans all of them.
 """
 
 from __future__ import annotations
@@ -21,8 +20,8 @@ class Series(Collector):
 
     Args:
         name: without `_total`.
-        of: labels that name the object; the first argument of each method holds their values.
-        more: labels beside them; the last arguments hold theirs.
+        of: the labels that identify an object. Each method takes their values first.
+        more: further labels, whose values come last.
     """
 
     def __init__(
@@ -40,29 +39,25 @@ class Series(Collector):
         registry.register(self)
 
     def set(self, of: Labels, value: float, *more: str) -> None:
-        """The value is this now."""
         self._values.setdefault(of, {})[more] = value
 
     def inc(self, of: Labels, *more: str, by: float = 1.0) -> None:
-        """It happened once more; a gauge may also go down."""
         found = self._values.setdefault(of, {})
         found[more] = found.get(more, 0.0) + by
 
     def begin(self, of: Labels, *more: str) -> None:
-        """It is there, at zero until something happens."""
+        """Create a sample at zero unless it exists."""
         self._values.setdefault(of, {}).setdefault(more, 0.0)
 
     def drop(self, of: Labels) -> None:
-        """The object is gone, or has no such value."""
+        """Remove all samples of an object."""
         self._values.pop(of, None)
 
     def describe(self) -> Iterator[CounterMetricFamily | GaugeMetricFamily]:
-        """Name, kind and meaning."""
         family = CounterMetricFamily if self._kind == "counter" else GaugeMetricFamily
         yield family(self._name, self._doc, labels=self.labels)
 
     def collect(self) -> Iterator[CounterMetricFamily | GaugeMetricFamily]:
-        """All samples."""
         for family in self.describe():
             for of, found in self._values.items():
                 for more, value in found.items():

@@ -1,7 +1,4 @@
-"""What a kind declares to the runtime: its doors, what wakes it, what it says.
-
-Enters: nothing. Leaves: frozen declarations that `walk` and `operator` read. It performs nothing and is light to import.
-"""
+"""Declare a controller: its reconcile phases, watches and indexes."""
 
 from __future__ import annotations
 
@@ -25,25 +22,21 @@ Plan = TypeVar("Plan")
 
 
 class Caches(Protocol):
-    """The shared read side: what the reflectors hold. Objects are shared and must not be changed."""
+    """Read access to the shared caches. Their objects must not be modified."""
 
     writing: set[tuple[ResourceType, Key]]
-    """Objects that passes are writing just now."""
+    """Objects that a reconcile is currently writing."""
 
-    def get(self, rt: ResourceType, key: Key) -> JsonObject | None:
-        """The object as last seen, or None."""
-        ...
+    def get(self, rt: ResourceType, key: Key) -> JsonObject | None: ...
 
     def list(
         self, rt: ResourceType, namespace: str | None = None, *, index: str = "", value: str = ""
-    ) -> tuple[JsonObject, ...]:
-        """All objects, of one namespace or of one index value; None means all namespaces."""
-        ...
+    ) -> tuple[JsonObject, ...]: ...
 
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """Something a person reads in `kubectl describe` of the room's own object."""
+    """A Kubernetes Event about the reconciled object."""
 
     type: Literal["Normal", "Warning"]
     reason: str
@@ -52,19 +45,19 @@ class Event:
 
 @dataclass(frozen=True, slots=True)
 class Finalized:
-    """Decide's answer when deletion work is over: the walk removes our finalizer. `events` are told on the way out."""
+    """Returned by `decide` when cleanup is complete. The reconciler records `events` and removes the finalizer."""
 
     events: tuple[Event, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """What is said about an object after a pass.
+    """The result of the `report` phase.
 
     Args:
-        conditions: all conditions that the object shall have; types left out are removed.
-        status: other status fields by wire name; a value None removes the field, a field left out stays.
-        events: what happened; one that the pass before told already is not told again.
+        conditions: all of the object's conditions. Types that are left out are removed.
+        status: other status fields by JSON name. None removes a field, and a missing one stays.
+        events: recorded unless the previous reconcile reported them too.
     """
 
     conditions: tuple[Condition, ...] = ()
@@ -73,22 +66,18 @@ class Report:
 
 
 Keys = Callable[[JsonObject, Caches], Iterable[Key]]
-"""Which of our keys an object wakes."""
+"""Maps a watched object to the keys to enqueue."""
 
 Relevant = Callable[[JsonObject | None, JsonObject | None], bool]
-"""Whether a change (old, new) matters; None is an absent object."""
+"""Whether a change from old to new should enqueue anything. None is an absent object."""
 
 
 def any_change(_old: JsonObject | None, _new: JsonObject | None) -> bool:
-    """Every event matters."""
     return True
 
 
 def declared_change(old: JsonObject | None, new: JsonObject | None) -> bool:
-    """What people declare changed: generation, labels, annotations, or deletion began.
-
-    Status writes and finalizers do not wake. Source: spec/keystone.md 4.6.
-    """
+    """Whether the spec, labels or annotations changed, or deletion began. Status and finalizers are ignored."""
     if old is None or new is None:
         return True
     before, after = old["metadata"], new["metadata"]
@@ -111,9 +100,9 @@ class _SkipUnparseable:
 
 @dataclass(frozen=True, slots=True)
 class Index:
-    """A shared index: `values` of an object of `resource` under which `cache.list(index=name)` finds it.
+    """An index for `cache.list(index=name)`.
 
-    `declared`: they follow from the spec alone, so that they are asked for again only when the generation changes.
+    With `declared`, the values depend only on the spec, and are recomputed only when the generation changes.
     """
 
     resource: ResourceType
@@ -127,7 +116,7 @@ class Index:
 
 @dataclass(frozen=True, slots=True)
 class Watch:
-    """A type that is cached for the room, and which keys its objects wake."""
+    """A type to cache, and the keys that its changes enqueue."""
 
     resource: ResourceType
     keys: Keys
@@ -135,17 +124,16 @@ class Watch:
 
 
 def no_keys(_obj: JsonObject, _caches: Caches) -> Iterable[Key]:
-    """For types that are read from the cache but wake nobody."""
+    """For types that are cached but trigger no reconcile."""
     return ()
 
 
 def owned(kind: Kind[Any]) -> Keys:
-    """Wake the controlling owner of that kind."""
+    """Enqueue the controlling owner, if it is of this kind."""
     return owned_by(kind.resource)
 
 
 def owned_by(owner: ResourceType) -> Keys:
-    """Wake the controlling owner of that type."""
 
     def keys(obj: JsonObject, _caches: Caches) -> Iterable[Key]:
         found = controller_of(obj)
@@ -157,7 +145,7 @@ def owned_by(owner: ResourceType) -> Keys:
 
 
 def by_index(resource: ResourceType, index: str, value: Callable[[JsonObject], str]) -> Keys:
-    """Wake the objects of `resource` that stand in `index` under `value(obj)`; "" wakes nobody."""
+    """Enqueue the objects that `index` lists under `value(obj)`, unless that is empty."""
 
     def keys(obj: JsonObject, caches: Caches) -> Iterable[Key]:
         desired = value(obj)
@@ -171,19 +159,17 @@ def by_index(resource: ResourceType, index: str, value: Callable[[JsonObject], s
 
 @dataclass(frozen=True)
 class ControllerSpec(Generic[State, Plan]):
-    """One controller: the doors of a kind.
+    """The controller of one kind.
 
     Args:
-        name: controller name in metrics and logs, such as `keystoneidentitybackend`.
-        finalizer: ours; the walk adds it before anything else and removes it when `decide` answers Released.
-            None: the room needs no deletion work.
-        observe: reads only; None when the object is gone, of which it then forgets what it remembers (series of metrics included).
-        decide: pure; the next plan, an outcome, or Released.
-        apply: performs one plan; returns the snapshot with the answers.
-        report: pure; conditions, status and events for an outcome.
-        watches: besides the room's own kind.
-        indices: that the room's watches and observe use.
-        rounds: plans of one pass at most.
+        name: its name in metrics and logs.
+        finalizer: added first, and removed when `decide` returns Finalized. None if deletion needs no cleanup.
+        observe: reads the state. For a deleted object it drops cached data and metrics, and returns None.
+        decide: pure; returns the next plan, an outcome or Finalized.
+        apply: performs one plan and returns the updated state.
+        report: pure; returns conditions, status fields and events.
+        watches: other types to watch.
+        rounds: the most plans per reconcile.
         safeguard: runs instead of a reconcile when the stored object cannot be parsed, to protect its data.
     """
 

@@ -1,7 +1,4 @@
-"""Tasks that do not outlive whoever began them.
-
-Enters: coroutines. Leaves: nothing that still runs. Each is cancelled once and then awaited, so none may swallow a cancellation.
-"""
+"""Tasks that never outlive their caller. Each is cancelled once and awaited, so it must not swallow cancellation."""
 
 from __future__ import annotations
 
@@ -19,7 +16,7 @@ _log = structlog.get_logger("moorage.operator")
 async def background(
     work: Coroutine[Any, Any, None], name: str, *, endless: bool = True
 ) -> AsyncIterator[asyncio.Task[None]]:
-    """A task for as long as the block runs. An endless one that ends by itself is a bug and is logged."""
+    """Run a task for the duration of a block. An `endless` task that returns is logged as a bug."""
     task = asyncio.create_task(work, name=name)
     if endless:
         task.add_done_callback(_ended)
@@ -36,7 +33,7 @@ def _ended(task: asyncio.Task[None]) -> None:
 
 
 async def first_of(*works: Awaitable[Any]) -> None:
-    """Wait for the first to end; the others are cancelled and awaited. Its exception is raised."""
+    """Wait for the first to finish, cancel the others, and raise its exception if it failed."""
     tasks = [asyncio.ensure_future(work) for work in works]
     try:
         await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
