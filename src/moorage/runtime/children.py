@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Final, Generic, TypeVar
+from typing import TYPE_CHECKING, Final, Generic, TypeVar
 
-from moorage.core.meta import JsonObject, is_terminating, key_of
+from moorage.core.meta import JsonObject, ResourceType, is_terminating, key_of
 from moorage.kube.errors import AlreadyExists, BadRequest, Forbidden, Invalid, TooLarge
-from moorage.kube.resources import ResourceType
 
-from .context import ForeignObject, ReconcileContext
+from .ownership import ForeignObject
+
+if TYPE_CHECKING:
+    from .context import ReconcileContext
 
 Step = TypeVar("Step", bound=str)
 
