@@ -1,15 +1,20 @@
-"""HTTP/1.1 as connection.py speaks it, byte by byte, with an application of our own behind it."""
+"""The listener and the API server's HTTP adapter, tested with raw bytes."""
 
 from __future__ import annotations
 
 import asyncio
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import suppress
 
 import pytest
+from aiohttp import web
 from tests.apiserver.conftest import CONFIG_MAPS, Client
 
-from moorage.serving.connection import Connection, Exchange, Response, Shared
+from moorage.apiserver.errors import StatusError
+from moorage.apiserver.http import parse_request, receive_body, send_response
+from moorage.apiserver.request import Response
+from moorage.http.server import Listener
 
 
 class Peer:
@@ -25,7 +30,7 @@ class Peer:
         async with asyncio.timeout(30):
             lines = (await self.reader.readuntil(b"\r\n\r\n")).decode().split("\r\n")
         pairs = [line.split(": ", 1) for line in lines[1:] if line]
-        return int(lines[0].split()[1]), dict(pairs)
+        return int(lines[0].split()[1]), {name.lower(): value for name, value in pairs}
 
     async def answer(self) -> tuple[int, dict[str, str], bytes]:
         status, headers = await self.head()
@@ -44,37 +49,33 @@ class Peer:
             return await self.reader.read()
 
 
-class House:
-    """A server with one application, which tests replace."""
+class Site:
+    """A listener whose application tests can replace."""
 
     def __init__(self) -> None:
-        self.seen: list[Exchange] = []
-        self.app: Callable[[Exchange], Awaitable[Response]] = self.echo
-        self.shared = Shared(self.serve, 3)
+        self.seen: list[web.BaseRequest] = []
+        self.app: Callable[[web.BaseRequest], Awaitable[Response]] = self.echo
+        self.listener = Listener(self.serve, max_connections=3)
         self.peers: list[Peer] = []
 
-    async def serve(self, exchange: Exchange) -> Response:
-        self.seen.append(exchange)
-        return await self.app(exchange)
+    async def serve(self, request: web.BaseRequest) -> web.StreamResponse:
+        self.seen.append(request)
+        return await send_response(request, await self.app(request))
 
-    async def echo(self, exchange: Exchange) -> Response:
-        return Response(
-            200, f"{exchange.path}|{exchange.query}|{exchange.fault}|".encode() + exchange.body, "text/plain"
-        )
+    async def echo(self, request: web.BaseRequest) -> Response:
+        try:
+            status, fault, body = 200, "", await receive_body(request)
+        except StatusError as error:
+            status, fault, body = error.code, {413: "large", 408: "late"}[error.code], b""
+        url = request.rel_url
+        return Response(status, f"{url.raw_path}|{url.raw_query_string}|{fault}|".encode() + body, "text/plain")
 
     async def open(self) -> None:
-        loop = asyncio.get_running_loop()
-        self.server = await loop.create_server(lambda: Connection(self.shared), "127.0.0.1", 0)
+        self.port = await self.listener.open("127.0.0.1", 0)
 
     async def peer(self) -> Peer:
-        found = Peer(*await asyncio.open_connection(*self.server.sockets[0].getsockname(), limit=2**22))
-        self.peers.append(found)
-        return found
-
-    def check(self, later: float) -> None:
-        """As the listener does now and then, `later` seconds from now."""
-        for connection in list(self.shared.connections):
-            connection.check(asyncio.get_running_loop().time() + later)
+        self.peers.append(Peer(*await asyncio.open_connection("127.0.0.1", self.port, limit=2**22)))
+        return self.peers[-1]
 
 
 async def until(holds: Callable[[], bool]) -> None:
@@ -85,18 +86,18 @@ async def until(holds: Callable[[], bool]) -> None:
 
 
 @pytest.fixture
-async def house() -> AsyncIterator[House]:
-    made = House()
+async def site() -> AsyncIterator[Site]:
+    made = Site()
     await made.open()
     yield made
-    made.server.close()
+    await made.listener.close(0)
     for peer in made.peers:
         peer.writer.close()
 
 
-async def test_a_connection_serves_many_requests(house: House) -> None:
-    """Keep-alive: one request after the other, and one write an answer, so that a client wakes once."""
-    peer = await house.peer()
+async def test_a_connection_serves_many_requests(site: Site) -> None:
+    """Keep-alive: one request after the other."""
+    peer = await site.peer()
     for number in range(3):
         peer.send(b"GET /a%%20b?x=%d&y HTTP/1.1\r\nHost: h\r\n\r\n" % number)
         status, headers, body = await peer.answer()
@@ -105,103 +106,109 @@ async def test_a_connection_serves_many_requests(house: House) -> None:
         assert "connection" not in headers
 
 
-async def test_requests_sent_ahead_are_answered_in_order(house: House) -> None:
+async def test_requests_sent_ahead_are_answered_in_order(site: Site) -> None:
     """Pipelining: the second waits for the first, even when it could be answered earlier."""
     first = asyncio.Event()
 
-    async def slow(exchange: Exchange) -> Response:
-        if exchange.path == "/1":
+    async def slow(request: web.BaseRequest) -> Response:
+        if request.path == "/1":
             await first.wait()
-        return await house.echo(exchange)
+        return await site.echo(request)
 
-    house.app = slow
-    peer = await house.peer()
-    peer.send(*(b"POST /%d HTTP/1.1\r\nContent-Length: 1\r\n\r\n%d" % (number, number) for number in (1, 2, 3)))
-    await until(lambda: bool(house.seen))
-    assert [exchange.path for exchange in house.seen] == ["/1"]
+    site.app = slow
+    peer = await site.peer()
+    peer.send(
+        *(b"POST /%d HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n\r\n%d" % (number, number) for number in (1, 2, 3))
+    )
+    await until(lambda: bool(site.seen))
+    assert [request.path for request in site.seen] == ["/1"]
     first.set()
     assert [(await peer.answer())[2] for _ in range(3)] == [b"/1|||1", b"/2|||2", b"/3|||3"]
 
 
-async def test_bodies_in_chunks_and_in_pieces_are_joined(house: House) -> None:
+async def test_bodies_in_chunks_and_in_pieces_are_joined(site: Site) -> None:
     """A chunked body, and one that comes byte by byte, reach the application whole."""
-    peer = await house.peer()
-    peer.send(b"POST /c HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n")
+    peer = await site.peer()
+    peer.send(b"POST /c HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n")
     assert (await peer.answer())[2] == b"/c|||abcde"
-    for byte in b"PUT /d HTTP/1.1\r\nContent-Length: 3\r\n\r\nxyz":
+    for byte in b"PUT /d HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\nxyz":
         peer.send(bytes([byte]))
         await asyncio.sleep(0)
     assert (await peer.answer())[2] == b"/d|||xyz"
 
 
-async def test_a_client_that_asks_before_sending_is_told_to_go_on(house: House) -> None:
+async def test_a_client_that_asks_before_sending_is_told_to_go_on(site: Site) -> None:
     """Expect: 100-continue is answered at once; for a body that is too large the refusal comes instead."""
-    peer = await house.peer()
-    peer.send(b"POST /e HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n")
+    peer = await site.peer()
+    peer.send(b"POST /e HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nContent-Length: 2\r\n\r\n")
     assert (await peer.head())[0] == 100
     peer.send(b"ok")
     assert (await peer.answer())[2] == b"/e|||ok"
-    peer.send(b"POST /e HTTP/1.1\r\nExpect: 100-continue\r\nContent-Length: 999999999\r\n\r\n")
+    peer.send(b"POST /e HTTP/1.1\r\nHost: h\r\nExpect: 100-continue\r\nContent-Length: 999999999\r\n\r\n")
     assert (await peer.answer())[2] == b"/e||large|"
 
 
 @pytest.mark.parametrize("told", [True, False], ids=["content-length", "chunked"])
-async def test_a_body_over_the_limit_is_reported_and_dropped(house: House, told: bool) -> None:
+async def test_a_body_over_the_limit_is_reported_and_dropped(site: Site, told: bool, monkeypatch) -> None:
     """The application hears of it before the body is in; the rest is dropped and the connection stays usable."""
-    house.shared.limit = 1000
-    peer = await house.peer()
+    monkeypatch.setattr("moorage.apiserver.http.BODY_LIMIT", 1000)
+    peer = await site.peer()
     body = b"x" * 3000
     if told:
-        peer.send(b"POST /f HTTP/1.1\r\nContent-Length: 3000\r\n\r\n")
+        peer.send(b"POST /f HTTP/1.1\r\nHost: h\r\nContent-Length: 3000\r\n\r\n")
     else:
-        peer.send(b"POST /f HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n", *[b"3e8\r\n%b\r\n" % body[:1000]] * 2)
+        peer.send(
+            b"POST /f HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n", *[b"3e8\r\n%b\r\n" % body[:1000]] * 2
+        )
     assert (await peer.answer())[2] == b"/f||large|"
     peer.send(body if told else b"3e8\r\n%b\r\n0\r\n\r\n" % body[:1000])
-    peer.send(b"GET /g HTTP/1.1\r\n\r\n")
+    peer.send(b"GET /g HTTP/1.1\r\nHost: h\r\n\r\n")
     assert (await peer.answer())[2] == b"/g|||"
 
 
-async def test_head_has_the_length_and_no_body(house: House) -> None:
+async def test_head_has_the_length_and_no_body(site: Site) -> None:
     """HEAD: headers as for GET, and the next answer follows directly."""
-    peer = await house.peer()
-    peer.send(b"HEAD /h HTTP/1.1\r\n\r\n", b"GET /i HTTP/1.1\r\n\r\n")
+    peer = await site.peer()
+    peer.send(b"HEAD /h HTTP/1.1\r\nHost: h\r\n\r\n", b"GET /i HTTP/1.1\r\nHost: h\r\n\r\n")
     assert (await peer.head())[1]["content-length"] == str(len("/h|||"))
     assert (await peer.answer())[2] == b"/i|||"
 
 
-@pytest.mark.parametrize("text", [b"GET /j HTTP/1.0\r\n\r\n", b"GET /j HTTP/1.1\r\nConnection: close\r\n\r\n"])
-async def test_a_client_that_wants_no_more_gets_no_more(house: House, text: bytes) -> None:
+@pytest.mark.parametrize(
+    "text", [b"GET /j HTTP/1.0\r\n\r\n", b"GET /j HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"]
+)
+async def test_a_client_that_wants_no_more_gets_no_more(site: Site, text: bytes) -> None:
     """HTTP/1.0 and Connection: close end with the answer."""
-    peer = await house.peer()
-    peer.send(text, text)
+    peer = await site.peer()
+    peer.send(text)
     _, headers, body = await peer.answer()
-    assert headers["connection"] == "close"
+    assert headers.get("connection") == ("close" if b"1.1" in text else None)
     assert body == b"/j|||"
     assert await peer.end() == b""
 
 
-async def test_headers_are_read_as_kubernetes_reads_them(house: House) -> None:
+async def test_headers_are_read_as_kubernetes_reads_them(site: Site) -> None:
     """Names in any case; every Accept and Impersonate-Group counts, of others the last; control characters never leave."""
 
-    async def app(exchange: Exchange) -> Response:
+    async def app(request: web.BaseRequest) -> Response:
         return Response(200, b"", headers=[("Warning", "a\r\nx: y")])
 
-    house.app = app
-    peer = await house.peer()
+    site.app = app
+    peer = await site.peer()
     peer.send(
-        b"GET / HTTP/1.1\r\nACCEPT: a\r\naccept: b\r\nX-One: 1\r\nx-one: 2\r\n",
+        b"GET / HTTP/1.1\r\nHost: h\r\nACCEPT: a\r\naccept: b\r\nX-One: 1\r\nx-one: 2\r\n",
         b"Impersonate-Group: g\r\nimpersonate-group: h\r\n\r\n",
     )
     _, headers, _ = await peer.answer()
-    (seen,) = house.seen
-    assert (seen.headers, seen.groups) == ({"accept": "a,b", "x-one": "2"}, ("g", "h"))
+    (seen,) = site.seen
+    assert parse_request(seen).headers == {"host": "h", "accept": "a,b", "x-one": "2", "impersonate-group": "g\nh"}
     assert headers["warning"] == "a  x: y"
     assert "x" not in headers
 
 
-async def test_the_absolute_form_is_read(house: House) -> None:
+async def test_the_absolute_form_is_read(site: Site) -> None:
     """As a proxy would ask."""
-    peer = await house.peer()
+    peer = await site.peer()
     peer.send(b"GET http://host/k?l=1 HTTP/1.1\r\nHost: host\r\n\r\n")
     assert (await peer.answer())[2] == b"/k|l=1||"
 
@@ -210,31 +217,31 @@ async def test_the_absolute_form_is_read(house: House) -> None:
     ("sent", "status"),
     [
         (b"nonsense\r\n\r\n", 400),
-        (b"BREW / HTTP/1.1\r\n\r\n", 405),
-        (b"GET / HTTP/1.1\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", 400),
-        (b"GET / HTTP/1.1\r\nContent-Length: x\r\n\r\n", 400),
-        (b"GET / HTTP/1.1\r\nX: " + b"y" * 70_000, 431),
+        (b"BREW / HTTP/1.1\r\nHost: h\r\n\r\n", 405),
+        (b"GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n", 400),
+        (b"GET / HTTP/1.1\r\nHost: h\r\nContent-Length: x\r\n\r\n", 400),
+        (b"GET / HTTP/1.1\r\nHost: h\r\nX: " + b"y" * 70_000, 400),
     ],
     ids=["no HTTP", "no such method", "two lengths", "no length", "endless header"],
 )
-async def test_what_is_no_request_ends_the_connection(house: House, sent: bytes, status: int) -> None:
+async def test_what_is_no_request_ends_the_connection(site: Site, sent: bytes, status: int) -> None:
     """The refusal says so, the application is not asked."""
-    peer = await house.peer()
+    peer = await site.peer()
     peer.send(sent)
     assert (await peer.answer())[0] == status
     assert await peer.end() == b""
-    assert house.seen == []
+    assert site.seen == []
 
 
-async def test_an_upgrade_that_is_not_offered_is_a_plain_request(house: House) -> None:
+async def test_an_upgrade_that_is_not_offered_is_a_plain_request(site: Site) -> None:
     """The request is answered, then the connection ends: what follows might be another protocol."""
-    peer = await house.peer()
-    peer.send(b"GET /m HTTP/1.1\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\n\r\nnoise")
+    peer = await site.peer()
+    peer.send(b"GET /m HTTP/1.1\r\nHost: h\r\nConnection: Upgrade\r\nUpgrade: SPDY/3.1\r\n\r\nnoise")
     assert (await peer.answer())[2] == b"/m|||"
     assert await peer.end() == b""
 
 
-async def test_streams_are_chunked_and_end(house: House) -> None:
+async def test_streams_are_chunked_and_end(site: Site) -> None:
     """Pieces arrive as they are made; the connection is good for more; HTTP/1.0 gets them bare."""
 
     async def pieces() -> AsyncIterator[bytes]:
@@ -242,12 +249,12 @@ async def test_streams_are_chunked_and_end(house: House) -> None:
         yield b""
         yield b"two"
 
-    async def app(exchange: Exchange) -> Response:
-        return Response(200, stream=pieces()) if exchange.path == "/s" else await house.echo(exchange)
+    async def app(request: web.BaseRequest) -> Response:
+        return Response(200, stream=pieces()) if request.path == "/s" else await site.echo(request)
 
-    house.app = app
-    peer = await house.peer()
-    peer.send(b"GET /s HTTP/1.1\r\n\r\nGET /n HTTP/1.1\r\n\r\n")
+    site.app = app
+    peer = await site.peer()
+    peer.send(b"GET /s HTTP/1.1\r\nHost: h\r\n\r\nGET /n HTTP/1.1\r\nHost: h\r\n\r\n")
     assert (await peer.head())[1]["transfer-encoding"] == "chunked"
     assert [await peer.chunk() for _ in range(3)] == [b"one", b"two", b""]
     assert (await peer.answer())[2] == b"/n|||"
@@ -256,7 +263,7 @@ async def test_streams_are_chunked_and_end(house: House) -> None:
     assert await peer.end() == b"onetwo"
 
 
-async def test_a_stream_waits_for_a_slow_reader_and_ends_with_it(house: House) -> None:
+async def test_a_stream_waits_for_a_slow_reader_and_ends_with_it(site: Site) -> None:
     """Backpressure: a client that does not read stops the source; when it goes, the source is closed."""
     made, closed = 0, asyncio.Event()
 
@@ -270,12 +277,12 @@ async def test_a_stream_waits_for_a_slow_reader_and_ends_with_it(house: House) -
         finally:
             closed.set()
 
-    async def app(_: Exchange) -> Response:
+    async def app(_: web.BaseRequest) -> Response:
         return Response(200, stream=endless())
 
-    house.app = app
-    peer = await house.peer()
-    peer.send(b"GET / HTTP/1.1\r\n\r\n")
+    site.app = app
+    peer = await site.peer()
+    peer.send(b"GET / HTTP/1.1\r\nHost: h\r\n\r\n")
     await peer.head()
     before = -1
     while before != made:
@@ -287,83 +294,82 @@ async def test_a_stream_waits_for_a_slow_reader_and_ends_with_it(house: House) -
         await closed.wait()
 
 
-async def test_a_request_is_finished_although_its_client_went(house: House) -> None:
+async def test_a_request_is_finished_although_its_client_went(site: Site) -> None:
     """A write that began is not given up half-way."""
     go, done = asyncio.Event(), asyncio.Event()
 
-    async def app(exchange: Exchange) -> Response:
+    async def app(request: web.BaseRequest) -> Response:
         await go.wait()
         done.set()
         return Response(200)
 
-    house.app = app
-    peer = await house.peer()
-    peer.send(b"POST / HTTP/1.1\r\nContent-Length: 0\r\n\r\n")
-    await until(lambda: bool(house.seen))
+    site.app = app
+    peer = await site.peer()
+    peer.send(b"POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\n\r\n")
+    await until(lambda: bool(site.seen))
     peer.writer.transport.abort()
-    await until(lambda: not house.shared.connections)
+    await until(lambda: not site.listener.connections)
     go.set()
     async with asyncio.timeout(30):
         await done.wait()
 
 
-async def test_idle_and_slow_clients_are_given_up(house: House) -> None:
+async def test_idle_and_slow_clients_are_given_up(site: Site, monkeypatch) -> None:
     """Idle: closed. A head that never ends: closed. A body that never ends: the application says 408, then closed."""
-    peers = [await house.peer() for _ in range(3)]
-    _, two, three = peers
-    two.send(b"GET / HT")
-    three.send(b"POST /o HTTP/1.1\r\nContent-Length: 5\r\n\r\nx")
-    await until(lambda: sum(connection.receiving for connection in house.shared.connections) == 2)
-    house.check(10.0)
-    assert len(house.shared.connections) == 3
-    house.check(200.0)
+    monkeypatch.setattr("moorage.http.server.BODY_TIMEOUT", 0.05)
+    three = await site.peer()
+    three.send(b"POST /o HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\nx")
+    await until(lambda: bool(site.seen))
+    site.listener.idle_timeout = 0.05
+    peers = [three, await site.peer(), await site.peer()]
+    peers[-1].send(b"GET / HT")
     assert (await three.answer())[2] == b"/o||late|"
     assert [await peer.end() for peer in peers] == [b"", b"", b""]
 
 
-async def test_beyond_the_limit_of_connections_clients_are_told(house: House) -> None:
+async def test_beyond_the_limit_of_connections_clients_are_told(site: Site) -> None:
     """503 and the end, so that they come again; those that are in are served."""
-    peers = [await house.peer() for _ in range(4)]
+    peers = [await site.peer() for _ in range(4)]
     for peer in peers:
-        peer.send(b"GET /p HTTP/1.1\r\n\r\n")
+        peer.send(b"GET /p HTTP/1.1\r\nHost: h\r\n\r\n")
         await asyncio.sleep(0)
     found = sorted([(await peer.answer())[0] for peer in peers])
     assert found == [200, 200, 200, 503]
 
 
-async def test_a_bug_in_the_application_cuts_the_connection(house: House) -> None:
+async def test_a_bug_in_the_application_cuts_the_connection(site: Site) -> None:
     """No half answers."""
 
-    async def app(_: Exchange) -> Response:
+    async def app(_: web.BaseRequest) -> Response:
         raise RuntimeError("a bug")
 
-    house.app = app
-    peer = await house.peer()
-    peer.send(b"GET / HTTP/1.1\r\n\r\n")
-    with pytest.raises((asyncio.IncompleteReadError, ConnectionError)):
-        await peer.head()
+    site.app = app
+    peer = await site.peer()
+    peer.send(b"GET / HTTP/1.1\r\nHost: h\r\n\r\n")
+    assert (await peer.answer())[::2] == (500, b"Internal Server Error")
+    assert await peer.end() == b""
 
 
-async def test_closing_lets_running_requests_finish(house: House) -> None:
+async def test_closing_lets_running_requests_finish(site: Site) -> None:
     """Idle connections close at once, a busy one after its answer, which says so."""
     go = asyncio.Event()
 
-    async def app(exchange: Exchange) -> Response:
+    async def app(request: web.BaseRequest) -> Response:
         await go.wait()
-        return await house.echo(exchange)
+        return await site.echo(request)
 
-    house.app = app
-    idle, busy = await house.peer(), await house.peer()
-    busy.send(b"GET /q HTTP/1.1\r\n\r\n")
-    await until(lambda: bool(house.seen))
-    for connection in list(house.shared.connections):
-        connection.finish()
+    site.app = app
+    idle, busy = await site.peer(), await site.peer()
+    busy.send(b"GET /q HTTP/1.1\r\nHost: h\r\n\r\n")
+    await until(lambda: bool(site.seen))
+    closing = asyncio.create_task(site.listener.close(30))
     assert await idle.end() == b""
     go.set()
     _, headers, body = await busy.answer()
     assert headers["connection"] == "close"
     assert body == b"/q|||"
     assert await busy.end() == b""
+    await closing
 
 
 async def test_the_client_certificate_is_the_user(client: Client) -> None:
@@ -376,3 +382,19 @@ async def test_the_client_certificate_is_the_user(client: Client) -> None:
         assert (await peer.answer())[0] == 401
     peer.writer.close()
     assert (await client.ask("GET", CONFIG_MAPS)).status == 200
+
+
+async def test_headers_are_limited_in_total(site: Site) -> None:
+    peer = await site.peer()
+    peer.send(b"GET / HTTP/1.1\r\nHost: h\r\n", *[b"X: " + b"y" * 8000 + b"\r\n"] * 60)
+    with suppress(ConnectionError):
+        assert await peer.end() == b""
+    assert site.seen == []
+
+
+async def test_a_malformed_header_is_neither_logged_nor_echoed(site: Site, caplog, capfd) -> None:
+    caplog.set_level("DEBUG")
+    peer = await site.peer()
+    peer.send(b"GET / HTTP/1.1\r\nHost: h\r\nAuthorization: Bearer hunter2\x00\r\n\r\n")
+    assert (await peer.answer())[::2] == (400, b"Bad Request")
+    assert "hunter2" not in caplog.text + "".join(capfd.readouterr())

@@ -127,7 +127,11 @@ async def test_impersonation_needs_the_right(client: Client) -> None:
 
 @pytest.mark.parametrize(
     ("resource", "more"),
-    [("groups", {}), ("uids", {"impersonate-uid": "7"}), ("userextras/scope", {"impersonate-extra-scope": "s"})],
+    [
+        ("groups", {"impersonate-group": "system:masters"}),
+        ("uids", {"impersonate-uid": "7"}),
+        ("userextras/scope", {"impersonate-extra-scope": "s"}),
+    ],
 )
 def test_each_part_of_an_impersonated_user_needs_the_right(resource: str, more: dict[str, str]) -> None:
     """Who may be somebody else may not say more of him; the refusal names the part as kube-apiserver names it."""
@@ -136,9 +140,8 @@ def test_each_part_of_an_impersonated_user_needs_the_right(resource: str, more: 
         if target.resource != "users":
             raise refusal(user, target)
 
-    groups = ("g",) if resource == "groups" else ()
     with pytest.raises(StatusError) as found:
-        impersonated(User("bob"), {"impersonate-user": "ann", **more}, groups, require)
+        impersonated(User("bob"), {"impersonate-user": "ann", **more}, require)
     head, _, why = found.value.message.partition(" is forbidden: ")
     assert head.partition(".")[0].partition(" ")[0] == resource.partition("/")[0]
     assert why.startswith(f'User "bob" cannot impersonate resource "{resource}" in API group ')

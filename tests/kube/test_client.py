@@ -13,7 +13,7 @@ from aiohttp import web
 
 from moorage.core.meta import Key
 from moorage.core.secret import SecretText
-from moorage.kube.client import Client, PatchType
+from moorage.kube.client import Client, PatchType, follow
 from moorage.kube.config import Connection
 from moorage.kube.credentials import Credential
 from moorage.kube.errors import (
@@ -34,7 +34,7 @@ from moorage.kube.errors import (
     error_of,
 )
 from moorage.kube.resources import CONFIG_MAPS, NAMESPACES, PODS
-from moorage.kube.watch import follow, scope
+from moorage.kube.watch import scope
 from moorage.schema import Kind, Resource
 
 Serving = Any

@@ -14,13 +14,14 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from tempfile import mkdtemp
 
+from aiohttp import web
+
 from moorage.apiserver.auth.authentication import AUTHENTICATED, User
 from moorage.apiserver.server import Server
 from moorage.http.server import Listener
 from moorage.kube.client import Client
 from moorage.kube.config import Connection
 from moorage.kube.credentials import Fixed, bearer
-from moorage.serving.connection import Exchange, Response, Shared
 
 Furnish = Callable[[Client], Awaitable[None]]
 """Writes the same whoever calls it, and returns when its kinds are served."""
@@ -35,12 +36,12 @@ async def plainly(server: Server) -> AsyncIterator[Connection]:
     """A second door of a started server: without TLS, for the administrator alone."""
     password = secrets.token_urlsafe()
 
-    async def app(exchange: Exchange) -> Response:
-        if exchange.headers.pop("authorization", "") == f"Bearer {password}":
-            exchange.peer = _ADMIN
-        return await server.app(exchange)
+    async def app(request: web.BaseRequest) -> web.StreamResponse:
+        headers = request.headers.copy()
+        is_admin = headers.pop("Authorization", "") == f"Bearer {password}"
+        return await server.app.handle(request.clone(headers=headers), _ADMIN if is_admin else None)
 
-    listener = Listener(Shared(app))
+    listener = Listener(app)
     port = await listener.open("127.0.0.1", 0)
     try:
         yield Connection(f"http://127.0.0.1:{port}", credentials=Fixed(bearer(password)))

@@ -10,11 +10,12 @@ import traceback
 from time import perf_counter
 
 import structlog
+from aiohttp import web
 
 from moorage.apiserver import routes
 from moorage.apiserver.api import Api
 from moorage.apiserver.audit import Audit, Audited
-from moorage.apiserver.auth.authentication import Authenticator, impersonated
+from moorage.apiserver.auth.authentication import Authenticator, certificate_user, impersonated
 from moorage.apiserver.auth.authorization import Access
 from moorage.apiserver.codec import quoted_warnings
 from moorage.apiserver.errors import (
@@ -23,14 +24,13 @@ from moorage.apiserver.errors import (
     internal,
     method_not_allowed,
     no_such_resource,
-    too_large,
     too_many,
 )
 from moorage.apiserver.handlers import discovery
 from moorage.apiserver.handlers.nonresource import Pages
-from moorage.apiserver.request import ANONYMOUS, Request, Response, parse_query, parse_target
+from moorage.apiserver.http import parse_request, receive_body, send_response
+from moorage.apiserver.request import ANONYMOUS, Request, Response, User
 from moorage.apiserver.storage.watch_cache import encode
-from moorage.serving.connection import BODY_LIMIT, Exchange
 
 _OPEN_PATHS = frozenset({"/healthz", "/livez", "/readyz", "/version", "/version/"})
 _OPEN_PREFIXES = ("/healthz/", "/livez/", "/readyz/")
@@ -46,49 +46,54 @@ class App:
         self._pages, self._audit = pages, audit
         self._in_flight = 0
 
-    async def __call__(self, exchange: Exchange) -> Response:
-        """The answer to one request; never raises but when it is cancelled."""
+    async def __call__(self, raw: web.BaseRequest) -> web.StreamResponse:
+        return await self.handle(raw, certificate_user(raw.get_extra_info("peercert")))
+
+    async def handle(self, raw: web.BaseRequest, peer: User | None) -> web.StreamResponse:
+        """Serve one request. `peer` is the user named by the connection's verified client certificate."""
         started = perf_counter()
-        query = parse_query(exchange.query) if exchange.query else {}
-        target = parse_target(exchange.method, exchange.path, query)
-        request = Request(exchange.method, target, query, exchange.headers, peer=exchange.address)
-        self._in_flight += 1
+        request = parse_request(raw)
         try:
-            answer = await self._answer(request, exchange)
+            answer = await self._route(request, raw, peer)
         except StatusError as error:
             answer = _plain(error) if isinstance(error, NoSuchPage) else _refusal(error)
         except Exception:  # noqa: BLE001 - a bug in one request must not end the server
-            log.error("request_failed", method=request.method, path=target.path, trace=traceback.format_exc(limit=-12))
+            log.error(
+                "request_failed", method=request.method, path=request.target.path, trace=traceback.format_exc(limit=-12)
+            )
             answer = _refusal(internal("the request failed for a reason of the server's own; its log has the cause"))
-        finally:
-            self._in_flight -= 1
         seconds = perf_counter() - started
         self._audit.write(Audited(request, answer.status, seconds))
         self._pages.count(request, answer.status, seconds)
         if request.warnings:
             answer.headers = answer.headers + quoted_warnings(request.warnings)
-        return answer
+        return await send_response(raw, answer)
 
-    async def _answer(self, request: Request, exchange: Exchange) -> Response:
+    async def _route(self, request: Request, raw: web.BaseRequest, peer: User | None) -> Response:
         target = request.target
         if target.path in _OPEN_PATHS or target.path.startswith(_OPEN_PREFIXES):
             request.user = ANONYMOUS
             if target.verb != "get":
                 raise method_not_allowed()
             return self._pages.open(target.path, request.query)
-        user = self._authenticator.user(request.headers, exchange.peer)
+        user = self._authenticator.user(request.headers, peer)
         request.user = user
-        request.user = impersonated(user, request.headers, exchange.groups, self._access.require)
+        request.user = impersonated(user, request.headers, self._access.require)
         request.actor = user if request.user is not user else None
         self._access.require(request.user, target)
-        if self._in_flight > _IN_FLIGHT and target.verb != "watch":
-            raise too_many("too many requests are under way, please try again later")
+        if target.is_resource:
+            request.body = await receive_body(raw)  # a slow upload does not count as in flight
+        if self._in_flight >= _IN_FLIGHT and target.verb != "watch":
+            raise too_many("too many requests are in flight, please try again later")
         if not target.is_resource:
             if target.verb != "get":
                 raise method_not_allowed()
             return self._page(request)
-        request.body = _body(exchange)
-        return await routes.serve(self._api, request)
+        self._in_flight += 1
+        try:
+            return await routes.serve(self._api, request)
+        finally:
+            self._in_flight -= 1
 
     def _page(self, request: Request) -> Response:
         path = request.target.path
@@ -102,19 +107,6 @@ class App:
         if found is None:
             raise NoSuchPage
         return found
-
-
-def _body(exchange: Exchange) -> bytes:
-    """The whole body.
-
-    Raises:
-        StatusError: 413, over the limit; 408, too slow.
-    """
-    if exchange.fault == "large":
-        raise too_large(f"Request entity too large: limit is {BODY_LIMIT}")
-    if exchange.fault == "late":
-        raise StatusError(408, "Timeout", "the body did not come in time")
-    return exchange.body
 
 
 def _plain(error: StatusError) -> Response:

@@ -5,12 +5,10 @@ Source: apiserver `RequestInfo` (the attributes that authorization and audit see
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import AsyncGenerator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from urllib.parse import parse_qsl, unquote
-
-from moorage.serving.connection import Response as Response
 
 _LONG = 512
 """Paths from this length on are not remembered."""
@@ -77,6 +75,17 @@ class Request:
         """The field manager: the parameter, else the first word of the user agent."""
         given = self.query.get("fieldManager", "")
         return given or self.headers.get("user-agent", "unknown").partition("/")[0][:128] or "unknown"
+
+
+@dataclass(slots=True)
+class Response:
+    """A response with either a complete `body` or a `stream`."""
+
+    status: int = 200
+    body: bytes = b""
+    content_type: str = "application/json"
+    headers: list[tuple[str, str]] = field(default_factory=list)
+    stream: AsyncGenerator[bytes, None] | None = None
 
 
 def parse_query(text: str) -> dict[str, str]:

@@ -31,7 +31,7 @@ from moorage.apiserver.controllers.namespaces import Namespaces
 from moorage.apiserver.controllers.ttl import Expiry
 from moorage.apiserver.crds import Definitions
 from moorage.apiserver.handlers.nonresource import Pages
-from moorage.apiserver.http import Listener
+from moorage.apiserver.http import unknown_method
 from moorage.apiserver.registry import Registry
 from moorage.apiserver.storage.reserve import Reserve
 from moorage.apiserver.storage.store import WriteRefused
@@ -40,6 +40,7 @@ from moorage.apiserver.tls import Pki, ensure_pki, signing_key
 from moorage.apiserver.webhook import Caller
 from moorage.core.meta import JsonObject
 from moorage.files import create_directory, write_atomic
+from moorage.http.server import Listener
 
 Handler = Callable[[JsonObject], Awaitable[JsonObject]]
 _LEAST_REVISIONS = 10_000
@@ -94,7 +95,7 @@ class Server:
             self.pki = ensure_pki(self._dir / "pki", self._names, _now())
             self._tls = self.pki.server_context()
             self.app = self._assemble()
-            self._listener = Listener(self.app, self._tls)
+            self._listener = Listener(self.app, self._tls, unknown_method=unknown_method)
             self._port = await self._listener.open(self._host, self._port)
         except BaseException:
             self.hub.close()

@@ -24,6 +24,7 @@ from moorage.apiserver.storage.watch_cache import Hub
 from moorage.core.errors import EnvironmentError_
 from moorage.core.meta import JsonObject
 from moorage.core.selectors import LabelSelector, from_wire
+from moorage.http.connector import Connector
 from moorage.schema.cel.engine import Bindings, CelError, Program
 
 Handler = Callable[[JsonObject], Awaitable[JsonObject]]
@@ -189,7 +190,7 @@ class Caller:
         url = address(webhook)
         try:
             context = _trust(webhook.wire["clientConfig"].get("caBundle"))
-            connector = aiohttp.TCPConnector(ssl=context, resolver=ServiceResolver(self._hub), force_close=True)
+            connector = Connector(ssl=context, resolver=ServiceResolver(self._hub), force_close=True)
             async with (
                 aiohttp.ClientSession(connector=connector) as session,
                 session.post(url, json=review, allow_redirects=False) as answer,

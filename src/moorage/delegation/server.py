@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import signal
 import ssl
 from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
-from typing import Final
+from typing import Final, cast
 
 import structlog
 from aiohttp import web
 
 from moorage.core.errors import EnvironmentError_
+from moorage.http import server as http
 
 from .api.application import create_api, create_monitoring, report_failure
 from .api.requests import Listener
@@ -30,10 +30,6 @@ from .spiffe.tls import ServerTls
 
 _MAX_HEADER_BYTES: Final = 16 * 1024
 _log = structlog.get_logger(__name__)
-
-# aiohttp quotes malformed header lines in its log, and those may contain tokens.
-_protocol_log = logging.getLogger(f"{__name__}.protocol")
-_protocol_log.disabled = True
 
 
 async def run(config: Config) -> None:
@@ -110,18 +106,14 @@ def _load_tls(ctx: Context) -> tuple[ssl.SSLContext | None, ServerTls]:
 async def _listen(
     stack: AsyncExitStack, app: web.Application, section: str, address: Address, tls: ssl.SSLContext | None
 ) -> None:
-    runner = web.AppRunner(
-        app,
-        access_log=None,
-        logger=_protocol_log,
-        auto_decompress=False,
-        max_field_size=_MAX_HEADER_BYTES,
-        keepalive_timeout=75,
-        shutdown_timeout=10,
-    )
+    runner = web.AppRunner(app)
     await runner.setup()
     stack.push_async_callback(runner.cleanup)
+    listener = http.Listener(
+        cast(web.Server, runner.server), tls, max_connections=None, max_header_bytes=_MAX_HEADER_BYTES, idle_timeout=75
+    )
+    stack.push_async_callback(listener.close, grace=10)
     try:
-        await web.TCPSite(runner, address.host, address.port, ssl_context=tls, backlog=1024).start()
+        await listener.open(address.host, address.port)
     except OSError as error:
         raise EnvironmentError_(f"{section}.tcp_address", str(error.strerror), "Choose a free local address") from None

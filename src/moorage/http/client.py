@@ -1,42 +1,32 @@
-"""Requests to the APIs that we administer (Keystone), over kept connections of our own client.
-
-Enters: the address of a server, a Call. Leaves: an Answer, or an error of `calling.line`. A call that may write asks the fence first. It follows
-no redirect and no proxy of the environment, keeps no cookie, and asks once more only what cannot harm: a request of an idempotent method
-whose kept connection the server had closed. Documents of servers that strangers name are fetched by `guard`, not here. Source: ADR 0015.
-"""
+"""The client for the JSON APIs that Moorage administers. User-supplied URLs go through `ssrf` instead."""
 
 from __future__ import annotations
 
 import asyncio
 import re
-import socket
 import ssl
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from types import TracebackType
+from functools import cached_property
 from typing import Final, Self
 from urllib.parse import urlsplit
 
 from aiohttp.abc import AbstractResolver
-from aiohttp.helpers import is_ip_address
 
-from moorage.calling.line import Answer, Stale
-from moorage.calling.pool import Door, Pool
-
+from .endpoint import Endpoint, Response, exact_timeout, read_response
+from .errors import StaleConnection
 from .resolver import SystemResolver
 
-ANSWER_LIMIT: Final = 8 * 1024 * 1024
-"""Bytes of an answer at most, also after decompression."""
-_KEPT: Final = 15.0
-_AT_ONCE: Final = 8
-"""Requests to one server that are under way together: whoever else is served there must not wait behind all that we would like to know."""
-_CONNECT: Final = 5.0
-_KNOWN: Final = 5.0
-"""Seconds that the addresses of a name are believed."""
-_READING: Final = frozenset({"GET", "HEAD", "OPTIONS"})
-_REPEATABLE: Final = _READING | {"PUT", "DELETE"}
-_LINE: Final = re.compile(r"[!-~]+")
-_VALUE: Final = re.compile(r"[\t -~]*")
+RESPONSE_LIMIT: Final = 8 * 1024 * 1024
+"""Maximum size of a response body in bytes, after decompression."""
+_MAX_CONCURRENT: Final = 8
+"""Requests in flight per server, kept low so that the server's other users do not queue behind the operator."""
+_KEEPALIVE: Final = 15.0
+_CONNECT_TIMEOUT: Final = 5.0
+SAFE_METHODS: Final = frozenset({"GET", "HEAD", "OPTIONS"})
+_IDEMPOTENT_METHODS: Final = SAFE_METHODS | {"PUT", "DELETE"}
+_TARGET: Final = re.compile(r"[!-~]+")
+_HEADER_VALUE: Final = re.compile(r"[\t -~]*")
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,127 +34,102 @@ class Call:
     """One request.
 
     Args:
-        target: path and query behind the server's address, percent-encoded.
-        body: JSON, or None.
-        asking: a POST that changes nothing a person would miss, such as a login: the fence lets it pass.
+        target: the percent-encoded path and query, relative to the server's URL.
+        body: encoded JSON.
+        read_only: exempts a POST that changes nothing important, such as a login, from the leadership fence.
     """
 
     method: str
     target: str
     headers: Sequence[tuple[str, str]] = field(default=(), repr=False)
     body: bytes | None = field(default=None, repr=False)
-    asking: bool = False
+    read_only: bool = False
 
 
 class Server:
-    """One server by its address, such as `http://keystone.default.svc:5000/v3`; `seconds` are what a call may take."""
+    """The client for one base URL, such as `http://keystone.default.svc:5000/v3`."""
 
-    def __init__(self, calls: Calls, url: str, tls: ssl.SSLContext | None) -> None:
-        where = urlsplit(url)
-        self.host, secure = where.hostname or "", where.scheme == "https"
-        self.port = where.port or (443 if secure else 80)
-        self._calls, self._prefix = calls, where.path.rstrip("/")
-        self._head = f" HTTP/1.1\r\nHost: {where.netloc.rpartition('@')[2]}\r\nAccept: application/json\r\nUser-Agent: moorage\r\n"
-        self._door = Door((tls or calls.roots()) if secure else None, seconds=_CONNECT)
-        self._places = asyncio.Semaphore(_AT_ONCE)
-        self._pool = Pool(self.host, self.port, addresses=self._addresses, limit=ANSWER_LIMIT, kept=_KEPT)
+    def __init__(
+        self, url: str, tls: ssl.SSLContext | None, resolver: AbstractResolver, fence: Callable[[], None] | None
+    ) -> None:
+        parts = urlsplit(url)
+        self.host = parts.hostname or ""
+        self.port = parts.port or (443 if parts.scheme == "https" else 80)
+        self._prefix, self._tls, self._fence = parts.path, tls, fence
+        self._slots = asyncio.Semaphore(_MAX_CONCURRENT)
+        self._endpoint = Endpoint(url, keepalive=_KEEPALIVE, resolver=resolver)
 
-    async def ask(self, call: Call, seconds: float) -> Answer:
-        """Send it, in its turn: the seconds begin then.
+    async def send(self, call: Call, timeout: float) -> Response:
+        """Send a request, and repeat an idempotent one once if its pooled connection was stale.
+
+        Waiting for a free slot does not count towards `timeout`.
 
         Raises:
-            HttpError: there was no answer. TimeoutError: none in time. ValueError: it holds what no request line or header carries.
+            HttpError, TimeoutError: no complete response arrived.
+            ValueError: the target or a header contains an invalid character.
         """
-        request = self._bytes(call)
-        async with self._places:
-            try:
-                return await self._once(call, request, seconds)
-            except Stale:
-                if call.method not in _REPEATABLE:
-                    raise
-                self._pool.forget()
-                return await self._once(call, request, seconds)
-
-    async def _once(self, call: Call, request: bytes, seconds: float) -> Answer:
-        if call.method not in _READING and not call.asking:
-            self._calls.check()
-        return await self._pool.exchange(request, self._door, seconds)
-
-    def _bytes(self, call: Call) -> bytes:
-        target = self._prefix + call.target
-        if not _LINE.fullmatch(target):
+        if not _TARGET.fullmatch(self._prefix + call.target):
             raise ValueError("the path is not percent-encoded")
-        lines = ""
         for name, value in call.headers:
-            if not _VALUE.fullmatch(value):
-                raise ValueError(f"header {name} holds a line end or another character that no header carries")
-            lines += f"{name}: {value}\r\n"
-        if call.body is not None:
-            lines += f"Content-Type: application/json\r\nContent-Length: {len(call.body)}\r\n"
-        elif call.method in ("POST", "PUT", "PATCH"):
-            lines += "Content-Length: 0\r\n"
-        return f"{call.method} {target}{self._head}{lines}\r\n".encode() + (call.body or b"")
+            if not _HEADER_VALUE.fullmatch(value):
+                raise ValueError(f"header {name} contains a line break or another invalid character")
+        async with self._slots:
+            try:
+                return await self._attempt(call, timeout)
+            except StaleConnection:
+                if call.method not in _IDEMPOTENT_METHODS:
+                    raise
+                return await self._attempt(call, timeout)
 
-    async def _addresses(self) -> Sequence[tuple[str, int]]:
-        return await self._calls.addresses(self.host, self.port)
+    async def _attempt(self, call: Call, timeout: float) -> Response:
+        headers = [("Accept", "application/json"), ("User-Agent", "moorage"), *call.headers]
+        if call.body is not None:
+            headers.append(("Content-Type", "application/json"))
+        async with self._endpoint.request(
+            call.method,
+            call.target,
+            headers=headers,
+            body=call.body,
+            tls=self._tls,
+            timeout=exact_timeout(timeout, _CONNECT_TIMEOUT),
+            fence=None if call.method in SAFE_METHODS or call.read_only else self._fence,
+        ) as response:
+            return await read_response(response, RESPONSE_LIMIT)
 
     async def close(self) -> None:
-        """Drop its connections."""
-        await self._pool.close()
+        await self._endpoint.aclose()
 
 
 class Calls:
-    """All servers of a process.
+    """The API clients of a process, one per URL and TLS context.
 
     Args:
-        resolver: how names become addresses; None asks the system.
-        fence: asked before each call that may write; it raises to refuse (leadership lost).
+        resolver: defaults to the system's resolver.
+        fence: called just before each write is sent, retries included. It raises once leadership is lost.
     """
 
     def __init__(self, *, resolver: AbstractResolver | None = None, fence: Callable[[], None] | None = None) -> None:
-        self._resolver = resolver or SystemResolver()
-        self.check: Callable[[], None] = fence or (lambda: None)
+        self._resolver, self._fence = resolver or SystemResolver(), fence
         self._servers: dict[tuple[str, ssl.SSLContext | None], Server] = {}
-        self._known: dict[tuple[str, int], tuple[float, Sequence[tuple[str, int]]]] = {}
-        self._roots: ssl.SSLContext | None = None
 
     async def __aenter__(self) -> Self:
         return self
 
-    async def __aexit__(self, *_: type[BaseException] | BaseException | TracebackType | None) -> None:
+    async def __aexit__(self, *_: object) -> None:
         await self.close()
 
     def server(self, url: str, tls: ssl.SSLContext | None = None) -> Server:
-        """The server at an address; `tls`: whom to trust, None means the system's roots."""
-        found = self._servers.get((url, tls))
-        if found is None:
-            found = self._servers[url, tls] = Server(self, url, tls)
-        return found
+        """Return the client for a base URL. Without `tls`, the system's CAs are trusted."""
+        if (url, tls) not in self._servers:
+            context = (tls or self._system_tls) if urlsplit(url).scheme == "https" else None
+            self._servers[url, tls] = Server(url, context, self._resolver, self._fence)
+        return self._servers[url, tls]
 
-    async def addresses(self, host: str, port: int) -> Sequence[tuple[str, int]]:
-        """What a name means now, or meant a moment ago.
-
-        Raises:
-            OSError: nobody knows it.
-        """
-        if is_ip_address(host):
-            return ((host, port),)
-        now = asyncio.get_running_loop().time()
-        until, known = self._known.get((host, port), (0.0, ()))
-        if until <= now:
-            found = await self._resolver.resolve(host, port, socket.AF_UNSPEC)
-            known = tuple(dict.fromkeys((item["host"], item["port"]) for item in found))
-            self._known[host, port] = (now + _KNOWN, known)
-        return known
-
-    def roots(self) -> ssl.SSLContext:
-        """The system's."""
-        if self._roots is None:
-            self._roots = ssl.create_default_context()
-        return self._roots
+    @cached_property
+    def _system_tls(self) -> ssl.SSLContext:
+        return ssl.create_default_context()
 
     async def close(self) -> None:
-        """Drop all connections."""
         while self._servers:
-            _, found = self._servers.popitem()
-            await found.close()
+            _, server = self._servers.popitem()
+            await server.close()

@@ -17,11 +17,11 @@ from aiohttp.helpers import is_ip_address
 
 from moorage.core.addresses import Network
 
-from .client import Calls
+from .client import SAFE_METHODS, Calls
+from .connector import Connector
 from .ssrf import Guard
 
 TIMEOUT = aiohttp.ClientTimeout(total=30.0, sock_connect=5.0)
-_READING = frozenset({"GET", "HEAD", "OPTIONS"})
 
 
 def session(
@@ -38,7 +38,7 @@ def session(
         tls: whom to trust; None means the system's roots.
         fence: asked before each request that may write; it raises to refuse (leadership lost).
     """
-    connector = aiohttp.TCPConnector(limit=0, limit_per_host=32, resolver=resolver, ssl=tls or True, ttl_dns_cache=5)
+    connector = Connector(limit=0, limit_per_host=32, resolver=resolver, ssl=tls or True, ttl_dns_cache=5)
     return aiohttp.ClientSession(
         connector=connector,
         timeout=timeout,
@@ -49,12 +49,14 @@ def session(
 
 
 def _fencing(fence: Callable[[], None]) -> aiohttp.TraceConfig:
-    async def before(_: aiohttp.ClientSession, __: SimpleNamespace, start: aiohttp.TraceRequestStartParams) -> None:
-        if start.method not in _READING:
+    async def before(
+        _: aiohttp.ClientSession, __: SimpleNamespace, request: aiohttp.TraceRequestHeadersSentParams
+    ) -> None:
+        if request.method not in SAFE_METHODS:
             fence()
 
     tracing = aiohttp.TraceConfig()
-    tracing.on_request_start.append(before)
+    tracing.on_request_headers_sent.append(before)
     return tracing
 
 

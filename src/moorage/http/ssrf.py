@@ -25,6 +25,7 @@ from yarl import URL
 from moorage.core.addresses import Network, port_refusal, refusal
 from moorage.core.urls import without_user
 
+from .connector import Connector
 from .resolver import SystemResolver
 
 TIME: Final = 10.0
@@ -85,7 +86,7 @@ class Guard:
             raise FetchFailed(without_user(url)) from None
 
     async def _get(self, url: URL, trusted: ssl.SSLContext | None, limit: int) -> bytes:
-        connector = aiohttp.TCPConnector(
+        connector = Connector(
             resolver=self.resolver or SystemResolver(),
             ssl=trusted or True,
             use_dns_cache=False,

@@ -9,9 +9,11 @@ Enters: a ResourceType with dicts, or a schema Kind with its models. Leaves: the
 
 from __future__ import annotations
 
+import asyncio
 import math
+import random
 from collections import Counter
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Mapping
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import aclosing
 from dataclasses import dataclass
 from enum import Enum
@@ -23,6 +25,7 @@ from moorage.schema.kind import Kind
 from moorage.schema.model import Resource
 
 from .config import Connection
+from .errors import ConnectionFailed, Forbidden, ServerError, TooManyRequests, Unauthorized
 from .transport import UNCLAIMED, Claim, Limits, Request, Transport
 from .watch import Patience, Scope, WatchEvent, scope, stream, text_lines
 
@@ -169,7 +172,7 @@ class Client:
     ) -> AsyncGenerator[WatchEvent, None]:
         """Events of one connection from `since`; ends when the server closes it or it falls silent.
 
-        `watch.follow` goes on after that. Raises `Expired` on 410 and on ERROR events.
+        `follow` goes on after that. Raises `Expired` on 410 and on ERROR events.
         """
         return self.watch_scope(scope(_resource(rt), namespace, labels=labels, fields=fields), since)
 
@@ -320,6 +323,36 @@ class Client:
 
     async def _write(self, request: Request) -> Any:
         return await self._call(request, self._claim)
+
+
+async def follow(
+    client: Client,
+    scope: Scope,
+    since: str,
+    *,
+    trouble: Callable[[Exception], None] = lambda _: None,
+    sleep: Callable[[float], Awaitable[None]] = asyncio.sleep,
+) -> AsyncGenerator[WatchEvent, None]:
+    """Events for ever, each connection going on where the one before ended; `trouble` hears of each failure.
+
+    Raises:
+        Expired: list again and follow from there.
+        ApiError: the server refuses for good (the type is gone, a bad request).
+    """
+    failures = 0
+    while True:
+        began = since
+        try:
+            async with aclosing(client.watch_scope(scope, since)) as events:
+                async for event in events:
+                    since = event.resource_version or since
+                    failures = 0
+                    yield event
+        except (ConnectionFailed, ServerError, TooManyRequests, Forbidden, Unauthorized) as error:
+            failures += 1
+            trouble(error)
+        if failures or since == began:
+            await sleep(client.patience.backoff.delay(failures, random.random()))  # noqa: S311
 
 
 def _resource(rt: ResourceType | Kind[Any]) -> ResourceType:

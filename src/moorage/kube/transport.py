@@ -12,21 +12,23 @@ import math
 import random
 import re
 import ssl
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import AsyncIterator, Callable, Mapping
+from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from functools import lru_cache
 from types import MappingProxyType
 from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode, urlsplit
 
+import aiohttp
+
 from moorage import __version__
-from moorage.calling.line import Answer, Flow, HttpError, NotConnected, Untrusted
-from moorage.calling.pool import Door, Pool
 from moorage.core import json as wire
 from moorage.core.backoff import Backoff, parse_retry_after
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
+from moorage.http.endpoint import Endpoint, Response, exact_timeout, read_response
+from moorage.http.errors import ConnectError, HttpError, TlsError
 
 from .config import Connection
 from .credentials import Credential
@@ -37,7 +39,7 @@ Observer = Callable[[str, int], None]
 
 BROKEN = (HttpError, TimeoutError, ConnectionError)
 """What is raised when a connection cannot be made, breaks or falls silent."""
-_PLAIN = re.compile(r"[A-Za-z0-9/._-]*")
+_KEEPALIVE = 90.0
 _CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 
 
@@ -99,23 +101,18 @@ class Transport:
         self.connection = connection
         self.limits = limits or Limits()
         self.observers: list[Observer] = []
-        where = urlsplit(connection.server)
-        self._secure, self._prefix = where.scheme != "http", where.path.rstrip("/")
-        self._address = (where.hostname or "", where.port or (443 if self._secure else 80))
-        host = where.netloc.rpartition("@")[2]
-        self._fixed = _lines((("Host", host), ("User-Agent", f"moorage/{__version__}"), *connection.headers))
-        self._pool: Pool | None = None
+        self._secure = urlsplit(connection.server).scheme != "http"
+        self._headers = [_header(*pair) for pair in (("User-Agent", f"moorage/{__version__}"), *connection.headers)]
+        self._endpoint: Endpoint | None = None
         self._tls: tuple[str, ssl.SSLContext] | None = None
 
     async def open(self) -> None:
-        """Make the pool."""
-        self._pool = Pool(*self._address)
+        self._endpoint = Endpoint(self.connection.server, keepalive=_KEEPALIVE)
 
     async def close(self) -> None:
-        """Close all connections."""
-        if self._pool is not None:
-            pool, self._pool = self._pool, None
-            await pool.close()
+        if self._endpoint is not None:
+            endpoint, self._endpoint = self._endpoint, None
+            await endpoint.aclose()
 
     async def json(self, request: Request, claim: Claim = UNCLAIMED) -> Any:
         """The decoded answer; None for an empty one. Attempts and retries keep within `claim`.
@@ -135,7 +132,7 @@ class Transport:
         renewed = False
         while True:
             try:
-                return await self._once(request, claim.left())
+                return await self._attempt(request, claim)
             except Unauthorized:
                 if renewed or not self.connection.credentials.refused():
                     raise
@@ -153,71 +150,85 @@ class Transport:
                 await asyncio.sleep(self.limits.backoff.delay(broken - 1, random.random()))  # noqa: S311
             claim.check()
 
-    async def _once(self, request: Request, left: float) -> str:
-        total = max(0.001, min(self.limits.timeout, left))
-        pool, credential = await self._ready()
-        head = self._bytes(request, credential, "Accept-Encoding: gzip\r\n")
+    async def _attempt(self, request: Request, claim: Claim) -> str:
+        credential = await self.connection.credentials.current()
+        timeout = exact_timeout(max(0.001, min(self.limits.timeout, claim.left())), self.limits.connect)
         status = 0
         try:
-            answer = await pool.exchange(head, self._door(credential, min(total, self.limits.connect)), total)
-            status = answer.status
+            async with self._send(request, credential, timeout, encoding="gzip", fence=claim.check) as raw:
+                response = await read_response(raw)
+            status = response.status
         finally:
             self._observe(request.method, status)
         if status < 300:
-            return answer.text
+            return response.text
         if status < 400:
-            raise ConnectionFailed(self.connection.server, "it redirects elsewhere, as no API server does")
-        error = error_of(status, _decoded(answer.text))
-        seconds = _asked_wait(answer, error)
+            raise ConnectionFailed(self.connection.server, "it redirects the request, which an API server never does")
+        error = error_of(status, _decoded(response.text))
+        seconds = _asked_wait(response, error)
         raise error if seconds is None else _Asked(error, seconds)
 
-    async def flow(self, request: Request, silence: float | None) -> Flow:
-        """The answer of one attempt as it comes, for watches and logs; the caller aborts it in the end.
-
-        Args:
-            silence: seconds until its head must be there.
+    @asynccontextmanager
+    async def stream(self, request: Request, idle_timeout: float | None) -> AsyncIterator[aiohttp.StreamReader]:
+        """Open a watch or a log, without retries, and yield its body.
 
         Raises:
-            HttpError, TimeoutError: there was none (BROKEN).
+            ApiError: the server rejected the request.
+            HttpError, TimeoutError: the connection failed, or was silent for `idle_timeout` seconds.
         """
-        pool, credential = await self._ready()
-        status = 0
-        try:
-            head, door = self._bytes(request, credential), self._door(credential, self.limits.connect)
-            answer = await pool.flow(head, door, silence)
-            status = answer.status
-        finally:
-            self._observe(request.method, status)
-        return answer
+        credential = await self.connection.credentials.current()
+        timeout = aiohttp.ClientTimeout(total=None, connect=self.limits.connect, sock_read=idle_timeout)
+        async with AsyncExitStack() as stack:
+            status = 0
+            try:
+                response = await stack.enter_async_context(self._send(request, credential, timeout))
+                status = response.status
+            finally:
+                self._observe(request.method, status)
+            if status >= 400:
+                raise await self._stream_error(response)
+            yield response.content
 
-    async def _ready(self) -> tuple[Pool, Credential]:
-        if self._pool is None:
+    async def _stream_error(self, response: aiohttp.ClientResponse) -> ApiError:
+        if response.status == 401:
+            self.connection.credentials.refused()
+        try:
+            async with asyncio.timeout(self.limits.timeout):
+                return error_of(response.status, wire.loads(await response.read()))
+        except (ValueError, aiohttp.ClientError, TimeoutError):
+            return error_of(response.status, "")
+
+    def _send(
+        self,
+        request: Request,
+        credential: Credential,
+        timeout: aiohttp.ClientTimeout,
+        *,
+        encoding: str = "identity",
+        fence: Callable[[], None] | None = None,
+    ) -> AbstractAsyncContextManager[aiohttp.ClientResponse]:
+        if self._endpoint is None:
             raise ConnectionFailed(self.connection.server, "the client is closed")
-        return self._pool, await self.connection.credentials.current()
+        path = quote(request.path, safe="/%:@!$&'()*+,;=~")
+        headers = [*self._headers, ("Accept", request.accept), ("Accept-Encoding", encoding)]
+        if credential.authorization:
+            headers.append(_header("Authorization", credential.authorization.reveal()))
+        if request.body is not None:
+            headers.append(("Content-Type", request.content_type))
+        return self._endpoint.request(
+            request.method,
+            f"{path}?{urlencode(request.query)}" if request.query else path,
+            headers=headers,
+            body=None if request.body is None else wire.dumps(request.body),
+            tls=self._context(credential),
+            server_name=self.connection.tls.server_name,
+            timeout=timeout,
+            fence=fence,
+        )
 
     def _observe(self, method: str, status: int) -> None:
         for observe in self.observers:
             observe(method, status)
-
-    def _bytes(self, request: Request, credential: Credential, more: str = "") -> bytes:
-        """The request as it goes over the wire."""
-        path = self._prefix + request.path
-        if not _PLAIN.fullmatch(path):
-            path = quote(path, safe="/%:@!$&'()*+,;=~")
-        query = _query(tuple(request.query.items())) if request.query else ""
-        lines = f"Accept: {request.accept}\r\n{more}"
-        if credential.authorization:
-            lines += _lines((("Authorization", credential.authorization.reveal()),))
-        body = b""
-        if request.body is not None:
-            body = wire.dumps(request.body)
-            lines += f"Content-Type: {request.content_type}\r\n"
-        if request.body is not None or request.method in ("POST", "PUT", "PATCH"):
-            lines += f"Content-Length: {len(body)}\r\n"
-        return f"{request.method} {path}{query} HTTP/1.1\r\n{self._fixed}{lines}\r\n".encode() + body
-
-    def _door(self, credential: Credential, seconds: float) -> Door:
-        return Door(self._context(credential), self.connection.tls.server_name, seconds)
 
     def _context(self, credential: Credential) -> ssl.SSLContext | None:
         if not self._secure:
@@ -228,22 +239,10 @@ class Transport:
         return self._tls[1]
 
 
-def _lines(headers: Iterable[tuple[str, str]]) -> str:
-    """Header lines.
-
-    Raises:
-        InputError: a value holds what would begin another line.
-    """
-    for name, value in headers:
-        if _CONTROL.search(value):
-            raise InputError(name, "holds a line end or another control character", "Mend the kubeconfig")
-    return "".join(f"{name}: {value}\r\n" for name, value in headers)
-
-
-@lru_cache(maxsize=64)
-def _query(parameters: tuple[tuple[str, str], ...]) -> str:
-    """A query as it is written; nearly all of ours are the same few."""
-    return f"?{urlencode(parameters)}"
+def _header(name: str, value: str) -> tuple[str, str]:
+    if _CONTROL.search(value):
+        raise InputError(name, "contains a line break or another control character", "Fix the kubeconfig")
+    return name, value
 
 
 class _Asked(Exception):
@@ -254,7 +253,7 @@ class _Asked(Exception):
         self.error, self.seconds = error, seconds
 
 
-def _asked_wait(answer: Answer, error: ApiError) -> float | None:
+def _asked_wait(answer: Response, error: ApiError) -> float | None:
     """Seconds that the server asks us to wait before the same request; None when it does not ask."""
     if answer.status != 429 and answer.status < 500:
         return None
@@ -266,9 +265,9 @@ def _asked_wait(answer: Answer, error: ApiError) -> float | None:
 
 def _may_repeat(request: Request, error: BaseException) -> bool:
     """A connection that was never made has sent nothing; otherwise only idempotent requests go again."""
-    if isinstance(error, Untrusted):
+    if isinstance(error, TlsError):
         return False
-    return request.repeatable or isinstance(error, NotConnected)
+    return request.repeatable or isinstance(error, ConnectError)
 
 
 def _reason(error: BaseException) -> str:

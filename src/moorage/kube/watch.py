@@ -7,23 +7,21 @@ Source: Kubernetes API concepts, "Efficient detection of changes"; case B76.
 
 from __future__ import annotations
 
-import asyncio
 import random
-from collections.abc import AsyncGenerator, Awaitable, Callable
-from contextlib import aclosing
+from collections.abc import AsyncGenerator
+from contextlib import aclosing, suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Literal, cast
+from typing import Literal, cast
 
-from moorage.calling.line import Flow
+import aiohttp
+
 from moorage.core import json as wire
 from moorage.core.backoff import Backoff
 from moorage.core.meta import JsonObject, ResourceType
+from moorage.http.errors import translate_errors
 
-from .errors import ConnectionFailed, Expired, Forbidden, ServerError, TooManyRequests, Unauthorized, error_of
+from .errors import ConnectionFailed, Expired
 from .transport import BROKEN, Request, Transport
-
-if TYPE_CHECKING:
-    from .client import Client
 
 EventType = Literal["ADDED", "MODIFIED", "DELETED", "BOOKMARK"]
 
@@ -86,42 +84,23 @@ async def stream(
         query["resourceVersion"] = since
     request = Request("GET", scope.resource.path(scope.namespace), scope.resource.plural, query)
     try:
-        flow = await transport.flow(request, patience.silence)
+        async with transport.stream(request, patience.silence) as body, aclosing(_lines(body)) as lines:
+            async for line in lines:
+                yield _event(line)
     except BROKEN as error:
         raise ConnectionFailed(transport.connection.server, str(error) or "no answer in time") from error
-    try:
-        if flow.status >= 400:
-            raise await _refusal(transport, flow)
-        async for line in _lines(flow, patience.silence):
-            yield _event(line)
-    finally:
-        flow.abort()
 
 
-async def _refusal(transport: Transport, flow: Flow) -> Exception:
-    if flow.status == 401:
-        transport.connection.credentials.refused()
-    try:
-        body = wire.loads(await flow.read(transport.limits.timeout))
-    except (ValueError, *BROKEN):
-        body = ""
-    return error_of(flow.status, body)
-
-
-async def _lines(flow: Flow, silence: float) -> AsyncGenerator[bytes, None]:
-    """Whole lines of any length; a line that the server did not finish is dropped, its event comes again."""
+async def _lines(body: aiohttp.StreamReader) -> AsyncGenerator[bytes, None]:
+    """Yield complete lines of any length. A partial last line is dropped, because the next watch resends its event."""
     rest = bytearray()
-    try:
-        while piece := await flow.more(silence):
-            rest += piece
-            if b"\n" in piece:
-                *whole, tail = rest.split(b"\n")
-                rest = bytearray(tail)
-                for line in whole:
-                    if line:
-                        yield bytes(line)
-    except BROKEN:
-        return
+    with suppress(*BROKEN), translate_errors():
+        async for chunk in body.iter_any():
+            rest += chunk
+            if b"\n" in chunk:
+                *lines, rest = rest.split(b"\n")
+                for line in filter(None, lines):
+                    yield bytes(line)
 
 
 async def text_lines(transport: Transport, request: Request) -> AsyncGenerator[str, None]:
@@ -133,16 +112,11 @@ async def text_lines(transport: Transport, request: Request) -> AsyncGenerator[s
     """
     rest = b""
     try:
-        flow = await transport.flow(request, None)
-        try:
-            if flow.status >= 400:
-                raise await _refusal(transport, flow)
-            while piece := await flow.more():
-                *whole, rest = (rest + piece).split(b"\n")
-                for line in whole:
+        async with transport.stream(request, None) as body:
+            async for chunk in body.iter_any():
+                *lines, rest = (rest + chunk).split(b"\n")
+                for line in lines:
                     yield line.decode(errors="replace")
-        finally:
-            flow.abort()
     except BROKEN as error:
         raise ConnectionFailed(transport.connection.server, str(error) or "the text ended early") from error
     if rest:
@@ -158,36 +132,6 @@ def _event(line: bytes) -> WatchEvent:
     if type_ == "ERROR":
         raise Expired(int(obj.get("code") or 410), "Expired", str(obj.get("message") or "the watch ended in an error"))
     return WatchEvent(type_, obj)
-
-
-async def follow(
-    client: Client,
-    scope: Scope,
-    since: str,
-    *,
-    trouble: Callable[[Exception], None] = lambda _: None,
-    sleep: Callable[[float], Awaitable[None]] = asyncio.sleep,
-) -> AsyncGenerator[WatchEvent, None]:
-    """Events for ever, each connection going on where the one before ended; `trouble` hears of each failure.
-
-    Raises:
-        Expired: list again and follow from there.
-        ApiError: the server refuses for good (the type is gone, a bad request).
-    """
-    failures = 0
-    while True:
-        began = since
-        try:
-            async with aclosing(client.watch_scope(scope, since)) as events:
-                async for event in events:
-                    since = event.resource_version or since
-                    failures = 0
-                    yield event
-        except (ConnectionFailed, ServerError, TooManyRequests, Forbidden, Unauthorized) as error:
-            failures += 1
-            trouble(error)
-        if failures or since == began:
-            await sleep(client.patience.backoff.delay(failures, random.random()))  # noqa: S311
 
 
 def scope(resource: ResourceType, namespace: str = "", *, labels: str = "", fields: str = "") -> Scope:

@@ -1,50 +1,45 @@
-"""`/healthz`, `/readyz` and `/metrics`.
-
-Enters: named checks and a text of metrics. Leaves: 200, or 500 that names the checks that fail. It holds no secret and asks
-nobody else.
-"""
+"""The `/healthz`, `/readyz` and `/metrics` endpoints."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from moorage.serving.connection import Application, Exchange, Response
+from aiohttp import web
+
+from moorage.http.server import Handler
 
 from .metrics import CONTENT_TYPE
 
 Check = Callable[[], str]
-"""Empty when all is well, else why not, in one sentence."""
+"""Returns the reason for not being ready, or an empty string."""
 
 
-def app(*, ready: Mapping[str, Check], metrics: Callable[[], bytes] | None = None) -> Application:
-    """The application; without `metrics` there is no /metrics."""
+def app(*, ready: Mapping[str, Check], metrics: Callable[[], bytes] | None = None) -> Handler:
+    """Build the request handler. `/metrics` is served only if `metrics` is given."""
 
-    async def serve(exchange: Exchange) -> Response:
-        return Response(*_respond(exchange, ready, metrics))
+    async def handle(request: web.BaseRequest) -> web.Response:
+        response = _respond(request, ready, metrics)
+        response.headers["Cache-Control"] = "no-cache, private"
+        return response
 
-    return serve
+    return handle
 
 
-def _respond(
-    exchange: Exchange, ready: Mapping[str, Check], metrics: Callable[[], bytes] | None
-) -> tuple[int, bytes, str]:
-    if exchange.method not in ("GET", "HEAD"):
-        return 405, b"only GET\n", _TEXT
-    match exchange.path:
+def _respond(request: web.BaseRequest, ready: Mapping[str, Check], metrics: Callable[[], bytes] | None) -> web.Response:
+    if request.method not in ("GET", "HEAD"):
+        return web.Response(status=405, text="only GET\n")
+    match request.path:
         case "/healthz" | "/livez":
-            return 200, b"ok\n", _TEXT
+            return web.Response(text="ok\n")
         case "/readyz":
             return _readiness(ready)
         case "/metrics" if metrics is not None:
-            return 200, metrics(), CONTENT_TYPE
-    return 404, b"not found\n", _TEXT
+            return web.Response(body=metrics(), headers={"Content-Type": CONTENT_TYPE})
+    return web.Response(status=404, text="not found\n")
 
 
-def _readiness(ready: Mapping[str, Check]) -> tuple[int, bytes, str]:
-    found = {name: check() for name, check in ready.items()}
-    lines = [f"[-] {name}: {why}" if why else f"[+] {name}" for name, why in found.items()]
-    failed = any(found.values())
-    return (500 if failed else 200), "\n".join([*lines, "not ready" if failed else "ready", ""]).encode(), _TEXT
-
-
-_TEXT = "text/plain; charset=utf-8"
+def _readiness(ready: Mapping[str, Check]) -> web.Response:
+    reasons = {name: check() for name, check in ready.items()}
+    lines = [f"[-] {name}: {reason}" if reason else f"[+] {name}" for name, reason in reasons.items()]
+    status, summary = (500, "not ready") if any(reasons.values()) else (200, "ready")
+    return web.Response(status=status, text="\n".join([*lines, summary, ""]))

@@ -17,9 +17,9 @@ import structlog
 
 from moorage.core.backoff import Backoff
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
-from moorage.kube.client import Client
+from moorage.kube.client import Client, follow
 from moorage.kube.errors import ApiError, ConnectionFailed, Expired, NotFound
-from moorage.kube.watch import WatchEvent, follow, scope
+from moorage.kube.watch import WatchEvent, scope
 
 Listener = Callable[[JsonObject | None, JsonObject | None], None]
 """Called with (old, new); None marks an addition or a deletion. It must not block."""

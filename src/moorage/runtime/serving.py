@@ -10,8 +10,7 @@ import socket
 import ssl
 
 from moorage.core.errors import EnvironmentError_, InputError
-from moorage.http import server as listener
-from moorage.serving.connection import BODY_LIMIT, Application, Shared
+from moorage.http import server
 
 _GRACE = 5.0
 
@@ -29,17 +28,11 @@ def parse_bind(bind: str) -> tuple[str, int]:
 
 
 class Listener:
-    """A listener; `port` is known after `start`.
+    """A listener on a `host:port` address. `port` is the actual port after `start`."""
 
-    Args:
-        limit: bytes that a body may have.
-    """
-
-    def __init__(
-        self, app: Application, bind: str, *, tls: ssl.SSLContext | None = None, limit: int = BODY_LIMIT
-    ) -> None:
+    def __init__(self, app: server.Handler, bind: str, *, tls: ssl.SSLContext | None = None) -> None:
         self.host, self.port = parse_bind(bind)
-        self._listener = listener.Listener(Shared(app, limit=limit), tls)
+        self._listener = server.Listener(app, tls)
 
     async def start(self) -> None:
         """Bind and serve.
@@ -47,7 +40,7 @@ class Listener:
         Raises:
             EnvironmentError_: the address cannot be bound.
         """
-        self.port = await self._listener.listen(self._bind())
+        self.port = self._listener.listen(self._bind())
 
     def _bind(self) -> socket.socket:
         family = socket.AF_INET6 if ":" in self.host else socket.AF_INET

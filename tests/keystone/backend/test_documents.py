@@ -12,7 +12,7 @@ from typing import Any, cast
 
 import pytest
 from structlog.testing import capture_logs
-from tests.net.test_guard import HERE, web, whole
+from tests.http.test_ssrf import HERE, web, whole
 from tests.real.certificates import Authority
 
 from moorage.core.meta import JsonObject, Key, ResourceType

@@ -101,7 +101,7 @@ async def test_a_revoked_token_is_replaced(identity: Identity) -> None:
     token = (await identity._token()).text.reveal()
     headers = (("X-Auth-Token", token), ("X-Subject-Token", token))
     server = identity._http.server(identity.url)
-    assert (await server.ask(Call("DELETE", "/auth/tokens", headers), 30)).status == 204
+    assert (await server.send(Call("DELETE", "/auth/tokens", headers), 30)).status == 204
     before = identity.calls["login"]
     assert await identity.domain("default") is not None
     assert identity.calls["login"] == before + 1
@@ -144,7 +144,7 @@ async def test_a_user_of_the_directory_logs_in_through_the_rendered_file(tmp_pat
             assert await login(server, "u1", "u1-password") == 201
             assert await login(server, "u1", "wrong") == 401
             token = (await admin._token()).text.reveal()
-            listing = await server.ask(Call("GET", f"/users?domain_id={id}", (("X-Auth-Token", token),)), 30)
+            listing = await server.send(Call("GET", f"/users?domain_id={id}", (("X-Auth-Token", token),)), 30)
             assert sorted(user["name"] for user in json.loads(listing.body)["users"]) == ["u0", "u1", "u2"]
             await admin.update_domain(id, {"enabled": False})
             await admin.delete_domain(id)
@@ -155,4 +155,4 @@ async def login(server: Server, user: str, password: str) -> int:
     """Status of a password login in domain corp."""
     who = {"name": user, "domain": {"name": "corp"}, "password": password}
     body = {"auth": {"identity": {"methods": ["password"], "password": {"user": who}}}}
-    return (await server.ask(Call("POST", "/auth/tokens", body=json.dumps(body).encode()), 30)).status
+    return (await server.send(Call("POST", "/auth/tokens", body=json.dumps(body).encode()), 30)).status

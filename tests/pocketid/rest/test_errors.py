@@ -11,6 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from tests.fakes.pocketid import Fake
 
+from moorage.core.remote_errors import redact
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
 from moorage.pocketid.rest.client import (
@@ -29,7 +30,7 @@ from moorage.pocketid.rest.client import (
     Unauthorized,
     Unreachable,
 )
-from moorage.pocketid.rest.errors import SENTENCE_LIMIT, clean, error_of
+from moorage.pocketid.rest.errors import SENTENCE_LIMIT, error_of
 
 REQUEST = "PUT /api/x"
 
@@ -106,7 +107,7 @@ _WORD = st.text("abc \n", max_size=30)
 
 @given(st.text("abc", min_size=1, max_size=4), _WORD, _WORD)
 def test_what_is_hidden_is_never_said(secret: str, before: str, after: str) -> None:
-    assert secret not in clean(f"{before}{secret}{after}", {secret})
+    assert secret not in redact(f"{before}{secret}{after}", {secret})
 
 
 # --- over HTTP
@@ -205,6 +206,6 @@ async def test_an_answer_that_never_comes_is_given_up(
 async def test_an_answer_without_bound_is_given_up(
     fake: Fake, pocketid: PocketID, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("moorage.http.client.ANSWER_LIMIT", 100)
+    monkeypatch.setattr("moorage.http.client.RESPONSE_LIMIT", 100)
     with pytest.raises(InvalidResponse, match="larger than 100 bytes"):
         await pocketid.create_oidc_client({"name": "n", "callbackURLs": ["https://a.example/" + "x" * 200]})

@@ -53,13 +53,14 @@ class Authenticator:
         raise unauthorized()
 
 
-def impersonated(user: User, headers: Mapping[str, str], groups: tuple[str, ...], require: Require) -> User:
-    """The user that a request acts as; `groups` are the values of Impersonate-Group.
+def impersonated(user: User, headers: Mapping[str, str], require: Require) -> User:
+    """Return the user that a request acts as.
 
     Raises:
         StatusError: 403, the real user may not; 400, groups or extras without a user.
     """
     name = headers.get("impersonate-user", "")
+    groups = tuple(headers["impersonate-group"].split("\n")) if "impersonate-group" in headers else ()
     extra = {
         unquote(key.removeprefix("impersonate-extra-")): tuple(value.split("\n"))
         for key, value in headers.items()

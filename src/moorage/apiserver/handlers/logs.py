@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import re
-from collections.abc import AsyncIterator
+from collections.abc import AsyncGenerator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -172,7 +172,7 @@ class _Place:
     first: bytes
 
 
-async def _follow(api: Api, key: str, options: LogOptions, place: _Place) -> AsyncIterator[bytes]:
+async def _follow(api: Api, key: str, options: LogOptions, place: _Place) -> AsyncGenerator[bytes, None]:
     if place.first:
         yield place.first
     rest = b""

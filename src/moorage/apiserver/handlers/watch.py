@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncGenerator, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from random import uniform
@@ -168,7 +168,7 @@ class _Stream:
         self._columns_sent = False
         self._sent = 0
 
-    async def events(self, options: WatchOptions) -> AsyncIterator[bytes]:
+    async def events(self, options: WatchOptions) -> AsyncGenerator[bytes, None]:
         """Encoded events, one JSON document a line."""
         hub = self._api.hub
         with Watcher(hub.collections[self._served.storage], self._chosen, self._request.user.name) as watcher:
@@ -185,7 +185,7 @@ class _Stream:
             finally:
                 self._api.watchers.discard(watcher)
 
-    async def _beginning(self, options: WatchOptions, reached: int) -> AsyncIterator[bytes]:
+    async def _beginning(self, options: WatchOptions, reached: int) -> AsyncGenerator[bytes, None]:
         hub = self._api.hub
         if options.initial:
             for entry in list(hub.collections[self._served.storage].select(self._chosen.namespace)):
@@ -198,7 +198,7 @@ class _Stream:
             if piece := self._event(change):
                 yield piece
 
-    async def _live(self, watcher: Watcher, options: WatchOptions) -> AsyncIterator[bytes]:
+    async def _live(self, watcher: Watcher, options: WatchOptions) -> AsyncGenerator[bytes, None]:
         clock = asyncio.get_running_loop().time
         ends = clock() + options.seconds
         due = clock() + _BOOKMARK_EVERY

@@ -6,12 +6,13 @@ from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Final
 
-from moorage.calling.line import Answer, HttpError
 from moorage.core import json as wire
 from moorage.core.meta import JsonObject
 from moorage.delegation.clients.models import Client
 from moorage.delegation.errors import UNKNOWN_DOMAIN
 from moorage.http.client import Call, Calls
+from moorage.http.endpoint import Response
+from moorage.http.errors import HttpError
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import IdentityError, clean
 from moorage.openstack.identity.requests import TIMEOUT, quoted
@@ -64,7 +65,7 @@ class Registry(Identity):
                 token = await self._token()
             call = Call(method, path, [("X-Auth-Token", token.text.reveal())], body)
             try:
-                response = await self._service.ask(call, TIMEOUT)
+                response = await self._service.send(call, TIMEOUT)
             except (HttpError, TimeoutError, ValueError) as error:
                 raise _unavailable(clean(str(error), self._secrets(token)) or "no response in time") from None
             if response.status != 401:
@@ -73,7 +74,7 @@ class Registry(Identity):
         return None if (method, response.status) == ("DELETE", 204) else _parse(response, self._secrets(token))
 
 
-def _parse(response: Answer, secrets: Collection[str]) -> Client | None:
+def _parse(response: Response, secrets: Collection[str]) -> Client | None:
     try:
         body = wire.loads(response.body)
         if response.status in (200, 201):

@@ -9,16 +9,20 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import ssl
+import string
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from urllib.parse import quote
+
+import aiohttp
 
 from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject
+from moorage.http.endpoint import Endpoint
+from moorage.http.errors import HttpError
 from moorage.node.pods.container import Run
 from moorage.node.pods.execution import run_inside
 from moorage.node.pods.probes import Answer
-
-_BODY_LIMIT = 10 * 1024
 
 
 def named_ports(container: JsonObject) -> dict[str, int]:
@@ -46,7 +50,7 @@ class Asker:
                 return await self._ask(handler, timeout)
         except TimeoutError:
             return Answer(False, f"no answer within {timeout:g}s")
-        except (OSError, MoorageError) as error:
+        except (OSError, ValueError, HttpError, MoorageError) as error:
             return Answer(False, str(error))
 
     async def _ask(self, handler: JsonObject, timeout: float) -> Answer:
@@ -57,7 +61,9 @@ class Asker:
             return await self._http(part)
         if part := handler.get("tcpSocket"):
             _, writer = await asyncio.open_connection(part.get("host") or self.pod_ip, self._port(part["port"]))
-            await _closed(writer)
+            writer.close()
+            with contextlib.suppress(OSError):
+                await writer.wait_closed()
             return Answer(True)
         if part := handler.get("sleep"):
             await asyncio.sleep(part["seconds"])
@@ -74,34 +80,17 @@ class Asker:
     async def _http(self, part: JsonObject) -> Answer:
         host, port = part.get("host") or self.pod_ip, self._port(part["port"])
         tls = _any_certificate() if part.get("scheme", "HTTP").upper() == "HTTPS" else None
-        reader, writer = await asyncio.open_connection(host, port, ssl=tls)
-        try:
-            writer.write(_request(part, host, port))
-            await writer.drain()
-            status = await _status_of(reader)
-        finally:
-            await _closed(writer)
-        return Answer(200 <= status < 400, f"HTTP probe failed with statuscode: {status}")
-
-
-def _request(part: JsonObject, host: str, port: int) -> bytes:
-    headers = {"Host": f"{host}:{port}", "User-Agent": "kube-probe/moorage", "Accept": "*/*", "Connection": "close"}
-    for header in part.get("httpHeaders") or ():
-        headers[header["name"].title()] = header["value"]
-    path = part.get("path") or "/"
-    lines = [f"GET {path if path.startswith('/') else '/' + path} HTTP/1.1"]
-    lines += [f"{name}: {value}" for name, value in headers.items()]
-    return ("\r\n".join(lines) + "\r\n\r\n").encode("latin-1", errors="replace")
-
-
-async def _status_of(reader: asyncio.StreamReader) -> int:
-    line = await reader.readline()
-    words = line.split()
-    if len(words) < 2 or not words[0].startswith(b"HTTP/") or not words[1].isdigit():
-        raise OSError("the answer is not HTTP")
-    with contextlib.suppress(ConnectionError):
-        await reader.read(_BODY_LIMIT)
-    return int(words[1])
+        authority = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+        target = "/" + quote((part.get("path") or "").removeprefix("/"), safe=string.punctuation)
+        headers = {"User-Agent": "kube-probe/moorage", "Accept": "*/*", "Connection": "close"}
+        headers |= {header["name"].title(): header["value"] for header in part.get("httpHeaders") or ()}
+        async with (
+            contextlib.aclosing(Endpoint(f"{'https' if tls else 'http'}://{authority}", keepalive=0)) as endpoint,
+            endpoint.request(
+                "GET", target, headers=[*headers.items()], tls=tls, timeout=aiohttp.ClientTimeout()
+            ) as response,
+        ):
+            return Answer(200 <= response.status < 400, f"HTTP probe failed with statuscode: {response.status}")
 
 
 def _any_certificate() -> ssl.SSLContext:
@@ -109,11 +98,3 @@ def _any_certificate() -> ssl.SSLContext:
     context.check_hostname = False
     context.verify_mode = ssl.CERT_NONE
     return context
-
-
-async def _closed(writer: asyncio.StreamWriter) -> None:
-    if not writer.is_closing():  # in Python 3.11.2 a TLS transport that was closed twice cannot be aborted
-        writer.close()
-    writer.transport.abort()  # a container that hangs does not answer the farewell of TLS
-    with contextlib.suppress(OSError):
-        await writer.wait_closed()

@@ -15,11 +15,11 @@ from datetime import UTC, datetime
 from typing import Any, Final
 from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 
-from moorage.calling.line import HttpError, NotConnected, TooLarge
 from moorage.core import json as wire
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.http.client import Call, Calls
+from moorage.http.errors import ConnectError, HttpError, ResponseTooLarge
 
 from .errors import IncompleteList, InvalidResponse, Unauthorized, Unreachable, clean, error_of
 from .tokens import Login, Token, Tokens
@@ -149,15 +149,15 @@ class Caller:
         if subject:
             # Without the second header, Keystone reports a token with access rules as unknown.
             headers += [("X-Subject-Token", subject), ("OpenStack-Identity-Access-Rules", "1")]
-        call = Call(method, target, headers, None if body is None else wire.dumps(body), asking=token is None)
+        call = Call(method, target, headers, None if body is None else wire.dumps(body), read_only=token is None)
         server = self._http.server(self._login.url, self._tls)
         try:
-            answer = await server.ask(call, TIMEOUT)
+            answer = await server.send(call, TIMEOUT)
         except ValueError as error:
             raise InvalidResponse(f"{method} {path}", str(error)) from None
         except TimeoutError:
             raise Unreachable(f"{method} {path}", "Keystone did not answer in time") from None
-        except TooLarge as error:
+        except ResponseTooLarge as error:
             raise InvalidResponse(f"{method} {path}", str(error), error.status) from None
         except HttpError as error:
             where = f"{server.host}:{server.port}"
@@ -246,6 +246,6 @@ def _decoded(body: bytes) -> Any:
 
 def _cause(error: HttpError, where: str) -> str:
     """What the network said, without our own URL and query."""
-    if isinstance(error, NotConnected):
-        return f"cannot connect to {where}: {error.why}"
+    if isinstance(error, ConnectError):
+        return f"cannot connect to {where}: {error.reason}"
     return f"the connection broke ({error})"

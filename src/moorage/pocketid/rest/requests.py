@@ -21,27 +21,18 @@ from http.cookies import CookieError, SimpleCookie
 from typing import Any, Final, Literal, TypeAlias
 from urllib.parse import quote, urlencode, urlsplit
 
-from moorage.calling import line
 from moorage.core import json as wire
 from moorage.core.backoff import parse_retry_after
 from moorage.core.digest import concealed_digest
+from moorage.core.remote_errors import redact
 from moorage.core.secret import SecretText
 from moorage.http import client as calls
+from moorage.http.errors import ConnectError, HttpError, ResponseTooLarge, TlsError
 from moorage.http.ssrf import UnusableRoots, trust
 
-from .errors import (
-    ECHO_LENGTH,
-    InvalidResponse,
-    NotFound,
-    ServerFailed,
-    TooLarge,
-    Unauthorized,
-    Unreachable,
-    clean,
-    error_of,
-)
-from .json_size import WEIGHT_LIMIT, weight_of
-from .memory_budget import Scale, Weights
+from .errors import ECHO_LENGTH, InvalidResponse, NotFound, ServerFailed, TooLarge, Unauthorized, Unreachable, error_of
+from .json_size import MAX_DECODED_SIZE, decoded_size
+from .memory_budget import MemoryBudget, ServerUsage
 
 _CONCEALED: Final = os.urandom(32)
 TIMEOUT: Final = 30.0
@@ -124,10 +115,10 @@ class Caller:
         http: calls.Calls,
         server: Server,
         observer: Observer = lambda _operation, _result, _seconds: None,
-        scale: Scale | None = None,
+        scale: ServerUsage | None = None,
     ) -> None:
         self._http, self._server, self._observer = http, server, observer
-        self.scale = Weights().of(server.url) if scale is None else scale
+        self.scale = MemoryBudget().of(server.url) if scale is None else scale
         self._accepted = False
         self.calls: Counter[str] = Counter()
         """Requests sent by operation."""
@@ -196,19 +187,19 @@ class Caller:
     async def _send(self, call: Call) -> Answer:
         server = self._reached(call)
         try:
-            answer = await server.ask(self._request(call), TIMEOUT)
+            answer = await server.send(self._request(call), TIMEOUT)
         except TimeoutError:
             raise Unreachable(call.request, "Pocket-ID did not answer in time") from None
-        except line.TooLarge as error:
+        except ResponseTooLarge as error:
             raise TooLarge(call.request, str(error), error.status) from None
-        except line.HttpError as error:
+        except HttpError as error:
             where = f"{server.host}:{server.port}"
-            raise Unreachable(call.request, clean(_cause(error, where), self._hidden(call))) from None
+            raise Unreachable(call.request, redact(_cause(error, where), self._hidden(call))) from None
         self._note_date(answer.headers.get("date"))
-        weight = weight_of(answer.body)
-        if weight > WEIGHT_LIMIT:
+        weight = decoded_size(answer.body)
+        if weight > MAX_DECODED_SIZE:
             raise TooLarge(
-                call.request, f"the answer would take more than {WEIGHT_LIMIT >> 20} MiB of memory", answer.status
+                call.request, f"the answer would take more than {MAX_DECODED_SIZE >> 20} MiB of memory", answer.status
             )
         return Answer(answer.status, answer.headers, _decoded(answer.body), weight)
 
@@ -323,10 +314,10 @@ def _decoded(body: bytes) -> Any:
         return None
 
 
-def _cause(error: line.HttpError, where: str) -> str:
+def _cause(error: HttpError, where: str) -> str:
     """What the network said, without our own URL and query."""
-    if isinstance(error, line.Untrusted):
+    if isinstance(error, TlsError):
         return f"the certificate of {where} is not trusted"
-    if isinstance(error, line.NotConnected):
-        return f"cannot connect to {where}: {error.why}"
+    if isinstance(error, ConnectError):
+        return f"cannot connect to {where}: {error.reason}"
     return f"the connection broke ({error})"

@@ -9,9 +9,11 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from datetime import datetime
 
+from aiohttp import web
+
 from moorage.core import json as wire
+from moorage.http.server import BodyTooLarge, Handler, read_body
 from moorage.schema.review import Admission
-from moorage.serving.connection import Application, Exchange, Response
 
 from .review import Malformed, Siblings, Webhooks, no_siblings, utc_now
 
@@ -33,38 +35,40 @@ def serve(
     *,
     now: Callable[[], datetime] = utc_now,
     counted: Counted = lambda _path, _status: None,
-) -> Application:
+) -> Handler:
     """The application of all webhooks, whose bodies may have MOST bytes; `counted` hears path and status of each review."""
     answers = Webhooks(admissions, siblings, now).answers()
 
-    async def app(exchange: Exchange) -> Response:
-        path = exchange.path
+    async def app(request: web.BaseRequest) -> web.Response:
+        path = request.path
         try:
             decide = answers.get(path)
             if decide is None:
                 raise _Refused(404, "no webhook has this path")
-            status, body = 200, wire.dumps(decide(_decoded(exchange)))
+            status, body = 200, wire.dumps(decide(await _read_review(request)))
         except Malformed as error:
             status, body = 400, _status(400, "BadRequest", str(error))
         except _Refused as error:
             status, body = error.status, _status(error.status, "BadRequest", error.why)
         counted(path if path in answers else "", status)
-        return Response(status, body)
+        return web.Response(status=status, body=body, content_type="application/json")
 
     return app
 
 
-def _decoded(exchange: Exchange) -> dict[str, object]:
-    if exchange.method != "POST":
+async def _read_review(request: web.BaseRequest) -> dict[str, object]:
+    if request.method != "POST":
         raise _Refused(405, "a review is sent by POST")
-    if exchange.headers.get("content-type", "").split(";")[0].strip() != "application/json":
+    if request.headers.get("content-type", "").split(";")[0].strip() != "application/json":
         raise _Refused(415, "a review is application/json")
-    if exchange.fault == "large":
-        raise _Refused(413, f"a review has at most {MOST} bytes")
-    if exchange.fault:
-        raise _Refused(408, "the body did not come in time")
     try:
-        return wire.loads(exchange.body)  # type: ignore[no-any-return]
+        body = await read_body(request, MOST)
+    except BodyTooLarge:
+        raise _Refused(413, f"the request body must be at most {MOST} bytes") from None
+    except TimeoutError:
+        raise _Refused(408, "timed out reading the request body") from None
+    try:
+        return wire.loads(body)  # type: ignore[no-any-return]
     except (ValueError, RecursionError) as error:
         raise _Refused(400, "the body is not JSON") from error
 

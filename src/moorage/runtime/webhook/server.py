@@ -24,15 +24,13 @@ from moorage.core.errors import InputError, MoorageError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.core.secret import SecretText
 from moorage.http.certificates import Pair, is_ageing, issue, live_bundle, make_authority
+from moorage.http.server import Handler
 from moorage.kube.client import Client
 from moorage.kube.errors import Conflict, NotFound
 from moorage.kube.resources import MUTATING_WEBHOOKS, SECRETS, VALIDATING_WEBHOOKS
 from moorage.kube.tls import load_pair
 from moorage.runtime.install import CONFIGURATION
 from moorage.runtime.serving import Listener
-from moorage.serving.connection import Application
-
-from .handler import MOST
 
 _log = structlog.get_logger("moorage.admission")
 
@@ -189,13 +187,13 @@ def _text(stored: JsonObject, name: str) -> str:
 class AdmissionServer:
     """Serves webhooks over TLS and looks after its certificate every `period` seconds."""
 
-    def __init__(self, app: Application, bind: str, source: CertificateSource, *, period: float = 10.0) -> None:
+    def __init__(self, app: Handler, bind: str, source: CertificateSource, *, period: float = 10.0) -> None:
         self._source, self._period = source, period
         self._served: Pair | None = None
         self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self._context.minimum_version = ssl.TLSVersion.TLSv1_2
         self._context.set_alpn_protocols(["http/1.1"])
-        self.listener = Listener(app, bind, tls=self._context, limit=MOST)
+        self.listener = Listener(app, bind, tls=self._context)
         self.serving = False
 
     async def run(self) -> None:

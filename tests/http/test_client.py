@@ -14,9 +14,9 @@ from typing import Any
 import pytest
 from aiohttp.abc import AbstractResolver, ResolveResult
 
-from moorage.calling.line import Broken, NotConnected, Stale, TooLarge
 from moorage.http import client as calls
 from moorage.http.client import Call, Calls, Server
+from moorage.http.errors import ConnectError, ReadError, ResponseTooLarge, StaleConnection
 from moorage.http.resolver import ServiceResolver
 
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
@@ -97,9 +97,9 @@ async def test_a_request_is_one_head_and_one_body(made: Callable[..., Server]) -
     """The path of the address, the query, the length of a body; a write without one says so."""
     async with hearing(OK) as heard:
         server = made(heard.port)
-        assert (await server.ask(Call("GET", "/domains?name=a%20b", (("X-Auth-Token", "t"),)), 10)).body == b"ok"
-        await server.ask(Call("POST", "/x", body=b'{"a":1}'), 10)
-        await server.ask(Call("PUT", "/y"), 10)
+        assert (await server.send(Call("GET", "/domains?name=a%20b", (("X-Auth-Token", "t"),)), 10)).body == b"ok"
+        await server.send(Call("POST", "/x", body=b'{"a":1}'), 10)
+        await server.send(Call("PUT", "/y"), 10)
     first, second, third = heard.requests
     assert first.startswith(
         b"GET /v3/domains?name=a%20b HTTP/1.1\r\nHost: 127.0.0.1:" + str(heard.port).encode() + b"\r\n"
@@ -121,13 +121,13 @@ async def test_a_service_is_reached_by_its_name_and_writes_are_fenced(made: Call
     async with hearing(OK) as heard:
         resolver = ServiceResolver(lookup, Names())
         server = made(heard.port, "keystone.default.svc", resolver=resolver, fence=lambda: asked.append(1))
-        for call in (Call("GET", "/"), Call("POST", "/", asking=True), Call("POST", "/"), Call("DELETE", "/")):
-            assert (await server.ask(call, 10)).status == 200
+        for call in (Call("GET", "/"), Call("POST", "/", read_only=True), Call("POST", "/"), Call("DELETE", "/")):
+            assert (await server.send(call, 10)).status == 200
     assert asked == [1, 1]
     elsewhere = made(heard.port, "other.default.svc", resolver=resolver)
-    with pytest.raises(NotConnected) as told:
-        await elsewhere.ask(Call("GET", "/"), 10)
-    assert told.value.why == "Service other does not exist in namespace default"
+    with pytest.raises(ConnectError) as told:
+        await elsewhere.send(Call("GET", "/"), 10)
+    assert told.value.reason == "Service other does not exist in namespace default"
 
 
 async def test_many_requests_leave_room_for_others(made: Callable[..., Server]) -> None:
@@ -148,7 +148,7 @@ async def test_many_requests_leave_room_for_others(made: Callable[..., Server]) 
 
     listener = await asyncio.start_server(connected, "127.0.0.1", 0)
     server = made(listener.sockets[0].getsockname()[1])
-    answers = await asyncio.gather(*(server.ask(Call("GET", f"/{n}"), 10) for n in range(count)))
+    answers = await asyncio.gather(*(server.send(Call("GET", f"/{n}"), 10) for n in range(count)))
     listener.close()
     assert [answer.status for answer in answers] == [200] * count
     assert most == 8
@@ -161,8 +161,8 @@ async def test_a_connection_that_the_server_ended_costs_an_idempotent_request_no
     """It goes again, once, over a new connection."""
     async with hearing(OK, None, OK) as heard:
         server = made(heard.port)
-        await server.ask(Call("GET", "/"), 10)
-        assert (await server.ask(Call(method, "/"), 10)).body == b"ok"
+        await server.send(Call("GET", "/"), 10)
+        assert (await server.send(Call(method, "/"), 10)).body == b"ok"
     assert (heard.connections, len(heard.requests)) == (2, 3)
 
 
@@ -170,36 +170,36 @@ async def test_what_may_have_happened_is_not_asked_again(made: Callable[..., Ser
     """A POST, and whatever breaks over a fresh connection or after the answer began."""
     async with hearing(OK, None) as heard:
         server = made(heard.port)
-        await server.ask(Call("GET", "/"), 10)
-        with pytest.raises(Stale):
-            await server.ask(Call("POST", "/"), 10)
-        with pytest.raises(Broken) as fresh:
-            await server.ask(Call("GET", "/"), 10)
-    assert not isinstance(fresh.value, Stale)
+        await server.send(Call("GET", "/"), 10)
+        with pytest.raises(StaleConnection):
+            await server.send(Call("POST", "/"), 10)
+        with pytest.raises(ReadError) as fresh:
+            await server.send(Call("GET", "/"), 10)
+    assert not isinstance(fresh.value, StaleConnection)
     assert len(heard.requests) == 3
 
 
 @pytest.mark.parametrize(
     "answer",
     [
-        b"HTTP/1.1 201 Created\r\nContent-Length: 200\r\n\r\n" + b"x" * 200,
-        b"HTTP/1.1 201 Created\r\nTransfer-Encoding: chunked\r\n\r\nc8\r\n" + b"x" * 200 + b"\r\n0\r\n\r\n",
+        b"HTTP/1.1 201 Created\r\nContent-Length: 300\r\n\r\n" + b"x" * 200,
+        b"HTTP/1.1 201 Created\r\nTransfer-Encoding: chunked\r\n\r\nc8\r\n" + b"x" * 200 + b"\r\n",
         b"HTTP/1.1 201 Created\r\nContent-Encoding: gzip\r\nContent-Length: %d\r\n\r\n%b"
-        % (len(gzip.compress(b"x" * 9999)), gzip.compress(b"x" * 9999)),
+        % (len(gzip.compress(b"x" * 9999)) + 1, gzip.compress(b"x" * 9999)),
     ],
     ids=["with a length", "in chunks", "unpacked"],
 )
 async def test_an_answer_without_bound_is_given_up(
     made: Callable[..., Server], monkeypatch: pytest.MonkeyPatch, answer: bytes
 ) -> None:
-    """However it comes; the connection goes with it."""
-    monkeypatch.setattr(calls, "ANSWER_LIMIT", 100)
+    """The client does not wait for the end of the body, and discards the connection."""
+    monkeypatch.setattr(calls, "RESPONSE_LIMIT", 100)
     async with hearing(answer, OK) as heard:
         server = made(heard.port)
-        with pytest.raises(TooLarge, match="larger than 100 bytes") as told:
-            await server.ask(Call("GET", "/"), 10)
+        with pytest.raises(ResponseTooLarge, match="larger than 100 bytes") as told:
+            await server.send(Call("GET", "/"), 10)
         assert told.value.status == 201
-        assert (await server.ask(Call("GET", "/"), 10)).body == b"ok"
+        assert (await server.send(Call("GET", "/"), 10)).body == b"ok"
     assert heard.connections == 2
 
 
@@ -209,7 +209,7 @@ async def test_addresses_are_tried_in_turn_and_believed_for_a_moment(made: Calla
         names = Names("127.0.0.2", "127.0.0.1")
         server = made(heard.port, "keystone.example", resolver=names)
         for _ in range(3):
-            assert (await server.ask(Call("GET", "/"), 10)).status == 200
+            assert (await server.send(Call("GET", "/"), 10)).status == 200
     assert (heard.connections, names.asked) == (3, 1)
 
 
@@ -221,5 +221,62 @@ async def test_what_no_head_carries_is_refused_before_anything_is_sent(made: Cal
     """No value begins another line."""
     async with hearing(OK) as heard:
         with pytest.raises(ValueError, match=r"header|percent"):
-            await made(heard.port).ask(call, 10)
+            await made(heard.port).send(call, 10)
     assert heard.connections == 0
+
+
+async def test_the_fence_stops_a_retry(made) -> None:
+    def fence() -> None:
+        if len(heard.requests) > 1:
+            raise RuntimeError("not the leader")
+
+    async with hearing(OK, None, OK) as heard:
+        server = made(heard.port, fence=fence)
+        await server.send(Call("GET", "/"), 10)
+        with pytest.raises(RuntimeError, match="not the leader"):
+            await server.send(Call("PUT", "/"), 10)
+        await server.send(Call("GET", "/"), 10)
+    assert [request.split()[0] for request in heard.requests] == [b"GET", b"PUT", b"GET"]
+
+
+async def test_the_fence_stops_a_write_if_leadership_is_lost_while_connecting(made) -> None:
+    names = Names("127.0.0.1")
+
+    def fence() -> None:
+        if names.asked:
+            raise RuntimeError("not the leader")
+
+    async with hearing(OK) as heard:
+        server = made(heard.port, "keystone.example", resolver=names, fence=fence)
+        with pytest.raises(RuntimeError, match="not the leader"):
+            await server.send(Call("POST", "/", body=b"{}"), 10)
+        await server.send(Call("GET", "/"), 10)
+    assert len(heard.requests) == 1
+
+
+async def test_redirects_cookies_and_proxies_are_ignored(made, monkeypatch) -> None:
+    redirect = b"HTTP/1.1 307 X\r\nLocation: /b\r\nSet-Cookie: a=1\r\nSet-Cookie: b=2\r\nContent-Length: 0\r\n\r\n"
+    async with hearing(redirect) as heard, hearing(OK) as proxy:
+        monkeypatch.setenv("http_proxy", f"http://127.0.0.1:{proxy.port}")
+        server = made(heard.port, "keystone.example", resolver=Names("127.0.0.1"))
+        for _ in range(2):
+            response = await server.send(Call("GET", "/%2E%2E/a%2Fb"), 10)
+            assert (response.status, response.headers["set-cookie"]) == (307, "a=1\nb=2")
+    first, second = heard.requests
+    assert first == second
+    assert first.startswith(b"GET /v3/%2E%2E/a%2Fb ")
+    assert proxy.connections == 0
+
+
+async def test_errors_quote_neither_the_url_nor_the_response(made) -> None:
+    async with hearing(b"hunter2\r\n\r\n") as heard:
+        with pytest.raises(ReadError) as raised:
+            await made(heard.port).send(Call("GET", "/hunter2"), 10)
+    assert "hunter2" not in str(raised.value)
+
+
+async def test_a_large_body_is_sent_whole(made) -> None:
+    body = b"x" * 2**21
+    async with hearing(OK) as heard:
+        await made(heard.port).send(Call("POST", "/", body=body), 30)
+    assert heard.requests[0].endswith(body)

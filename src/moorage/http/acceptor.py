@@ -1,0 +1,67 @@
+"""Accept TCP and TLS connections, and stop without leaking any.
+
+`asyncio.Server` loses track of connections that it accepted just before closing, and of unfinished TLS handshakes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import ssl
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Final
+
+import structlog
+
+_BACKLOG: Final = 1024
+_RETRY_DELAY: Final = 1.0
+_log = structlog.get_logger(__name__)
+
+
+class Acceptor:
+    """Takes ownership of a bound socket and starts accepting at once."""
+
+    def __init__(
+        self, bound: socket.socket, protocol: Callable[[], asyncio.Protocol], tls: ssl.SSLContext | None
+    ) -> None:
+        self._socket, self._protocol, self._tls = bound, protocol, tls
+        self._loop = asyncio.get_running_loop()
+        self._handshakes: set[asyncio.Task[None]] = set()
+        self._retry: asyncio.TimerHandle | None = None
+        bound.setblocking(False)
+        bound.listen(_BACKLOG)
+        self._resume()
+
+    def _resume(self) -> None:
+        self._loop.add_reader(self._socket.fileno(), self._accept)
+
+    def _accept(self) -> None:
+        for _ in range(_BACKLOG):
+            try:
+                accepted = self._socket.accept()[0]
+            except (BlockingIOError, ConnectionAbortedError):
+                return
+            except OSError as error:  # typically out of file descriptors, so retrying at once would spin
+                _log.warning("accept_failed", error=str(error))
+                self._loop.remove_reader(self._socket.fileno())
+                self._retry = self._loop.call_later(_RETRY_DELAY, self._resume)
+                return
+            task = self._loop.create_task(self._handshake(accepted))
+            self._handshakes.add(task)
+            task.add_done_callback(self._handshakes.discard)
+
+    async def _handshake(self, accepted: socket.socket) -> None:
+        with suppress(OSError):  # the client disconnected or failed the handshake
+            await self._loop.connect_accepted_socket(self._protocol, accepted, ssl=self._tls)
+
+    async def close(self) -> None:
+        """Stop accepting and abort unfinished handshakes. Established connections stay open."""
+        if self._retry is not None:
+            self._retry.cancel()
+        self._loop.remove_reader(self._socket.fileno())
+        self._socket.close()
+        await asyncio.sleep(0)  # a task that is cancelled before it starts would never close its socket
+        for task in self._handshakes:
+            task.cancel()
+        await asyncio.gather(*self._handshakes, return_exceptions=True)

@@ -1,0 +1,42 @@
+"""An aiohttp connector that releases its sockets immediately.
+
+aiohttp closes a discarded TLS connection gracefully and then forgets it. If the peer hangs, the socket outlives the
+session by 30 seconds. There is no public option for this, so this module uses two protected attributes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from functools import partial
+from typing import Any
+from weakref import WeakSet
+
+import aiohttp
+from aiohttp.client_proto import ResponseHandler
+
+
+class _Protocol(ResponseHandler):
+    def __init__(self, registry: WeakSet[ResponseHandler]) -> None:
+        super().__init__(asyncio.get_running_loop())
+        registry.add(self)
+
+    def close(self) -> None:
+        self.abort()
+
+
+class Connector(aiohttp.TCPConnector):
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**options)
+        self._protocols: WeakSet[ResponseHandler] = WeakSet()
+        self._factory = partial(_Protocol, self._protocols)
+
+    def close_idle(self) -> None:
+        for idle in self._conns.values():
+            for protocol, _ in idle:
+                protocol.abort()
+
+    async def close(self, *, abort_ssl: bool = True) -> None:
+        for protocol in self._protocols:  # includes those whose request was cancelled as the handshake completed
+            protocol.abort()
+        await super().close(abort_ssl=abort_ssl)
+        await asyncio.sleep(0)  # an aborted transport closes its socket in the next loop iteration

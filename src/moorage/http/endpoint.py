@@ -1,0 +1,150 @@
+"""An aiohttp session for one API server, without redirects, proxies, cookies or implicit retries."""
+
+from __future__ import annotations
+
+import io
+import math
+import ssl
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from types import SimpleNamespace
+from typing import Final, NamedTuple
+from urllib.parse import urlsplit
+
+import aiohttp
+from aiohttp.abc import AbstractResolver
+from aiohttp.payload import TOO_LARGE_BYTES_BODY
+from yarl import URL
+
+from .connector import Connector
+from .errors import ConnectError, ResponseTooLarge, StaleConnection, translate_errors
+
+_DNS_TTL: Final = 5
+_MAX_HEADER_BYTES: Final = 64 * 1024
+
+
+class Response(NamedTuple):
+    """A complete response. Header names are lowercase; the last value wins, but `set-cookie` has one per line."""
+
+    status: int
+    headers: Mapping[str, str]
+    body: bytes
+
+    @property
+    def text(self) -> str:
+        return self.body.decode("utf-8", "replace")
+
+
+class Endpoint:
+    """The connection pool for a base URL. Idle connections are kept for `keepalive` seconds."""
+
+    def __init__(self, url: str, *, keepalive: float, resolver: AbstractResolver | None = None) -> None:
+        parts = urlsplit(url)
+        authority = parts.netloc.rpartition("@")[2]
+        self._base = f"{parts.scheme}://{authority}{parts.path.rstrip('/')}"
+        tracing = aiohttp.TraceConfig()
+        tracing.on_connection_reuseconn.append(_mark_reused)
+        tracing.on_request_headers_sent.append(_check_fence)  # despite its name, this fires before the write
+        self._connector = Connector(
+            limit=0, resolver=resolver, ttl_dns_cache=_DNS_TTL, keepalive_timeout=keepalive, happy_eyeballs_delay=None
+        )
+        self._session = aiohttp.ClientSession(
+            connector=self._connector,
+            headers={"Host": authority},
+            skip_auto_headers=("Accept-Encoding", "Content-Type"),
+            cookie_jar=aiohttp.DummyCookieJar(),
+            trust_env=False,
+            trace_configs=[tracing],
+            max_field_size=_MAX_HEADER_BYTES,
+        )
+
+    @asynccontextmanager
+    async def request(
+        self,
+        method: str,
+        target: str,
+        *,
+        timeout: aiohttp.ClientTimeout,
+        headers: Sequence[tuple[str, str]] = (),
+        body: bytes | None = None,
+        tls: ssl.SSLContext | None = None,
+        server_name: str = "",
+        fence: Callable[[], None] | None = None,
+    ) -> AsyncIterator[aiohttp.ClientResponse]:
+        """Send one request and yield its response once the headers have arrived.
+
+        Args:
+            target: the percent-encoded path and query, appended unchanged to the base URL.
+            fence: called after connecting, just before sending. It raises to prevent the request.
+
+        Raises:
+            HttpError, TimeoutError: also for failures while the caller reads the body.
+        """
+        if self._session.closed:
+            raise ConnectError("the client is closed")
+        attempt = _Attempt(fence)
+        try:
+            with translate_errors():
+                async with self._session.request(
+                    method,
+                    URL(self._base + target, encoded=True),
+                    headers=headers,
+                    data=io.BytesIO(body) if body and len(body) > TOO_LARGE_BYTES_BODY else body,
+                    ssl=tls or True,
+                    server_hostname=server_name or None,
+                    timeout=timeout,
+                    allow_redirects=False,
+                    middlewares=(attempt.send,),
+                    trace_request_ctx=attempt,
+                ) as response:
+                    yield response
+        except StaleConnection:
+            self._connector.close_idle()  # the other idle connections are probably dead too
+            raise
+
+    async def aclose(self) -> None:
+        await self._session.close()
+
+
+def exact_timeout(total: float, connect: float) -> aiohttp.ClientTimeout:
+    """Build a timeout that aiohttp does not round up, which could let a write outlast the leader's lease."""
+    return aiohttp.ClientTimeout(total=total, connect=connect if connect < total else None, ceil_threshold=math.inf)
+
+
+async def read_response(response: aiohttp.ClientResponse, limit: int | None = None) -> Response:
+    """Read the whole body. Raise ResponseTooLarge once it exceeds `limit` bytes after decompression."""
+    body = bytearray()
+    async for chunk in response.content.iter_any():
+        body += chunk
+        if limit is not None and len(body) > limit:
+            raise ResponseTooLarge(limit, response.status)
+    headers = {name.decode("latin-1").lower(): value.decode("latin-1") for name, value in response.raw_headers}
+    if "set-cookie" in headers:
+        headers["set-cookie"] = "\n".join(response.headers.getall("Set-Cookie"))
+    return Response(response.status, headers, bytes(body))
+
+
+@dataclass(slots=True)
+class _Attempt:
+    fence: Callable[[], None] | None
+    reused: bool = False
+
+    async def send(self, request: aiohttp.ClientRequest, handler: aiohttp.ClientHandlerType) -> aiohttp.ClientResponse:
+        """Translate errors before aiohttp sees them. It would repeat any PUT or DELETE, and not all are idempotent."""
+        with translate_errors():
+            try:
+                return await handler(request)
+            except (aiohttp.ServerDisconnectedError, aiohttp.ClientOSError, ConnectionResetError):
+                if self.reused:
+                    raise StaleConnection("the server closed the connection") from None
+                raise
+
+
+async def _mark_reused(_session: aiohttp.ClientSession, context: SimpleNamespace, _params: object) -> None:
+    context.trace_request_ctx.reused = True
+
+
+async def _check_fence(_session: aiohttp.ClientSession, context: SimpleNamespace, _params: object) -> None:
+    if fence := context.trace_request_ctx.fence:
+        fence()

@@ -1,0 +1,66 @@
+"""Transport errors, classified by whether the server may have received the request."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import aiohttp
+from aiohttp.http import HttpProcessingError
+
+
+class HttpError(Exception):
+    """No complete response was received."""
+
+
+class ConnectError(HttpError):
+    """No connection was established, so nothing was sent."""
+
+    def __init__(self, reason: str) -> None:
+        self.reason = reason
+        super().__init__(f"cannot connect: {reason.lower()}")
+
+
+class TlsError(ConnectError):
+    """The TLS handshake failed. Retrying will not help."""
+
+    def __str__(self) -> str:
+        return self.reason
+
+
+class ReadError(HttpError):
+    """The response was missing, incomplete or malformed. The server may have processed the request."""
+
+
+class StaleConnection(ReadError):
+    """A reused connection closed before the response began, most likely because of the server's idle timeout."""
+
+
+class ResponseTooLarge(ReadError):
+    def __init__(self, limit: int, status: int) -> None:
+        self.status = status
+        super().__init__(f"the response is larger than {limit} bytes")
+
+
+@contextmanager
+def translate_errors() -> Iterator[None]:
+    """Replace aiohttp's errors, whose texts quote URLs and headers that may contain secrets."""
+    try:
+        yield
+    except TimeoutError:
+        raise TimeoutError from None
+    except aiohttp.ClientConnectorCertificateError as error:
+        reason = getattr(error.certificate_error, "verify_message", error.certificate_error)
+        raise TlsError(f"its certificate is not trusted: {reason}") from None
+    except aiohttp.ClientSSLError as error:
+        raise TlsError(f"TLS handshake failed: {getattr(error.os_error, 'reason', '') or error.os_error}") from None
+    except aiohttp.ClientConnectorError as error:
+        raise ConnectError(error.strerror or str(error.os_error) or "the server closed the connection") from None
+    except aiohttp.InvalidURL:
+        raise ConnectError("the address is invalid") from None
+    except aiohttp.ClientConnectionError:
+        raise ReadError("the server closed the connection") from None
+    except aiohttp.ClientPayloadError:
+        raise ReadError("the response body is incomplete or corrupt") from None
+    except (aiohttp.ClientError, HttpProcessingError):
+        raise ReadError("the response is not valid HTTP") from None
