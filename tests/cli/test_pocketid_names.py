@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from moorage.core.names import dns1123_label, dns1123_subdomain
-from moorage.pocketid.export.names import LONGEST, names_of, plain
+from moorage.pocketid.export.names import MAX_LENGTH, names_of, slugify
 
 CALLED = st.dictionaries(st.text(min_size=1, max_size=20), st.text(max_size=300), max_size=12)
 TAKEN = st.sets(st.sampled_from(["client", "a", "wiki", "a-b"]))
@@ -28,13 +28,13 @@ def test_who_was_alone_keeps_the_name_unless_another_comes_that_shares_it(
 ) -> None:
     """One more object renames nobody else."""
     before, after = names_of(called, (), "client"), names_of({**called, id: text}, (), "client")
-    shared = plain(text, "client")
+    shared = slugify(text, "client")
     others = called.keys() - {id}
     assert all(before[item] == after[item] for item in others if not before[item].startswith(shared))
 
 
 def test_letters_lose_their_marks_and_the_rest_becomes_dashes() -> None:
     """As a person would write it."""
-    assert plain("Café  Größe_2", "client") == "cafe-gro-e-2".replace("gro-e", "groe")
-    assert plain("  --  ", "client") == "client"
-    assert plain("x" * 80, "client") == "x" * LONGEST
+    assert slugify("Café  Größe_2", "client") == "cafe-gro-e-2".replace("gro-e", "groe")
+    assert slugify("  --  ", "client") == "client"
+    assert slugify("x" * 80, "client") == "x" * MAX_LENGTH

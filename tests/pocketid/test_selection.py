@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from moorage.core.meta import Key
-from moorage.pocketid.tenancy.selection import NotSelected, Selected, bound_instance, is_ready, one_server, select
+from moorage.pocketid.tenancy.selection import NotSelected, Selected, bound_instance, is_ready, same_server, select
 from moorage.pocketid.types.references import BoundInstance, LabelSelector
 
 PROD = LabelSelector(match_labels={"env": "prod"})
@@ -139,7 +139,7 @@ def test_two_instances_are_one_server_by_address_issuer_or_an_id_drawn_by_chance
         made = instance(name)
         made["spec"] = {"external": {"url": told["url"]}, **({"appUrl": told["app"]} if "app" in told else {})}
         pair.append(made)
-    assert one_server(*pair, id) is same
+    assert same_server(*pair, id) is same
 
 
 def test_what_an_instance_says_of_itself_keeps_nothing_from_other_namespaces() -> None:
@@ -147,13 +147,13 @@ def test_what_an_instance_says_of_itself_keeps_nothing_from_other_namespaces() -
     ours, evil = instance("main"), instance("own")
     ours["spec"] = {"external": {"url": "https://id.example.org"}, "appUrl": "https://id.example.org"}
     evil["spec"] = {"external": {"url": "http://mine.evil.svc"}, "appUrl": "https://id.example.org"}
-    assert one_server(ours, evil, "grafana")
+    assert same_server(ours, evil, "grafana")
     evil["metadata"]["namespace"] = "evil"
-    assert not one_server(ours, evil, "grafana")
-    assert not one_server(ours, evil, DRAWN), "client ids are no secrets, and a server of one's own may give any"
+    assert not same_server(ours, evil, "grafana")
+    assert not same_server(ours, evil, DRAWN), "client ids are no secrets, and a server of one's own may give any"
     ours["spec"]["adminNamespaces"] = ["evil"]
-    assert one_server(ours, evil, "grafana")
-    assert one_server(ours, evil, DRAWN)
+    assert same_server(ours, evil, "grafana")
+    assert same_server(ours, evil, DRAWN)
 
 
 def test_a_server_that_an_instance_was_pointed_away_from_proves_nothing() -> None:

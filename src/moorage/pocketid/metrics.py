@@ -48,7 +48,7 @@ for _kind in ("PocketIDUser", "PocketIDUserGroup", "PocketIDOIDCClient"):
 Operation = Literal["created", "adopted", "updated", "deleted"]
 
 
-def called(operation: str, result: str, seconds: float) -> None:
+def record_request(operation: str, result: str, seconds: float) -> None:
     """One request to a Pocket-ID."""
     count, duration = _of(operation, result)
     count.inc()
@@ -61,7 +61,7 @@ def _of(operation: str, result: str) -> tuple[Counter, Histogram]:
     return REQUESTS.labels(operation, result), SECONDS.labels(operation)
 
 
-def operated(kind: str, operation: Operation) -> None:
+def record_operation(kind: str, operation: Operation) -> None:
     """An object was created, adopted, updated or deleted."""
     OPERATIONS.labels(kind, operation).inc()
 
@@ -83,7 +83,7 @@ def members(key: Key, count: int) -> None:
     MEMBERS.set((key.namespace, key.name), count)
 
 
-def key_operated(namespace: str, name: str, operation: Literal["created", "deleted"]) -> None:
+def record_key_operation(namespace: str, name: str, operation: Literal["created", "deleted"]) -> None:
     """An API key of a user was created or deleted at the server of that instance."""
     API_KEYS.labels(namespace, name, operation).inc()
 

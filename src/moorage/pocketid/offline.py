@@ -19,20 +19,20 @@ from moorage.core.outcome import Outcome
 from moorage.core.secret import SecretText
 
 from .instance.state import (
-    Deployed,
     Ensure,
-    HoldKey,
     InstanceState,
     MakeApiKey,
     MakeEncryptionKey,
     Plan,
     Remove,
     RetainClaim,
+    SetKeyFinalizer,
     Step,
+    WorkloadState,
 )
 from .instance.workload import render
-from .instance.workload.decide import BESIDE, SERVER
-from .instance.workload.observe import brought
+from .instance.workload.decide import POST_START_RULES, STARTUP_RULES
+from .instance.workload.observe import referenced_secrets
 from .lifecycle.client_factory import data_text
 from .types.instance import KEY_HASH, KIND, SETTINGS_HASH, PocketIDInstance
 
@@ -62,19 +62,19 @@ def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: da
         image: of the operator, for an instance that names none.
     """
     instance = KIND.parse({**obj, "metadata": {**obj["metadata"], "uid": _UID}})
-    named = {Key(instance.metadata.namespace, name) for name in brought(instance)}
+    named = {Key(instance.metadata.namespace, name) for name in referenced_secrets(instance)}
     sources = {item["metadata"]["name"]: _as_stored(item) for item in secrets if key_of(item) in named}
-    here = Deployed(instance.spec.image or image, {}, sources)
-    made: list[JsonObject] = []
-    for rule in (*SERVER, *BESIDE):
-        state = InstanceState(instance, render.address(instance), "", None, 0.0, now, here)
-        while (answer := rule(state, here)) is not None:
-            if isinstance(answer, Outcome):
-                if _is_progress(answer):
+    deployed = WorkloadState(instance.spec.image or image, {}, sources)
+    manifests: list[JsonObject] = []
+    for rule in (*STARTUP_RULES, *POST_START_RULES):
+        state = InstanceState(instance, render.address(instance), "", None, 0.0, now, deployed)
+        while (result := rule(state, deployed)) is not None:
+            if isinstance(result, Outcome):
+                if _is_progress(result):
                     break
-                return Rendered(tuple(map(_shown, made)), _why(answer))
-            here = _done(instance, here, answer, made)
-    return Rendered(tuple(map(_shown, made)))
+                return Rendered(tuple(map(_without_digests, manifests)), _message(result))
+            deployed = _simulate(instance, deployed, result, manifests)
+    return Rendered(tuple(map(_without_digests, manifests)))
 
 
 def _as_stored(secret: JsonObject) -> JsonObject:
@@ -88,29 +88,33 @@ def _is_progress(outcome: Outcome) -> bool:
     return getattr(outcome, "reason", "") == "Progressing"
 
 
-def _why(outcome: Outcome) -> str:
+def _message(outcome: Outcome) -> str:
     return str(getattr(outcome, "message", ""))
 
 
-def _done(instance: PocketIDInstance, here: Deployed, plan: Plan, made: list[JsonObject]) -> Deployed:
+def _simulate(
+    instance: PocketIDInstance, deployed: WorkloadState, plan: Plan, manifests: list[JsonObject]
+) -> WorkloadState:
     """The world after a plan; what leaves is put into `made`."""
     match plan:
         case Ensure(step, manifest):
             if PLACEHOLDER not in _texts(manifest):
-                made.append(manifest)
-            return here.after(step, manifest["kind"], manifest["metadata"]["name"], manifest)
+                manifests.append(manifest)
+            return deployed.after(step, manifest["kind"], manifest["metadata"]["name"], manifest)
         case MakeEncryptionKey(key):
-            return _held(here, "EncryptionKey", render.encryption_key(instance, key or SecretText(PLACEHOLDER)))
+            return _with_secret(
+                deployed, "EncryptionKey", render.encryption_key(instance, key or SecretText(PLACEHOLDER))
+            )
         case MakeApiKey():
-            return _held(here, "APIKey", render.api_key(instance, SecretText(PLACEHOLDER)))
-        case Remove() | HoldKey() | RetainClaim():
+            return _with_secret(deployed, "APIKey", render.api_key(instance, SecretText(PLACEHOLDER)))
+        case Remove() | SetKeyFinalizer() | RetainClaim():
             raise AssertionError("nothing lives here that could be removed or held")
 
 
-def _held(here: Deployed, step: Step, secret: JsonObject) -> Deployed:
+def _with_secret(deployed: WorkloadState, step: Step, secret: JsonObject) -> WorkloadState:
     """With a Secret whose step is not over."""
-    found = here.after(step, "Secret", secret["metadata"]["name"], secret)
-    return Deployed(here.image, found.live, here.sources, "", here.done)
+    found = deployed.after(step, "Secret", secret["metadata"]["name"], secret)
+    return WorkloadState(deployed.image, found.live, deployed.sources, "", deployed.done)
 
 
 def _texts(manifest: JsonObject) -> set[str]:
@@ -119,7 +123,7 @@ def _texts(manifest: JsonObject) -> set[str]:
     return {data_text(manifest, name) for name in manifest["data"]}
 
 
-def _shown(manifest: JsonObject) -> JsonObject:
+def _without_digests(manifest: JsonObject) -> JsonObject:
     """Without digests that are keyed with random keys."""
     shown = copy.deepcopy(manifest)
     pod = ((shown.get("spec") or {}).get("template") or {}).get("metadata") or {}

@@ -22,7 +22,7 @@ from moorage.schema.kind import Kind, R
 from moorage.schema.review import Admission, Review, Verdict, verdict
 from moorage.schema.structural import check
 
-from .tenancy.selection import same_instance, selector_faults
+from .tenancy.selection import same_instance, selector_errors
 from .types.references import REPLACING, Claim
 
 Finding: TypeAlias = FieldError | str
@@ -35,12 +35,14 @@ RESERVED_CLAIMS: Final = frozenset({
 })  # fmt: skip
 
 
-def admission(kind: Kind[R], checks: Sequence[Check[R]], meets: Callable[[JsonObject], Iterable[str]]) -> Admission:
+def admission(
+    kind: Kind[R], checks: Sequence[Check[R]], conflict_keys: Callable[[JsonObject], Iterable[str]]
+) -> Admission:
     """The ADMISSION of a kind: the CRD's defaults, its rules in their order, and what two objects share when a rule may speak of both."""
-    return Admission(kind, partial(completed, kind), partial(judge, kind, checks), meets=meets)
+    return Admission(kind, partial(with_defaults, kind), partial(validate, kind, checks), meets=conflict_keys)
 
 
-def asked_by(*annotations: str) -> Check[Any]:
+def boolean_annotations(*annotations: str) -> Check[Any]:
     """The rule that these annotations say "true", or nothing: whoever writes another word waits for what nobody was asked for."""
 
     def words(obj: Any, _review: Review) -> Iterator[Finding]:
@@ -52,7 +54,7 @@ def asked_by(*annotations: str) -> Check[Any]:
     return words
 
 
-def completed(kind: Kind[Any], obj: JsonObject) -> JsonObject:
+def with_defaults(kind: Kind[Any], obj: JsonObject) -> JsonObject:
     """A copy with the CRD's defaults; names that default to metadata.name stay absent. It takes what no schema has seen yet."""
     done = copy.deepcopy(obj)
     if isinstance(done.get("spec"), dict):
@@ -60,7 +62,7 @@ def completed(kind: Kind[Any], obj: JsonObject) -> JsonObject:
     return done
 
 
-def judge(kind: Kind[R], checks: Sequence[Check[R]], review: Review) -> Verdict:
+def validate(kind: Kind[R], checks: Sequence[Check[R]], review: Review) -> Verdict:
     """All complaints about an object, as declared and beyond; what its stored form earns as well is `Admission.judge`'s to forgive."""
     declared = check(kind.structural, review.object, review.old)
     if declared.errors:
@@ -70,18 +72,18 @@ def judge(kind: Kind[R], checks: Sequence[Check[R]], review: Review) -> Verdict:
     except ValidationError as error:  # ratcheting lets an unchanged, invalid stored value through the schema check
         return verdict(forbidden(path, rule) for path, rule in field_problems(error))
     found = [item for rule in checks for item in rule(parsed, review)]
-    told = verdict(
+    checked = verdict(
         (item for item in found if isinstance(item, FieldError)), (item for item in found if isinstance(item, str))
     )
-    return Verdict(told.errors, (*declared.warnings, *told.warnings), declared.kept)
+    return Verdict(checked.errors, (*declared.warnings, *checked.warnings), declared.kept)
 
 
 def selector(obj: Any, _review: Review) -> Iterator[Finding]:
     """The instance selector is one."""
-    yield from selector_faults(obj.spec.instance_selector)
+    yield from selector_errors(obj.spec.instance_selector)
 
 
-def beside(review: Review) -> Iterator[JsonObject]:
+def same_instance_siblings(review: Review) -> Iterator[JsonObject]:
     """The siblings that stay and certainly belong to the same instance."""
     return (item for item in review.siblings if not is_terminating(item) and same_instance(review.object, item))
 
@@ -112,10 +114,10 @@ def limit(path: str, value: str | None, most: int) -> Iterator[str]:
         yield f"{path}: Pocket-ID admits at most {most} characters, this has {len(value)}: the server will refuse it"
 
 
-def twice(path: str, values: Iterable[tuple[str, Any]], what: str) -> Iterator[FieldError]:
+def duplicates(path: str, values: Iterable[tuple[str, Any]], what: str) -> Iterator[FieldError]:
     """A complaint at each value that stands a second time; `values` are (path below `path`, value)."""
-    state: dict[Any, str] = {}
+    first_paths: dict[Any, str] = {}
     for below, value in values:
-        if value in state:
-            yield duplicate(f"{path}{below}", value, f"{what} {state[value]} already")
-        state.setdefault(value, below.strip("."))
+        if value in first_paths:
+            yield duplicate(f"{path}{below}", value, f"{what} {first_paths[value]} already")
+        first_paths.setdefault(value, below.strip("."))

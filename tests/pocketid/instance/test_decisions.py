@@ -24,15 +24,15 @@ from moorage.pocketid.instance.admission import ADMISSION
 from moorage.pocketid.instance.decide import decide
 from moorage.pocketid.instance.report import report
 from moorage.pocketid.instance.state import (
-    Deployed,
     Ensure,
+    FailureKind,
     InstanceState,
     MakeApiKey,
     MakeEncryptionKey,
     Plan,
+    ProbeFailure,
     Remove,
-    Trouble,
-    Unknown,
+    WorkloadState,
 )
 from moorage.pocketid.instance.workload import pods, render
 from moorage.pocketid.instance.workload.environment import secrets
@@ -77,7 +77,7 @@ def snapshot(case: dict[str, Any]) -> InstanceState:
         _lay(item, case.get("change", {}).get(name, {}))
         if name not in case.get("without", ()):
             live[item["kind"], item["metadata"]["name"]] = item
-    here = Deployed(found.spec.image or "", live, sources, case.get("trouble", ""))
+    here = WorkloadState(found.spec.image or "", live, sources, case.get("trouble", ""))
     return InstanceState(
         found, render.address(found), "", _look(case.get("look", "2.14.0")), 120.0, NOW, _refused(here, case)
     )
@@ -95,13 +95,13 @@ def _lay(item: dict[str, Any], change: dict[str, Any]) -> None:
             item[key] = value
 
 
-def _look(text: str | None) -> Version | Unknown | None:
+def _look(text: str | None) -> Version | ProbeFailure | None:
     if text is None:
         return None
-    return Version.of(text) if text[0].isdigit() else Unknown(Trouble.UNREACHABLE, text)
+    return Version.of(text) if text[0].isdigit() else ProbeFailure(FailureKind.UNREACHABLE, text)
 
 
-def _refused(here: Deployed, case: dict[str, Any]) -> Deployed:
+def _refused(here: WorkloadState, case: dict[str, Any]) -> WorkloadState:
     refusal = case.get("refused")
     return replace(here, refusal=Refusal(*refusal)) if refusal else here
 

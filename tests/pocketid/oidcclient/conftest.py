@@ -9,8 +9,8 @@ import pytest
 
 from .proof import prove
 from .scene import Scene, scene
+from .test_authorization import TENANT
 from .test_other_instances import namespace
-from .test_powers import TENANT
 
 
 @pytest.fixture

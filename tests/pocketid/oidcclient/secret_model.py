@@ -15,8 +15,8 @@ from moorage.pocketid.oidcclient.credentials.secrets import (
     Delete,
     Discard,
     Impossible,
-    Made,
     Mint,
+    NewSecret,
     Push,
     Store,
     Trigger,
@@ -150,12 +150,12 @@ def _apply(world: World, secrets: Secrets, plan: object) -> Secrets:
         case Mint(why):
             made = world.make(next(world.next_values))
             world.wrote(f"mint {why}")
-            return secrets.minted(Made(made, why))
+            return secrets.minted(NewSecret(made, why))
         case Push(value):
             made = world.make(value.reveal())
             world.pushed = made.secret.id
             world.wrote("push")
-            return secrets.minted(Made(made, Trigger.DECLARED))
+            return secrets.minted(NewSecret(made, Trigger.DECLARED))
         case Discard(id_):
             world.delete(id_)
             world.wrote("discard")

@@ -16,8 +16,8 @@ from moorage.pocketid.types.oidcclient import KIND
 
 from .proof import prove
 from .scene import INSTANCE_KEY, NAMESPACE, Scene, scene
+from .test_authorization import MODES, TENANT, asks, authenticates, looked, said
 from .test_other_instances import namespace, server
-from .test_powers import MODES, TENANT, asks, authenticates, looked, said
 
 pytestmark = pytest.mark.case("PIDX14")
 MAIN, OTHER = (

@@ -16,9 +16,9 @@ from moorage.pocketid.oidcclient.credentials.render import (
     ROTATED_AT,
     SCHEDULED_AT,
     VALUE_KEY,
-    Facts,
     History,
     Refused,
+    RenderInputs,
     differs,
     recorded,
     removable,
@@ -29,7 +29,7 @@ from moorage.pocketid.types.oidcclient import KIND, PocketIDOIDCClient
 
 VALUE = SecretText("abcd-the-stored-value")
 ORDERS, PAYMENTS = Key("n", "orders"), Key("n", "payments")
-FACTS = Facts(
+FACTS = RenderInputs(
     "id-1",
     "https://id.example/",
     VALUE,

@@ -15,8 +15,8 @@ from moorage.pocketid.types.oidcclient import KIND
 
 from .scene import CALLBACK, KEY, Scene
 from .test_adoption import SETTINGS, there
+from .test_authorization import NOWHERE, TENANT, authenticates, looked, said
 from .test_other_instances import place, server
-from .test_powers import NOWHERE, TENANT, authenticates, looked, said
 
 pytestmark = pytest.mark.case("B74")
 THEIRS = "the-admins-own-secret-xx"

@@ -22,7 +22,7 @@ from .hours import running
 from .scene import CALLBACK, INSTANCE_KEY, KEY, NAMESPACE, SECRET, Scene, fresh, resource, until
 from .test_adoption import SETTINGS
 from .test_features import JWK, identity
-from .test_secret_walk import rejected
+from .test_secret_reconcile import rejected
 
 pytestmark = pytest.mark.timeout(600)
 

@@ -16,7 +16,7 @@ from moorage.kube.resources import SECRETS
 from moorage.pocketid.types.oidcclient import KIND, REGENERATE
 
 from .scene import KEY, NAMESPACE, SECRET, Scene
-from .test_secret_walk import DECLARED, ready_client, rejected
+from .test_secret_reconcile import DECLARED, ready_client, rejected
 
 PAST = "2020-01-01T00:00:00Z"
 

@@ -10,7 +10,7 @@ import pytest
 
 from moorage.core.secret import SecretText
 from moorage.pocketid.oidcclient.credentials.rotation import Deferral, Deferred, Rotate
-from moorage.pocketid.oidcclient.credentials.secrets import Delete, Impossible, Made, Retired, Trigger
+from moorage.pocketid.oidcclient.credentials.secrets import Delete, Impossible, NewSecret, Retired, Trigger
 from moorage.pocketid.oidcclient.credentials.state import Mode, Secrets, mode_of, stores
 from moorage.pocketid.oidcclient.credentials.steps import ignored_request, step, summary, trigger
 from moorage.pocketid.types.oidcclient import KIND
@@ -149,7 +149,7 @@ def test_during_the_overlap_both_work_and_later_only_the_new_one() -> None:
 @pytest.mark.case("PIDX20")
 def test_a_value_that_could_not_be_stored_is_stored_later_and_not_made_again() -> None:
     world = World()
-    made = Made(world.make("bbbb-carried-over"), Trigger.INITIAL)
+    made = NewSecret(world.make("bbbb-carried-over"), Trigger.INITIAL)
     run(world, replace(OWN, made=made))
     assert world.trace == ["store"]
     world.rows.clear()
@@ -161,7 +161,7 @@ def test_a_value_that_could_not_be_stored_is_stored_later_and_not_made_again() -
 @pytest.mark.case("PIDX16")
 def test_the_secret_that_a_newer_server_makes_with_the_client_is_the_first() -> None:
     world = World()
-    run(world, replace(OWN, made=Made(world.make("bbbb-created-secret"), Trigger.INITIAL)))
+    run(world, replace(OWN, made=NewSecret(world.make("bbbb-created-secret"), Trigger.INITIAL)))
     assert (world.trace, world.stored) == (["store"], "bbbb-created-secret")
 
 
@@ -314,7 +314,7 @@ def test_a_declared_value_with_a_fault_changes_nothing_and_keeps_what_is_stored(
 
 def test_a_server_that_stores_another_value_than_was_sent_is_an_error() -> None:
     world = World()
-    made = Made(world.make("cccc-something-else"), Trigger.DECLARED)
+    made = NewSecret(world.make("cccc-something-else"), Trigger.DECLARED)
     base = replace(declared("bbbb-declared-value"), held=tuple(world.rows), made=made)
     assert isinstance(step(base), Impossible)
 

@@ -8,7 +8,7 @@ import pytest
 
 from moorage.core.secret import SecretText
 from moorage.pocketid.oidcclient.credentials import secrets as plans
-from moorage.pocketid.oidcclient.credentials.secrets import Delete, Discard, Impossible, Made, Retired, Trigger
+from moorage.pocketid.oidcclient.credentials.secrets import Delete, Discard, Impossible, NewSecret, Retired, Trigger
 from moorage.pocketid.rest.models import MadeSecret
 
 from .secret_model import NOW, row
@@ -65,7 +65,7 @@ def test_ambiguity_is_presence() -> None:
 
 @pytest.mark.case("PIDS6", "PIDS8")
 def test_a_mint_that_begins_like_a_living_secret_is_discarded() -> None:
-    made = Made(MadeSecret(row("new", "abcd", 0), VALUE), Trigger.INITIAL)
+    made = NewSecret(MadeSecret(row("new", "abcd", 0), VALUE), Trigger.INITIAL)
     assert plans.mint_plan(made, [row("a", "abcd"), row("new", "abcd", 0)], NOW) == Discard("new")
     assert plans.mint_plan(made, [row("a", "abcd", expired=True), row("new", "abcd", 0)], NOW) is None
     assert plans.mint_plan(made, [row("old", ""), row("new", "abcd", 0)], NOW) is None
@@ -154,19 +154,19 @@ def test_a_declared_push_evicts_what_could_be_stored_or_is_known_last_however_ol
     ],
 )
 def test_a_declared_value_is_sixteen_printable_characters(text: str, fault: str | None) -> None:
-    found = plans.declared_fault(SecretText(text), "source/key", "source", "own")
+    found = plans.declared_secret_error(SecretText(text), "source/key", "source", "own")
     assert (found is None) if fault is None else (fault in str(found))
     assert text not in str(found)
 
 
 @pytest.mark.case("PIDD5")
 def test_a_declared_value_never_comes_from_the_credentials_secret() -> None:
-    found = plans.declared_fault(SecretText("0123456789abcdef"), "own/client_secret", "own", "own")
+    found = plans.declared_secret_error(SecretText("0123456789abcdef"), "own/client_secret", "own", "own")
     assert "refer to another Secret" in str(found)
 
 
 def test_a_declared_value_that_is_missing_is_an_error() -> None:
-    assert "does not exist" in str(plans.declared_fault(None, "source/key", "source", "own"))
+    assert "does not exist" in str(plans.declared_secret_error(None, "source/key", "source", "own"))
 
 
 @pytest.mark.case("PIDD1")
@@ -176,7 +176,7 @@ def test_a_revision_is_named_by_secret_key_and_version() -> None:
 
 @pytest.mark.case("P2")
 def test_no_plan_prints_a_value_or_the_first_characters_of_one() -> None:
-    made = Made(MadeSecret(row("new", "abcd"), VALUE), Trigger.INITIAL)
+    made = NewSecret(MadeSecret(row("new", "abcd"), VALUE), Trigger.INITIAL)
     push = plans.Push(VALUE)
     shown = repr((made, push, plans.Store(VALUE, Trigger.DRIFT), row("a", "abcd"), made.made))
     assert "abcd" not in shown

@@ -10,7 +10,7 @@ from tests.crashpoints import passes
 from moorage.core.meta import JsonObject, Key
 from moorage.core.outcome import Waiting
 from moorage.pocketid.instance.controller import CONTROLLER as INSTANCE_ROOM
-from moorage.pocketid.lifecycle.client_factory import Lists
+from moorage.pocketid.lifecycle.client_factory import ServerCache
 from moorage.pocketid.oidcclient.controller import CONTROLLER
 from moorage.pocketid.rest.client import Feature, Version
 from moorage.pocketid.types.instance import KIND as INSTANCE
@@ -248,7 +248,7 @@ async def test_an_instance_that_was_never_let_in_forgets_nothing_of_the_server(h
 
 
 def test_what_a_server_lacked_is_remembered_while_it_does_not_tell_its_version() -> None:
-    lists, now = Lists(), datetime.now(UTC)
+    lists, now = ServerCache(), datetime.now(UTC)
     version = Version.of("2.17.0")
     assert lists.lacking(version, now) == {}
     lists.lacks[Feature.PUBLIC_KEYS] = now

@@ -15,7 +15,7 @@ from moorage.pocketid.oidcclient.controller import CONTROLLER
 from moorage.runtime.reconciler import Reconciler
 
 from .scene import KEY, Scene
-from .test_secret_walk import ready_client
+from .test_secret_reconcile import ready_client
 
 LOST = (ServerError(504, "Timeout", "request did not complete"), ConnectionFailed("api", "no answer in time"))
 

@@ -17,8 +17,8 @@ from moorage.pocketid.types.oidcclient import KIND
 from .lives import anew_by
 from .scene import CALLBACK, INSTANCE_KEY, KEY, Scene, fresh, scene
 from .test_adoption import there
+from .test_authorization import MODES, TENANT, asks, looked, said
 from .test_other_instances import place
-from .test_powers import MODES, TENANT, asks, looked, said
 
 pytestmark = pytest.mark.case("PIDX3")
 

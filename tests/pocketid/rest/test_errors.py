@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from tests.fakes.pocketid import Fake
 
-from moorage.core.remote_errors import redact
+from moorage.core.remote_errors import MAX_MESSAGE_LENGTH, redact
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
 from moorage.pocketid.rest.client import (
@@ -30,7 +30,7 @@ from moorage.pocketid.rest.client import (
     Unauthorized,
     Unreachable,
 )
-from moorage.pocketid.rest.errors import SENTENCE_LIMIT, error_of
+from moorage.pocketid.rest.errors import error_of
 
 REQUEST = "PUT /api/x"
 
@@ -99,7 +99,7 @@ _JSON = st.recursive(
 def test_whatever_a_server_says_gives_one_bounded_line(status: int, body: Any) -> None:
     text = str(error_of(REQUEST, status, body))
     assert "\n" not in text
-    assert len(text) < 8 * 200 + SENTENCE_LIMIT
+    assert len(text) < 8 * 200 + MAX_MESSAGE_LENGTH
 
 
 _WORD = st.text("abc \n", max_size=30)

@@ -7,7 +7,7 @@ from tests.fakes.pocketid import Fake
 
 from moorage.pocketid.rest import rows as rest_rows
 from moorage.pocketid.rest.client import PocketID
-from moorage.pocketid.rest.errors import TooMuch
+from moorage.pocketid.rest.errors import ListTooLarge
 from moorage.pocketid.rest.rows import Rows
 
 KIB = 1 << 10
@@ -16,8 +16,8 @@ KIB = 1 << 10
 @pytest.fixture(autouse=True)
 def small(monkeypatch: pytest.MonkeyPatch) -> None:
     """A list of 100 KiB at most."""
-    monkeypatch.setattr(rest_rows, "WEIGHT_LIMIT", 100 * KIB)
-    monkeypatch.setattr(rest_rows, "WALKED_LIMIT", 400 * KIB)
+    monkeypatch.setattr(rest_rows, "MAX_LIST_SIZE", 100 * KIB)
+    monkeypatch.setattr(rest_rows, "MAX_READ_SIZE", 400 * KIB)
 
 
 def lighter(row: str) -> str | None:
@@ -51,13 +51,13 @@ def test_what_is_not_too_much_stays_whole() -> None:
 
 def test_a_list_of_light_rows_that_is_too_much_is_told() -> None:
     """Nothing of them could be left out."""
-    with pytest.raises(TooMuch, match="the list would take more than 0 MiB of memory"):
+    with pytest.raises(ListTooLarge, match="the list would take more than 0 MiB of memory"):
         rows().add(["A2"] * 51, 102 * KIB)
 
 
 def test_rows_without_sketches_are_refused_as_they_are() -> None:
     """People who export all want all of it."""
-    with pytest.raises(TooMuch):
+    with pytest.raises(ListTooLarge):
         Rows[str]("GET /rows").add(["A101"], 101 * KIB)
 
 
@@ -66,7 +66,7 @@ def test_a_list_of_heavy_rows_ends() -> None:
     found = rows()
     for _ in range(4):
         found.add(["A90"], 90 * KIB)
-    with pytest.raises(TooMuch):
+    with pytest.raises(ListTooLarge):
         found.add(["A90"], 90 * KIB)
 
 
@@ -81,5 +81,5 @@ async def test_clients_beside_heavy_ones_are_kept_whole(fake: Fake, pocketid: Po
     sketches = [client for client in found.values() if not client.whole]
     assert len(sketches) > 4
     assert {client.name for client in sketches} < {f"heavy{number}" for number in range(9)}
-    with pytest.raises(TooMuch):
+    with pytest.raises(ListTooLarge):
         await pocketid.list_oidc_clients()

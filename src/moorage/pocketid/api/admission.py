@@ -13,7 +13,7 @@ from typing import Final
 from moorage.core.invisible import has_unseen
 from moorage.core.meta import JsonObject
 from moorage.pocketid.types.api import KIND, PocketIDAPI
-from moorage.pocketid.validation import Check, Finding, admission, beside, limit, one_line, selector
+from moorage.pocketid.validation import Check, Finding, admission, limit, one_line, same_instance_siblings, selector
 from moorage.schema.fielderror import duplicate, invalid
 from moorage.schema.review import Review
 
@@ -25,7 +25,7 @@ DESCRIPTION_LIMIT: Final = 200
 _URI: Final = re.compile(r"(?i)(?!(javascript|data):)[a-z][a-z0-9+.-]*:[^#]")
 
 
-def normalised(resource: str) -> str:
+def normalized(resource: str) -> str:
     """The audience as Pocket-ID keeps it: without slashes at its end."""
     return resource.rstrip("/")
 
@@ -35,12 +35,12 @@ def audience(api: PocketIDAPI, _review: Review) -> Iterator[Finding]:
     resource = api.spec.resource
     if has_unseen(resource) or any(char.isspace() for char in resource):
         yield invalid("spec.resource", resource, "must not contain blanks or control characters")
-    elif not normalised(resource):
+    elif not normalized(resource):
         yield invalid("spec.resource", resource, "must be more than slashes")
     elif "#" in resource or not _URI.match(resource):
         yield "spec.resource: Pocket-ID wants a URI without a fragment, such as https://api.example.com or urn:example:api: the server will refuse this"
-    elif normalised(resource) != resource:
-        yield f"spec.resource: Pocket-ID takes slashes at the end away; tokens carry {normalised(resource)}"
+    elif normalized(resource) != resource:
+        yield f"spec.resource: Pocket-ID takes slashes at the end away; tokens carry {normalized(resource)}"
 
 
 def server_limits(api: PocketIDAPI, _review: Review) -> Iterator[Finding]:
@@ -69,16 +69,16 @@ def limits(api: PocketIDAPI) -> Iterator[str]:
 
 def siblings(api: PocketIDAPI, review: Review) -> Iterator[Finding]:
     """Two resources never claim one audience; the later one is told."""
-    for other in beside(review):
-        if normalised(other["spec"]["resource"]) == normalised(api.spec.resource):
+    for other in same_instance_siblings(review):
+        if normalized(other["spec"]["resource"]) == normalized(api.spec.resource):
             detail = f"is claimed by PocketIDAPI {other['metadata']['name']} already"
             yield duplicate("spec.resource", api.spec.resource, detail)
 
 
-def meets(obj: JsonObject) -> Iterator[str]:
+def conflict_keys(obj: JsonObject) -> Iterator[str]:
     """The audience."""
-    yield normalised(obj["spec"]["resource"])
+    yield normalized(obj["spec"]["resource"])
 
 
 CHECKS: Final[tuple[Check[PocketIDAPI], ...]] = (audience, server_limits, selector, siblings)
-ADMISSION: Final = admission(KIND, CHECKS, meets)
+ADMISSION: Final = admission(KIND, CHECKS, conflict_keys)

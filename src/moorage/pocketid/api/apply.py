@@ -8,59 +8,63 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 
-from moorage.pocketid.lifecycle.apply import created, deleted, perform, updated
-from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.lifecycle.apply import create_object, delete_object, perform, record_update
+from moorage.pocketid.lifecycle.client_factory import server_cache
 from moorage.pocketid.lifecycle.state import Delete
 from moorage.pocketid.rest.client import AlreadyExists, Api, NotFound, PocketID
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
-from .observe import NOUN
+from .observe import EXTERNAL_KIND
 from .state import ApiState, Create, Plan, Rename, Revoke, SetCimdAccess, SetPermissions
 
 
 async def apply(ctx: ReconcileContext, state: ApiState, plan: Plan) -> ApiState:
     """Perform one plan; a refusal becomes a trouble of it."""
-    return await perform(ctx, NOUN, state, plan, _act)
+    return await perform(ctx, EXTERNAL_KIND, state, plan, _apply_plan)
 
 
-async def _act(ctx: ReconcileContext, state: ApiState, plan: Plan) -> ApiState:
-    client = state.bond.client
+async def _apply_plan(ctx: ReconcileContext, state: ApiState, plan: Plan) -> ApiState:
+    client = state.binding.client
     assert client is not None, "decide plans nothing without a client"
-    apis = lists_of(ctx, client.url).apis
+    apis = server_cache(ctx, client.url).apis
     match plan:
         case Create():
-            return await created(ctx, NOUN, state, partial(_create, client, plan))
+            return await create_object(ctx, EXTERNAL_KIND, state, partial(_create, client, plan))
         case Rename(id, name):
-            return updated(NOUN, state, apis, await client.update_api(id, name), f"named API {name!r}")
+            return record_update(EXTERNAL_KIND, state, apis, await client.update_api(id, name), f"named API {name!r}")
         case SetPermissions(id, permissions):
-            answered = await client.update_api_permissions(id, permissions)
-            return updated(NOUN, state, apis, answered, f"set permissions of API {answered.name!r}")
+            response = await client.update_api_permissions(id, permissions)
+            return record_update(EXTERNAL_KIND, state, apis, response, f"set permissions of API {response.name!r}")
         case SetCimdAccess(id, enabled, keys):
             ids = state.found.permission_ids() if state.found else {}
-            answered = await client.set_api_cimd_access(id, enabled, [ids[key] for key in keys])
+            response = await client.set_api_cimd_access(id, enabled, [ids[key] for key in keys])
             what = "opened" if enabled else "closed"
-            return updated(
-                NOUN, state, apis, answered, f"{what} API {answered.name!r} for clients with a metadata document"
+            return record_update(
+                EXTERNAL_KIND,
+                state,
+                apis,
+                response,
+                f"{what} API {response.name!r} for clients with a metadata document",
             )
         case Revoke():
             return await _revoke(state, client, plan)
         case Delete(id):
-            return await deleted(ctx, NOUN, state, id, client.delete_api)
+            return await delete_object(ctx, EXTERNAL_KIND, state, id, client.delete_api)
     raise AssertionError(f"no such plan: {plan!r}")
 
 
 async def _revoke(state: ApiState, client: PocketID, plan: Revoke) -> ApiState:
     """A client that is gone holds nothing, either."""
-    left = tuple(item for item in state.barred if item.id != plan.client_id)
+    left = tuple(item for item in state.disallowed if item.id != plan.client_id)
     try:
         await client.remove_api_client_grant(plan.id, plan.client_id)
     except NotFound:
-        return replace(state, barred=left)
-    name = next((item.name for item in state.barred if item.id == plan.client_id), "")
-    told = f"took back what client {name!r} (id {plan.client_id}) held: it is no client of a namespace that spec.allowedNamespaces admits"
-    event = Event("Warning", "AccessRevoked", told)
-    return replace(state, barred=left, happened=(*state.happened, event))
+        return replace(state, disallowed=left)
+    name = next((item.name for item in state.disallowed if item.id == plan.client_id), "")
+    message = f"took back what client {name!r} (id {plan.client_id}) held: it is no client of a namespace that spec.allowedNamespaces admits"
+    event = Event("Warning", "AccessRevoked", message)
+    return replace(state, disallowed=left, events=(*state.events, event))
 
 
 async def _create(client: PocketID, plan: Create) -> tuple[Api, bool]:

@@ -8,8 +8,14 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.lifecycle.report import counted
-from moorage.pocketid.lifecycle.watches import api_refs, heirs_watch, instance_watch, named_keys, names_index
+from moorage.pocketid.lifecycle.report import with_ready_metric
+from moorage.pocketid.lifecycle.watches import (
+    api_refs,
+    instance_watch,
+    reference_index,
+    referenced_keys,
+    successor_watch,
+)
 from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, claims
 from moorage.pocketid.types.api import FINALIZER, KIND
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
@@ -21,7 +27,7 @@ from .observe import BY_NAMED_API, observe
 from .report import report
 from .state import ApiState, Plan
 
-_NAMING: Final = names_index(CLIENT.resource, BY_NAMED_API, api_refs)
+_NAMING: Final = reference_index(CLIENT.resource, BY_NAMED_API, api_refs)
 
 CONTROLLER: Final[ControllerSpec[ApiState, Plan]] = ControllerSpec(
     name="pocketidapi",
@@ -30,11 +36,11 @@ CONTROLLER: Final[ControllerSpec[ApiState, Plan]] = ControllerSpec(
     observe=observe,
     decide=decide,
     apply=apply,
-    report=counted(KIND, report),
+    report=with_ready_metric(KIND, report),
     watches=(
         instance_watch(KIND),
-        heirs_watch(KIND),
-        Watch(CLIENT.resource, named_keys(_NAMING)),
+        successor_watch(KIND),
+        Watch(CLIENT.resource, referenced_keys(_NAMING)),
         Watch(SECRETS, no_keys),
     ),
     indices=(_NAMING, Index(CLIENT.resource, BY_CLAIM, claims)),

@@ -16,64 +16,64 @@ from moorage.pocketid.lifecycle.deletion import (
     delete_external,
 )
 from moorage.pocketid.lifecycle.rules import (
-    BEFORE,
-    Answer,
+    PRECONDITIONS,
+    Decision,
     Rule,
     authorized,
-    bound_first,
-    first_answer,
-    it_is_taken,
-    marked,
+    next_decision,
+    record_binding,
+    record_ownership,
+    sync_finalizer,
     within_limits,
 )
 from moorage.pocketid.rest.models import Permission
-from moorage.pocketid.tenancy.authorization import Birth, first_name
+from moorage.pocketid.tenancy.authorization import OwnershipProof, initial_name
 from moorage.pocketid.types.api import CLIENT_FINALIZER
 from moorage.runtime.spec import Finalized
 
 from .admission import limits
 from .state import ApiState, Create, Plan, Rename, Revoke, SetCimdAccess, SetPermissions
 
-BIRTH: Final = Birth("API", "apiID", attrgetter("name"))
+OWNERSHIP: Final = OwnershipProof("API", "apiID", attrgetter("name"))
 
 
 def decide(state: ApiState) -> Plan | Outcome | Finalized:
     """The next plan, or what the pass came to."""
     rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
-    answer: Plan | Outcome | Finalized = first_answer(rules, state)
-    return answer
+    result: Plan | Outcome | Finalized = next_decision(rules, state)
+    return result
 
 
-def the_barred_hold_nothing(state: ApiState) -> Answer:
+def revoke_disallowed_grants(state: ApiState) -> Decision:
     """Taken back here, since the pass of a client that is barred may never come: whoever has it can delete it, or select no instance."""
-    if state.had is None:
+    if state.owned is None:
         return None
-    plans = [Revoke(state.had.id, item.id) for item in state.barred]
-    refused = {plan for plan, trouble in state.failed if not trouble.stops}
+    plans = [Revoke(state.owned.id, item.id) for item in state.disallowed]
+    refused = {plan for plan, failure in state.failed if not failure.stops}
     return next((plan for plan in plans if plan not in refused), plans[0] if plans else None)
 
 
-def api_exists(state: ApiState) -> Answer:
+def api_exists(state: ApiState) -> Decision:
     """Created when no API has its audience; the one that has it is adopted."""
-    return Create(first_name(state, state.name), state.audience) if state.found is None else None
+    return Create(initial_name(state, state.name), state.audience) if state.found is None else None
 
 
-def name_is_current(state: ApiState) -> Answer:
+def name_is_current(state: ApiState) -> Decision:
     """The name that people see."""
     return None if state.found is None or state.found.name == state.name else Rename(state.found.id, state.name)
 
 
-def permissions_are_exact(state: ApiState) -> Answer:
+def permissions_are_exact(state: ApiState) -> Decision:
     """Exactly the declared permissions; their order means nothing."""
-    if state.found is None or _plain(state.found.permissions) == state.permissions:
+    if state.found is None or _comparable(state.found.permissions) == state.permissions:
         return None
     return SetPermissions(state.found.id, state.permissions)
 
 
-def switch_is_set(state: ApiState) -> Answer:
+def cimd_access_is_current(state: ApiState) -> Decision:
     """Clients with a metadata document have what is declared, once the permissions are there; an absent word leaves it as it is."""
     api, desired = state.found, state.resource.spec.cimd_access
-    if api is None or desired is None or _plain(api.permissions) != state.permissions:
+    if api is None or desired is None or _comparable(api.permissions) != state.permissions:
         return None
     opened = tuple(sorted(item.key for item in api.permissions if item.allowed_for_cimd))
     return (
@@ -83,7 +83,7 @@ def switch_is_set(state: ApiState) -> Answer:
     )
 
 
-def _plain(permissions: tuple[Permission, ...]) -> tuple[Permission, ...]:
+def _comparable(permissions: tuple[Permission, ...]) -> tuple[Permission, ...]:
     """Permissions as they are sent, in the order of their keys."""
     return tuple(
         sorted((replace(item, id="", allowed_for_cimd=False) for item in permissions), key=lambda item: item.key)
@@ -91,8 +91,8 @@ def _plain(permissions: tuple[Permission, ...]) -> tuple[Permission, ...]:
 
 
 RULES: Final[tuple[Rule, ...]] = (
-    *BEFORE, authorized(BIRTH.denial_reason), the_barred_hold_nothing, within_limits(limits), bound_first("apiID"), marked(CLIENT_FINALIZER),
-    api_exists, it_is_taken, name_is_current, permissions_are_exact, switch_is_set,
+    *PRECONDITIONS, authorized(OWNERSHIP.denial_reason), revoke_disallowed_grants, within_limits(limits), record_binding("apiID"), sync_finalizer(CLIENT_FINALIZER),
+    api_exists, record_ownership, name_is_current, permissions_are_exact, cimd_access_is_current,
 )  # fmt: skip
 
 

@@ -11,11 +11,11 @@ from dataclasses import dataclass
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.pocketid.rest.models import Holder, nfc
 from moorage.pocketid.tenancy.client_conflicts import has_client
-from moorage.pocketid.tenancy.selection import admits, counts_at
+from moorage.pocketid.tenancy.selection import admits, applies_to
 
 
 @dataclass(frozen=True, slots=True)
-class Claimed:
+class ClientClaims:
     """Who claims clients at the server of an instance: `by` knows the PocketIDOIDCClients of a claim, `id:...` or `name:...`."""
 
     by: Callable[[str], Sequence[JsonObject]]
@@ -23,7 +23,7 @@ class Claimed:
     instances: Sequence[JsonObject]
 
 
-def is_barred(api: JsonObject, holder: Holder, claimed: Claimed) -> bool:
+def is_disallowed(api: JsonObject, holder: Holder, claimed: ClientClaims) -> bool:
     """Whether no PocketIDOIDCClient of a namespace that the API admits has the client.
 
     One that may be about to tell that it has it counts, unless another has it: the pass that makes a client grants before its status says the id.
@@ -33,16 +33,16 @@ def is_barred(api: JsonObject, holder: Holder, claimed: Claimed) -> bool:
     if having:
         return not any(_admitted(api, item) for item in having)
     coming = [*known, *claimed.by(f"name:{nfc(holder.name)}")]
-    return not any(_admitted(api, item) and _may_come(item, claimed) for item in coming)
+    return not any(_admitted(api, item) and _may_be_creating(item, claimed) for item in coming)
 
 
 def _admitted(api: JsonObject, client: JsonObject) -> bool:
     return admits(api, client["metadata"]["namespace"])
 
 
-def _may_come(client: JsonObject, claimed: Claimed) -> bool:
+def _may_be_creating(client: JsonObject, claimed: ClientClaims) -> bool:
     return (
         not is_terminating(client)
-        and counts_at(client, claimed.here)
+        and applies_to(client, claimed.here)
         and not has_client(client, claimed.here, claimed.instances)
     )

@@ -14,17 +14,17 @@ from moorage.core.meta import Key
 from moorage.core.outcome import Outcome
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.binding import bind_instance
-from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.lifecycle.client_factory import server_cache
 from moorage.pocketid.lifecycle.observe import (
-    Noun,
+    ExternalKind,
     Search,
-    clients_naming,
+    check_ownership,
+    failure_of,
     find,
-    look_again,
-    recognised,
-    remembered,
-    trouble_of,
-    unfinished,
+    observe_deletion,
+    referring_clients,
+    refetch,
+    with_recorded_id,
 )
 from moorage.pocketid.rest.client import Api, NotFound, PocketID, PocketIDError, audience
 from moorage.pocketid.rest.models import Holder
@@ -37,12 +37,12 @@ from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Finalized
 
-from .decide import BIRTH, decide
-from .namespace_allowlist import Claimed, is_barred
+from .decide import OWNERSHIP, decide
+from .namespace_allowlist import ClientClaims, is_disallowed
 from .state import ApiState
 
 BY_NAMED_API: Final = "pocketid-client-by-named-api"
-NOUN: Final = Noun(KIND, "API", "API", "apiID", lambda lists: lists.apis, purpose="resource")
+EXTERNAL_KIND: Final = ExternalKind(KIND, "API", "API", "apiID", lambda lists: lists.apis, purpose="resource")
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> ApiState | None:
@@ -52,22 +52,22 @@ async def observe(ctx: ReconcileContext, key: Key) -> ApiState | None:
         metrics.forget(KIND.kind, key)
         return None
     api = KIND.parse(obj)
-    bond = bind_instance(ctx, api)
-    naming = clients_naming(ctx, bond, BY_NAMED_API, key)
+    binding = bind_instance(ctx, api)
+    naming = referring_clients(ctx, binding, BY_NAMED_API, key)
     admitted = tuple(name for name in naming if admits(obj, name.partition("/")[0]))
-    state = ApiState(api, bond, settings().resync, referring=admitted)
-    state = remembered(state, api.status.api_id, NOUN)
-    if bond.client is None or not bond.ready:
+    state = ApiState(api, binding, settings().resync, referring=admitted)
+    state = with_recorded_id(state, api.status.api_id, EXTERNAL_KIND)
+    if binding.client is None or not binding.ready:
         return state
-    search = _search(ctx, state, bond.client)
+    search = _search(ctx, state, binding.client)
     if api.metadata.deletion_timestamp:
-        return await unfinished(ctx, state, search, NOUN, BIRTH.is_marked)
-    return await _asked(ctx, state, bond.client, search)
+        return await observe_deletion(ctx, state, search, EXTERNAL_KIND, OWNERSHIP.is_marked)
+    return await _observe_server(ctx, state, binding.client, search)
 
 
 def _search(ctx: ReconcileContext, state: ApiState, client: PocketID) -> Search[Api]:
     return Search(
-        lists_of(ctx, client.url).apis,
+        server_cache(ctx, client.url).apis,
         client.reader,
         client.list_apis,
         client.get_api,
@@ -75,33 +75,38 @@ def _search(ctx: ReconcileContext, state: ApiState, client: PocketID) -> Search[
     )
 
 
-async def _asked(ctx: ReconcileContext, state: ApiState, client: PocketID, search: Search[Api]) -> ApiState:
+async def _observe_server(ctx: ReconcileContext, state: ApiState, client: PocketID, search: Search[Api]) -> ApiState:
     state = await find(ctx, state, search)
-    if BIRTH.denial_reason(state):
+    if OWNERSHIP.denial_reason(state):
         return state
-    state = await _with_barred(ctx, recognised(ctx, state, NOUN), client)
+    state = await _with_disallowed(ctx, check_ownership(ctx, state, EXTERNAL_KIND), client)
     if isinstance(decide(state), Outcome | Finalized):
         return state
-    return await look_again(state, search)
+    return await refetch(state, search)
 
 
-async def _with_barred(ctx: ReconcileContext, state: ApiState, client: PocketID) -> ApiState:
+async def _with_disallowed(ctx: ReconcileContext, state: ApiState, client: PocketID) -> ApiState:
     """The snapshot with the clients that may hold nothing, while the API names its namespaces; an instance that leaves everything leaves that, too."""
-    if state.found is None or state.rival or state.bond.leaves or state.resource.spec.allowed_namespaces is None:
+    if (
+        state.found is None
+        or state.conflict
+        or state.binding.retains_objects
+        or state.resource.spec.allowed_namespaces is None
+    ):
         return state
     try:
         holders = await client.list_api_holders(state.found.id)
     except NotFound:
         return state
     except PocketIDError as error:
-        return replace(state, look=trouble_of(error))
-    return replace(state, barred=_barred(ctx, state, holders))
+        return replace(state, lookup_failure=failure_of(error))
+    return replace(state, disallowed=_disallowed_clients(ctx, state, holders))
 
 
-def _barred(ctx: ReconcileContext, state: ApiState, holders: tuple[Holder, ...]) -> tuple[Holder, ...]:
+def _disallowed_clients(ctx: ReconcileContext, state: ApiState, holders: tuple[Holder, ...]) -> tuple[Holder, ...]:
     instances = ctx.cache.list(INSTANCE.resource)
-    api, here = ctx.cache.get(KIND.resource, state.resource.key), bound_instance(state.bond.instance, instances)
+    api, here = ctx.cache.get(KIND.resource, state.resource.key), bound_instance(state.binding.instance, instances)
     if api is None or here is None:
         return ()
-    claimed = Claimed(lambda claim: ctx.cache.list(CLIENT.resource, index=BY_CLAIM, value=claim), here, instances)
-    return tuple(item for item in holders if is_barred(api, item, claimed))
+    claimed = ClientClaims(lambda claim: ctx.cache.list(CLIENT.resource, index=BY_CLAIM, value=claim), here, instances)
+    return tuple(item for item in holders if is_disallowed(api, item, claimed))

@@ -8,7 +8,13 @@ from __future__ import annotations
 from typing import Any, Final
 
 from moorage.core.outcome import Outcome
-from moorage.pocketid.lifecycle.report import SHARED_EVENTS, SHARED_REASONS, awaited, moment, said
+from moorage.pocketid.lifecycle.report import (
+    SHARED_EVENTS,
+    SHARED_REASONS,
+    build_report,
+    optional_timestamp,
+    successor_status,
+)
 from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Report
 
@@ -31,7 +37,7 @@ EVENTS: Final = (
 
 def report(state: ApiState, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    return said(state, outcome, awaited(state) | ({} if state.had is None else _status(state)))
+    return build_report(state, outcome, successor_status(state) | ({} if state.owned is None else _status(state)))
 
 
 def _status(state: ApiState) -> dict[str, Any]:
@@ -42,7 +48,9 @@ def _status(state: ApiState) -> dict[str, Any]:
         "apiID": api.id,
         "name": api.name,
         "resource": api.resource,
-        "createdAt": stored.created_at if stored.api_id == api.id and stored.created_at else moment(api.created_at),
+        "createdAt": stored.created_at
+        if stored.api_id == api.id and stored.created_at
+        else optional_timestamp(api.created_at),
         "cimdAccess": api.allow_cimd,
         "permissions": [
             {"id": item.id, "key": item.key, "name": item.name, "cimdAccess": item.allowed_for_cimd}

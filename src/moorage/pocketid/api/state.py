@@ -67,7 +67,7 @@ class ApiState(ExternalResourceState[PocketIDAPI, Api]):
         barred: clients that hold something on the API, of which no resource of a namespace that it names has one; empty as long as it names none.
     """
 
-    barred: tuple[Holder, ...] = ()
+    disallowed: tuple[Holder, ...] = ()
 
     @cached_property
     def name(self) -> str:
@@ -83,8 +83,8 @@ class ApiState(ExternalResourceState[PocketIDAPI, Api]):
     def permissions(self) -> tuple[Permission, ...]:
         """The declared permissions, in the order of their keys, as they are sent."""
         declared = self.resource.spec.permissions or ()
-        made = (Permission(item.key, nfc(item.name), nfc(item.description or "")) for item in declared)
-        return tuple(sorted(made, key=lambda item: item.key))
+        result = (Permission(item.key, nfc(item.name), nfc(item.description or "")) for item in declared)
+        return tuple(sorted(result, key=lambda item: item.key))
 
     @cached_property
     def open_keys(self) -> tuple[str, ...]:

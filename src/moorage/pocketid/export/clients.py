@@ -16,31 +16,31 @@ from moorage.pocketid.rest.client import CIMD, Access, Client, Grant, GroupName,
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.usergroup import KIND as GROUP
 
-from .drafts import Draft, Needed, Refs, Undeclarable, present
-from .inventory import Holdings
+from .drafts import Draft, Refs, RequiredSecret, Undeclarable, omit_empty
+from .inventory import Inventory
 
 TOKEN: Final = "token"  # noqa: S105 - name of a data key
 _DURATIONS: Final = {"accessTokenDurationMinutes": 60, "refreshTokenDurationMinutes": 43200}
 _SWITCHES: Final = ("requiresReauthentication", "requiresPushedAuthorizationRequests", "skipConsent")
 
 
-def client_draft(client: Client, name: str, holdings: Holdings, refs: Refs) -> Draft | Undeclarable:
+def client_draft(client: Client, name: str, inventory: Inventory, refs: Refs) -> Draft | Undeclarable:
     """A client with groups, API access and SCIM."""
     if client.is_group_restricted and not client.groups:
         return Undeclarable(
             "nobody may use it (restricted, without a group), which no manifest says; give it a group first"
         )
-    grants = [item for item in holdings.grants.get(client.id, ()) if item.access.grants_anything]
+    grants = [item for item in inventory.grants.get(client.id, ()) if item.access.grants_anything]
     lost = sorted(item.api.resource for item in grants if (API.kind, item.api.id) not in refs)
     if lost:
         return Undeclarable(f"it has access to {', '.join(lost)}, which is not exported")
-    provider = holdings.providers.get(client.id)
+    provider = inventory.providers.get(client.id)
     token = _token(provider, name)
     spec = {
         "clientID": client.id,
         **({} if client.client_type == CIMD else _own(client, name)),
         **_settings(client),
-        **present(
+        **omit_empty(
             allowedUserGroups=_groups(client.groups or (), refs) if client.is_group_restricted else None,
             apiAccess=_accesses(grants, refs),
             scim=_scim(provider, token),
@@ -56,14 +56,14 @@ def _settings(client: Client) -> JsonObject:
     raw = client.raw
     lives = {key: raw.get(key) for key, default in _DURATIONS.items() if raw.get(key) not in (None, default)}
     switches = {key: bool(raw.get(key)) for key in _SWITCHES}
-    said = present(description=raw.get("description"), launchUrl=raw.get("launchURL"), **switches)
-    return {**said, **lives}
+    result = omit_empty(description=raw.get("description"), launchUrl=raw.get("launchURL"), **switches)
+    return {**result, **lives}
 
 
 def _own(client: Client, name: str) -> JsonObject:
     """What no document defines. A public client has no secret, and PKCE without being asked."""
     raw, public = client.raw, client.is_public
-    return present(
+    return omit_empty(
         name=None if client.name == name else client.name,
         callbackUrls=list(raw.get("callbackURLs") or ()),
         logoutCallbackUrls=list(raw.get("logoutCallbackURLs") or ()),
@@ -80,7 +80,7 @@ def _identity(identity: JsonObject) -> JsonObject:
     keys = [{"value": key} for key in identity.get("publicKeys") or ()]
     texts = {member: identity.get(member) for member in ("subject", "audience", "jwks")}
     replay = bool(identity.get("replayProtection"))
-    return {"issuer": identity.get("issuer") or "", **present(**texts, publicKeys=keys, replayProtection=replay)}
+    return {"issuer": identity.get("issuer") or "", **omit_empty(**texts, publicKeys=keys, replayProtection=replay)}
 
 
 def _groups(groups: Iterable[GroupName], refs: Refs) -> list[JsonObject]:
@@ -100,7 +100,7 @@ def _access(grant: Grant) -> JsonObject:
     delegated, own = (
         sorted(keys.get(id, id) for id in ids) for ids in (access.user_delegated_permissions, access.client_permissions)
     )
-    return present(
+    return omit_empty(
         delegatedPermissions=delegated,
         clientPermissions=own,
         delegatedAccess=access.user_delegated and not delegated,
@@ -108,15 +108,15 @@ def _access(grant: Grant) -> JsonObject:
     )
 
 
-def _token(provider: ScimProvider | None, name: str) -> Needed | None:
+def _token(provider: ScimProvider | None, name: str) -> RequiredSecret | None:
     """The Secret that is to hold the bearer token; None when the service has none."""
     if provider is None or not provider.token:
         return None
-    return Needed(f"{name}-scim", TOKEN, f"the bearer token of {provider.endpoint}")
+    return RequiredSecret(f"{name}-scim", TOKEN, f"the bearer token of {provider.endpoint}")
 
 
-def _scim(provider: ScimProvider | None, token: Needed | None) -> JsonObject | None:
+def _scim(provider: ScimProvider | None, token: RequiredSecret | None) -> JsonObject | None:
     if provider is None:
         return None
     ref = {"name": token.secret, "key": token.key} if token else None
-    return present(endpoint=provider.endpoint, tokenSecretRef=ref)
+    return omit_empty(endpoint=provider.endpoint, tokenSecretRef=ref)

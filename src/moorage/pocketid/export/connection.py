@@ -20,7 +20,7 @@ from moorage.http.resolver import ServiceResolver
 from moorage.http.sessions import Sessions
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import SECRETS, SERVICES
-from moorage.pocketid.lifecycle.client_factory import data_text, facts_of, key_source
+from moorage.pocketid.lifecycle.client_factory import data_text, instance_info, key_source
 from moorage.pocketid.rest.client import Forbidden, PocketID, PocketIDError, Server, Unauthorized
 from moorage.runtime.manifests import text_of
 
@@ -33,14 +33,14 @@ _SERVICE: Final = re.compile(r"([a-z0-9-]+)\.([a-z0-9-]+)\.svc(?:\.cluster\.loca
 
 
 @dataclass(frozen=True, slots=True)
-class Reached:
+class Connection:
     """A server, the key to it, and the address of the Service that it stands behind ("" when it has a name of its own)."""
 
     server: Server
     service_ip: str = ""
 
 
-def named(url: str, key_file: str | None) -> Reached:
+def connection_from_url(url: str, key_file: str | None) -> Connection:
     """The server at an address, with the key in a file (`-`: standard input).
 
     Raises:
@@ -65,10 +65,10 @@ def named(url: str, key_file: str | None) -> Reached:
     key = text_of(key_file).strip("\r\n")
     if not key:
         raise InputError(f"--api-key-file {key_file}", "is empty", "Put an API key of the Pocket-ID into it")
-    return Reached(Server(url.rstrip("/"), SecretText(key)))
+    return Connection(Server(url.rstrip("/"), SecretText(key)))
 
 
-async def chosen(client: Client, name: str | None, namespace: str) -> JsonObject:
+async def choose_instance(client: Client, name: str | None, namespace: str) -> JsonObject:
     """The instance of that name, or the only one that there is. `namespace` "": of all namespaces.
 
     Raises:
@@ -88,16 +88,16 @@ async def chosen(client: Client, name: str | None, namespace: str) -> JsonObject
     raise InputError(what, f"is not the only one in {where}: {listed}", "Choose with --instance and -n")
 
 
-async def attached(client: Client, instance: JsonObject) -> Reached:
+async def connection_from_instance(client: Client, instance: JsonObject) -> Connection:
     """The server of an instance, with the key that its Secret holds.
 
     Raises:
         EnvironmentError_: its address is not known yet, or the key is not there.
     """
-    facts, (source, name) = facts_of(instance), key_source(instance)
-    what = f"PocketIDInstance {facts.key}"
-    if not facts.url:
-        raise EnvironmentError_(what, "the address of its server is not known yet", f"It says: {facts.why}")
+    info, (source, name) = instance_info(instance), key_source(instance)
+    what = f"PocketIDInstance {info.key}"
+    if not info.url:
+        raise EnvironmentError_(what, "the address of its server is not known yet", f"It says: {info.why}")
     try:
         secret = await client.get(SECRETS, source)
     except NotFound:
@@ -107,7 +107,7 @@ async def attached(client: Client, instance: JsonObject) -> Reached:
         raise EnvironmentError_(
             what, f"Secret {source} has no API key under {name}", "Create it, or mend the reference"
         )
-    return Reached(Server(facts.url, SecretText(key)), await _service_ip(client, facts.url))
+    return Connection(Server(info.url, SecretText(key)), await _service_ip(client, info.url))
 
 
 async def _service_ip(client: Client, url: str) -> str:
@@ -123,18 +123,18 @@ async def _service_ip(client: Client, url: str) -> str:
 
 
 @asynccontextmanager
-async def reading(reached: Reached) -> AsyncIterator[PocketID]:
+async def read_only_client(connection: Connection) -> AsyncIterator[PocketID]:
     """A REST client that reads.
 
     Raises:
         EnvironmentError_: the server refused, or did not answer; what to do is said.
     """
-    resolver = ServiceResolver(lambda _namespace, _name: reached.service_ip or None)
+    resolver = ServiceResolver(lambda _namespace, _name: connection.service_ip or None)
     try:
         async with Sessions(resolver=resolver, fence=_refuse) as http:
-            yield PocketID(http.calls, reached.server)
+            yield PocketID(http.calls, connection.server)
     except PocketIDError as error:
-        raise EnvironmentError_(f"Pocket-ID at {reached.server.url}", str(error), _remedy(error)) from error
+        raise EnvironmentError_(f"Pocket-ID at {connection.server.url}", str(error), _remedy(error)) from error
 
 
 def _refuse() -> None:

@@ -21,7 +21,7 @@ Refs: TypeAlias = Mapping[tuple[str, str], JsonObject]
 
 
 @dataclass(frozen=True, slots=True)
-class Needed:
+class RequiredSecret:
     """A key of a Secret that a manifest names and that a person makes."""
 
     secret: str
@@ -37,7 +37,7 @@ class Draft:
     """A spec, and Secrets that it names."""
 
     spec: JsonObject
-    needed: tuple[Needed, ...] = ()
+    needed: tuple[RequiredSecret, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,7 +58,7 @@ Drafted: TypeAlias = Draft | Undeclarable | Owned
 DIRECTORY: Final = Owned("the directory (LDAP)")
 
 
-def present(**members: Any) -> JsonObject:
+def omit_empty(**members: Any) -> JsonObject:
     """The members that say something: no default, nothing empty."""
     return {name: value for name, value in members.items() if value not in (None, "", [], {}, False)}
 
@@ -72,7 +72,7 @@ def user_draft(user: User, name: str) -> Drafted:
         return Undeclarable(
             "has a first or last name but no display name, so that one would be made; give it one first"
         )
-    spec = present(
+    spec = omit_empty(
         userID=user.id if re.fullmatch(UUID, user.id) else None,
         username=_value(user.username, name),
         firstName=_value(user.first_name),
@@ -96,11 +96,11 @@ def group_draft(group: Group, name: str, users: Mapping[str, User], refs: Refs) 
     if group.ldap_id:
         return DIRECTORY
     members = sorted(group.users or ())
-    spec = present(
+    spec = omit_empty(
         name=None if group.name == name else group.name,
         friendlyName=None if group.friendly_name == group.name else group.friendly_name,
         customClaims=_claims(group.claims),
-        users=present(
+        users=omit_empty(
             userRefs=_sorted(refs[USER.kind, id] for id in members if (USER.kind, id) in refs),
             usernames=sorted(users[id].username for id in members if (USER.kind, id) not in refs and id in users),
         ),
@@ -110,7 +110,7 @@ def group_draft(group: Group, name: str, users: Mapping[str, User], refs: Refs) 
 
 def api_draft(api: Api, name: str) -> Draft:
     """An API with its permissions; the switch for metadata-document clients is said even where it is off."""
-    spec = present(
+    spec = omit_empty(
         resource=api.resource,
         name=None if api.name == name else api.name,
         permissions=[_permission(item) for item in sorted(api.permissions, key=lambda item: item.key)],
@@ -119,7 +119,7 @@ def api_draft(api: Api, name: str) -> Draft:
 
 
 def _permission(item: Permission) -> JsonObject:
-    return present(key=item.key, name=item.name, description=item.description, cimdAccess=item.allowed_for_cimd)
+    return omit_empty(key=item.key, name=item.name, description=item.description, cimdAccess=item.allowed_for_cimd)
 
 
 def _claims(claims: Iterable[Claim]) -> list[JsonObject]:

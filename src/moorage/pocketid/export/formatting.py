@@ -15,7 +15,7 @@ import yaml
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
 
-from .manifests import WORDS, Export
+from .manifests import NOUNS, Export
 
 _AMBIGUOUS: Final = re.compile(r"[yYnN]|[-+]?(\d[\d_]*(\.\d*)?([eE][-+]?\d+)?|0[oO][0-7_]+|0[xX][0-9a-fA-F_]+)")
 """Texts that some reader of YAML takes for a number or a truth value: kubectl reads a member `n`, as RSA keys have one, as `false`."""
@@ -60,5 +60,5 @@ def notes(found: Export) -> Iterator[str]:
 
 def _counted(found: Export) -> str:
     kinds = [item["kind"] for item in found.items]
-    parts = ((kinds.count(kind), word) for kind, word in WORDS.items())
+    parts = ((kinds.count(kind), word) for kind, word in NOUNS.items())
     return ", ".join(f"{count} {word}{'' if count == 1 else 's'}" for count, word in parts)

@@ -28,18 +28,18 @@ from moorage.pocketid.rest.client import (
 
 from .owners import API, CLIENT, GROUP, USER, Owners
 
-AT_ONCE: Final = 8
+CONCURRENCY: Final = 8
 """Requests under way at a time."""
-PATIENCE: Final = 5
+RATE_LIMIT_RETRIES: Final = 5
 """How often a request is sent again when the server asks to slow down."""
-LEAST_WAIT: Final = 1.0
-LONGEST_WAIT: Final = 60.0
+MIN_WAIT: Final = 1.0
+MAX_WAIT: Final = 60.0
 T = TypeVar("T")
 S = TypeVar("S")
 
 
 @dataclass(frozen=True, slots=True)
-class Holdings:
+class Inventory:
     """What is there, without the user that owns the static API key.
 
     Args:
@@ -54,36 +54,36 @@ class Holdings:
     providers: Mapping[str, ScimProvider] = field(default_factory=dict)
 
 
-async def listed(remote: PocketID) -> Holdings:
+async def list_inventory(remote: PocketID) -> Inventory:
     """What the four lists tell: a request a page.
 
     Raises:
         PocketIDError: the server refused or did not answer.
     """
-    users = await _patiently(remote.list_users)
-    return Holdings(
-        clients=await _patiently(remote.list_oidc_clients),
-        groups=await _patiently(remote.list_user_groups),
-        apis=await _patiently(remote.list_apis),
+    users = await _with_retries(remote.list_users)
+    return Inventory(
+        clients=await _with_retries(remote.list_oidc_clients),
+        groups=await _with_retries(remote.list_user_groups),
+        apis=await _with_retries(remote.list_apis),
         users=tuple(user for user in users if user.id != STATIC_KEY_OWNER),
     )
 
 
-async def everything(remote: PocketID) -> Holdings:
+async def full_inventory(remote: PocketID) -> Inventory:
     """The lists, and what only a look at each object tells. What goes away meanwhile counts as never seen.
 
     Raises:
         PocketIDError: the server refused or did not answer.
     """
-    first = await listed(remote)
+    first = await list_inventory(remote)
     restricted = [item.id for item in first.clients if item.is_group_restricted]
-    fresh = await _each(restricted, remote.get_oidc_client)
-    groups = await _each([item.id for item in first.groups], remote.get_user_group)
+    fresh = await _fetch_each(restricted, remote.get_oidc_client)
+    groups = await _fetch_each([item.id for item in first.groups], remote.get_user_group)
     ids = [item.id for item in first.clients]
-    grants = await _each(ids, remote.list_api_client_grants) if first.apis else {}
-    providers = await _each(ids, remote.get_oidc_client_scim_service_provider)
+    grants = await _fetch_each(ids, remote.list_api_client_grants) if first.apis else {}
+    providers = await _fetch_each(ids, remote.get_oidc_client_scim_service_provider)
     clients = (fresh.get(item.id) if item.id in restricted else item for item in first.clients)
-    return Holdings(
+    return Inventory(
         clients=tuple(item for item in clients if item is not None),
         groups=tuple(groups.values()),
         apis=first.apis,
@@ -93,14 +93,14 @@ async def everything(remote: PocketID) -> Holdings:
     )
 
 
-async def _each(ids: Iterable[str], ask: Callable[[str], Awaitable[S]]) -> dict[str, S]:
+async def _fetch_each(ids: Iterable[str], ask: Callable[[str], Awaitable[S]]) -> dict[str, S]:
     """Answers by id, in the order of the ids; ids that are gone are left out."""
-    turns = asyncio.Semaphore(AT_ONCE)
+    semaphore = asyncio.Semaphore(CONCURRENCY)
 
     async def one(id: str) -> tuple[str, S] | None:
-        async with turns:
+        async with semaphore:
             try:
-                return id, await _patiently(lambda: ask(id))
+                return id, await _with_retries(lambda: ask(id))
             except NotFound:
                 return None
 
@@ -108,12 +108,12 @@ async def _each(ids: Iterable[str], ask: Callable[[str], Awaitable[S]]) -> dict[
     return dict(item for item in found if item is not None)
 
 
-async def _patiently(ask: Callable[[], Awaitable[T]]) -> T:
-    for _ in range(PATIENCE):
+async def _with_retries(ask: Callable[[], Awaitable[T]]) -> T:
+    for _ in range(RATE_LIMIT_RETRIES):
         try:
             return await ask()
         except RateLimited as error:
-            await asyncio.sleep(min(max(error.retry_after, LEAST_WAIT), LONGEST_WAIT))
+            await asyncio.sleep(min(max(error.retry_after, MIN_WAIT), MAX_WAIT))
     return await ask()
 
 
@@ -132,21 +132,21 @@ class Orphan:
         return {"kind": self.kind, "id": self.id, "name": self.name, "instance": instance}
 
 
-def orphans(holdings: Holdings, owners: Owners, instance: Key, kinds: frozenset[str]) -> tuple[Orphan, ...]:
+def orphans(inventory: Inventory, owners: Owners, instance: Key, kinds: frozenset[str]) -> tuple[Orphan, ...]:
     """What none of the owners has, of these kinds."""
-    found = (item for item in _everything(holdings, instance) if item.kind in kinds)
+    found = (item for item in _candidates(inventory, instance) if item.kind in kinds)
     return tuple(sorted((item for item in found if (item.kind, item.id) not in owners.by_id), key=_order))
 
 
-def _everything(holdings: Holdings, instance: Key) -> Iterator[Orphan]:
+def _candidates(inventory: Inventory, instance: Key) -> Iterator[Orphan]:
     rows: tuple[tuple[str, tuple[Any, ...]], ...] = (
-        (CLIENT.kind, holdings.clients),
-        (GROUP.kind, tuple(item for item in holdings.groups if not item.ldap_id)),
-        (API.kind, holdings.apis),
-        (USER.kind, tuple(item for item in holdings.users if not item.ldap_id)),
+        (CLIENT.kind, inventory.clients),
+        (GROUP.kind, tuple(item for item in inventory.groups if not item.ldap_id)),
+        (API.kind, inventory.apis),
+        (USER.kind, tuple(item for item in inventory.users if not item.ldap_id)),
     )
-    for kind, things in rows:
-        for item in things:
+    for kind, objects in rows:
+        for item in objects:
             yield Orphan(kind, item.id, item.username if kind == USER.kind else item.name, instance)
 
 

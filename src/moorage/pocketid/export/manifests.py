@@ -20,31 +20,31 @@ from .clients import client_draft
 from .drafts import (
     Draft,
     Drafted,
-    Needed,
     Owned,
+    RequiredSecret,
     Undeclarable,
     api_draft,
     group_draft,
     user_draft,
 )
-from .inventory import Holdings
+from .inventory import Inventory
 from .names import names_of
 from .owners import API, CLIENT, GROUP, USER, Owners
 
-WORDS: Final[Mapping[str, str]] = {CLIENT.kind: "client", GROUP.kind: "group", API.kind: "api", USER.kind: "user"}
+NOUNS: Final[Mapping[str, str]] = {CLIENT.kind: "client", GROUP.kind: "group", API.kind: "api", USER.kind: "user"}
 """Kind -> what one of it is called."""
 
 
-class _Thing(Protocol):
+class _Identified(Protocol):
     @property
     def id(self) -> str: ...
 
 
-T = TypeVar("T", bound=_Thing)
+T = TypeVar("T", bound=_Identified)
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class Destination:
     """Where the manifests go.
 
     Args:
@@ -55,7 +55,7 @@ class Place:
 
     namespace: str = ""
     selector: Mapping[str, str] = field(default_factory=dict)
-    instance: tuple[JsonObject, Needed] | None = None
+    instance: tuple[JsonObject, RequiredSecret] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +68,7 @@ class Omitted:
     why: str
 
     def __str__(self) -> str:
-        return f"{WORDS[self.kind]} {self.name!r} (id {self.id}): {self.why}"
+        return f"{NOUNS[self.kind]} {self.name!r} (id {self.id}): {self.why}"
 
 
 @dataclass
@@ -78,68 +78,68 @@ class Export:
     items: list[JsonObject] = field(default_factory=list)
     left_out: list[Omitted] = field(default_factory=list)
     skipped: list[Omitted] = field(default_factory=list)
-    needed: list[Needed] = field(default_factory=list)
+    needed: list[RequiredSecret] = field(default_factory=list)
 
 
-def called(thing: Any) -> str:
+def display_name(obj: Any) -> str:
     """The name that people see."""
-    return str(getattr(thing, "username", None) or thing.name)
+    return str(getattr(obj, "username", None) or obj.name)
 
 
-def export(holdings: Holdings, owners: Owners, place: Place, *, users: bool = True) -> Export:
+def export(inventory: Inventory, owners: Owners, destination: Destination, *, users: bool = True) -> Export:
     """Manifests of everything that no resource owns: users (if they are wanted), groups, APIs, clients, in this order."""
-    writer = _Writer(owners, place)
-    refs, people = writer.refs, {user.id: user for user in holdings.users}
+    writer = _Writer(owners, destination)
+    refs, users_by_id = writer.refs, {user.id: user for user in inventory.users}
     if users:
-        writer.write(USER, holdings.users, user_draft)
-    writer.write(GROUP, holdings.groups, lambda item, name: group_draft(item, name, people, refs))
-    writer.write(API, holdings.apis, api_draft)
-    writer.write(CLIENT, holdings.clients, lambda item, name: client_draft(item, name, holdings, refs))
-    return writer.made
+        writer.write(USER, inventory.users, user_draft)
+    writer.write(GROUP, inventory.groups, lambda item, name: group_draft(item, name, users_by_id, refs))
+    writer.write(API, inventory.apis, api_draft)
+    writer.write(CLIENT, inventory.clients, lambda item, name: client_draft(item, name, inventory, refs))
+    return writer.result
 
 
 class _Writer:
     """One export. `refs` grows with each kind, so that what comes later names only what can be declared."""
 
-    def __init__(self, owners: Owners, place: Place) -> None:
-        self._owners, self._place = owners, place
-        self.made = Export()
+    def __init__(self, owners: Owners, destination: Destination) -> None:
+        self._owners, self._place = owners, destination
+        self.result = Export()
         self.refs = {pair: self._ref(key) for pair, key in owners.by_id.items()}
-        if place.instance is not None:
-            self.made.items.append(place.instance[0])
-            self.made.needed.append(place.instance[1])
+        if destination.instance is not None:
+            self.result.items.append(destination.instance[0])
+            self.result.needed.append(destination.instance[1])
 
-    def write(self, kind: Kind[Any], things: Iterable[T], draft: Callable[[T, str], Drafted]) -> None:
+    def write(self, kind: Kind[Any], objects: Iterable[T], draft: Callable[[T, str], Drafted]) -> None:
         """The manifests of one kind."""
-        fresh = [item for item in things if not self._is_owned(kind, item)]
+        fresh = [item for item in objects if not self._is_owned(kind, item)]
         taken = self._owners.names(kind.kind, self._place.namespace)
-        names = names_of({item.id: called(item) for item in fresh}, taken, WORDS[kind.kind])
+        names = names_of({item.id: display_name(item) for item in fresh}, taken, NOUNS[kind.kind])
         written: list[tuple[T, JsonObject, Draft]] = []
         for item in sorted(fresh, key=lambda item: names[item.id]):
             match draft(item, names[item.id]):
-                case Undeclarable(why):
-                    self.made.left_out.append(_omitted(kind, item, why))
+                case Undeclarable(reason):
+                    self.result.left_out.append(_omitted(kind, item, reason))
                 case Owned(owner):
-                    self.made.skipped.append(_omitted(kind, item, owner))
-                case Draft() as made:
-                    written.append((item, self._manifest(kind, names[item.id], made.spec), made))
+                    self.result.skipped.append(_omitted(kind, item, owner))
+                case Draft() as result:
+                    written.append((item, self._manifest(kind, names[item.id], result.spec), result))
         self._take(kind, written)
 
     def _take(self, kind: Kind[Any], written: list[tuple[T, JsonObject, Draft]]) -> None:
         refused = self._refused(kind, [manifest for _, manifest, _ in written])
-        for item, manifest, made in written:
+        for item, manifest, result in written:
             name = manifest["metadata"]["name"]
             if name in refused:
-                self.made.left_out.append(_omitted(kind, item, refused[name]))
+                self.result.left_out.append(_omitted(kind, item, refused[name]))
                 continue
-            self.made.items.append(manifest)
-            self.made.needed += made.needed
+            self.result.items.append(manifest)
+            self.result.needed += result.needed
             self.refs[kind.kind, item.id] = {"name": name}
 
     def _is_owned(self, kind: Kind[Any], item: T) -> bool:
         owner = self._owners.by_id.get((kind.kind, item.id))
         if owner is not None:
-            self.made.skipped.append(_omitted(kind, item, str(owner)))
+            self.result.skipped.append(_omitted(kind, item, str(owner)))
         return owner is not None
 
     def _manifest(self, kind: Kind[Any], name: str, spec: JsonObject) -> JsonObject:
@@ -168,5 +168,5 @@ class _Writer:
         return {"name": key.name, "namespace": key.namespace}
 
 
-def _omitted(kind: Kind[Any], item: Any, why: str) -> Omitted:
-    return Omitted(kind.kind, item.id, called(item), why)
+def _omitted(kind: Kind[Any], item: Any, reason: str) -> Omitted:
+    return Omitted(kind.kind, item.id, display_name(item), reason)

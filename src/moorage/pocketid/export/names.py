@@ -13,16 +13,16 @@ from collections import Counter
 from collections.abc import Collection, Mapping
 from typing import Final
 
-LONGEST: Final = 50
+MAX_LENGTH: Final = 50
 """Characters: with what is appended to them (`-oidc-credentials`, a digest) names stay labels of 63 or names of Secrets."""
-_FIRST: Final = 6
+_MIN_DIGEST_LENGTH: Final = 6
 _GAPS: Final = re.compile(r"[^a-z0-9]+")
 
 
-def plain(text: str, otherwise: str) -> str:
+def slugify(text: str, otherwise: str) -> str:
     """A text as part of a DNS name: letters without their marks, the rest as dashes; `otherwise` when nothing is left."""
     bare = unicodedata.normalize("NFKD", text).encode("ascii", "ignore").decode().lower()
-    return _GAPS.sub("-", bare)[:LONGEST].strip("-") or otherwise
+    return _GAPS.sub("-", bare)[:MAX_LENGTH].strip("-") or otherwise
 
 
 def names_of(called: Mapping[str, str], taken: Collection[str], otherwise: str) -> dict[str, str]:
@@ -33,7 +33,7 @@ def names_of(called: Mapping[str, str], taken: Collection[str], otherwise: str) 
         taken: names of resources that are there already.
         otherwise: for names that hold nothing that a DNS name may.
     """
-    desired = {id: plain(text, otherwise) for id, text in called.items()}
+    desired = {id: slugify(text, otherwise) for id, text in called.items()}
     shared = Counter(desired.values())
     found = {id: name for id, name in desired.items() if shared[name] == 1 and name not in taken}
     used = {*taken, *found.values()}
@@ -45,4 +45,6 @@ def names_of(called: Mapping[str, str], taken: Collection[str], otherwise: str) 
 
 def _with_digest(name: str, id: str, used: Collection[str]) -> str:
     digest = hashlib.sha256(id.encode()).hexdigest()
-    return next(full for size in range(_FIRST, len(digest)) if (full := f"{name}-{digest[:size]}") not in used)
+    return next(
+        full for size in range(_MIN_DIGEST_LENGTH, len(digest)) if (full := f"{name}-{digest[:size]}") not in used
+    )

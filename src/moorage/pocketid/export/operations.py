@@ -11,13 +11,13 @@ from typing import TYPE_CHECKING, Final
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, key_of
-from moorage.pocketid.tenancy.selection import Selected, one_server, select
+from moorage.pocketid.tenancy.selection import Selected, same_server, select
 from moorage.pocketid.types.references import LabelSelector
 
-from .connection import attached, chosen, named, reading
-from .drafts import Needed
-from .inventory import Orphan, everything, listed, orphans
-from .manifests import Export, Place, export
+from .connection import choose_instance, connection_from_instance, connection_from_url, read_only_client
+from .drafts import RequiredSecret
+from .inventory import Orphan, full_inventory, list_inventory, orphans
+from .manifests import Destination, Export, export
 from .owners import (
     API,
     CLIENT,
@@ -46,17 +46,17 @@ def export_of_server(url: str, key_file: str | None, namespace: str, *, users: b
         InputError: address or key file cannot be used.
         EnvironmentError_: the server refused, or did not answer.
     """
-    reached = named(url, key_file)
-    place = Place(namespace, instance=_instance(reached.server.url, namespace))
+    connection = connection_from_url(url, key_file)
+    destination = Destination(namespace, instance=_instance(connection.server.url, namespace))
 
     async def read() -> Export:
-        async with reading(reached) as remote:
-            return export(await everything(remote), Owners(), place, users=users)
+        async with read_only_client(connection) as remote:
+            return export(await full_inventory(remote), Owners(), destination, users=users)
 
     return asyncio.run(read())
 
 
-def _instance(url: str, namespace: str) -> tuple[JsonObject, Needed]:
+def _instance(url: str, namespace: str) -> tuple[JsonObject, RequiredSecret]:
     where = {"namespace": namespace} if namespace else {}
     manifest = {
         "apiVersion": INSTANCE.resource.api_version,
@@ -67,7 +67,7 @@ def _instance(url: str, namespace: str) -> tuple[JsonObject, Needed]:
             "allowedNamespaces": [],
         },
     }
-    return manifest, Needed(KEY_SECRET, KEY_NAME, f"the API key of {url}")
+    return manifest, RequiredSecret(KEY_SECRET, KEY_NAME, f"the API key of {url}")
 
 
 async def export_of_instance(client: Client, name: str | None, namespace: str, *, users: bool) -> Export:
@@ -77,13 +77,13 @@ async def export_of_instance(client: Client, name: str | None, namespace: str, *
         InputError: the instance does not exist, or nothing selects it alone.
         EnvironmentError_: its server refused, or did not answer.
     """
-    instance = await chosen(client, name, namespace)
-    reached = await attached(client, instance)
+    instance = await choose_instance(client, name, namespace)
+    connection = await connection_from_instance(client, instance)
     key, all_instances = key_of(instance), await instances_of(client, "")
-    place = Place(key.namespace, _selector(instance, all_instances))
+    destination = Destination(key.namespace, _selector(instance, all_instances))
     owners = owners_among(await resources_of(client), _same_server(instance, all_instances))
-    async with reading(reached) as remote:
-        return export(await everything(remote), owners, place, users=users)
+    async with read_only_client(connection) as remote:
+        return export(await full_inventory(remote), owners, destination, users=users)
 
 
 def _selector(instance: JsonObject, everything: tuple[JsonObject, ...]) -> Mapping[str, str]:
@@ -103,7 +103,7 @@ def _selector(instance: JsonObject, everything: tuple[JsonObject, ...]) -> Mappi
 
 
 def _same_server(instance: JsonObject, everything: tuple[JsonObject, ...]) -> frozenset[Key]:
-    return frozenset(key_of(item) for item in everything if one_server(instance, item))
+    return frozenset(key_of(item) for item in everything if same_server(instance, item))
 
 
 async def orphans_of(client: Client, name: str | None, namespace: str, kinds: frozenset[str]) -> tuple[Orphan, ...]:
@@ -114,17 +114,17 @@ async def orphans_of(client: Client, name: str | None, namespace: str, kinds: fr
         EnvironmentError_: a server refused, or did not answer.
     """
     all_instances = await instances_of(client, "")
-    desired = (await chosen(client, name, namespace),) if name else await instances_of(client, namespace)
+    desired = (await choose_instance(client, name, namespace),) if name else await instances_of(client, namespace)
     if not desired:
         raise InputError("PocketIDInstance", "there is none here", "`moorage status -A` shows what is declared")
     resources = await resources_of(client)
     found: list[Orphan] = []
     looked_at: list[JsonObject] = []
     for instance in sorted(desired, key=key_of):
-        if any(one_server(instance, other) for other in looked_at):
+        if any(same_server(instance, other) for other in looked_at):
             continue
         looked_at.append(instance)
         owners = owners_among(resources, _same_server(instance, all_instances))
-        async with reading(await attached(client, instance)) as remote:
-            found += orphans(await listed(remote), owners, key_of(instance), kinds)
+        async with read_only_client(await connection_from_instance(client, instance)) as remote:
+            found += orphans(await list_inventory(remote), owners, key_of(instance), kinds)
     return tuple(found)

@@ -17,7 +17,7 @@ from moorage.core.quantity import parse_quantity
 from moorage.pocketid.types.instance import DOWNGRADE, KIND, PocketIDInstance, Spec
 from moorage.pocketid.types.instance_deployment import EncryptionKey, Sensitive
 from moorage.pocketid.types.references import LEAVE
-from moorage.pocketid.validation import Check, Finding, admission, asked_by
+from moorage.pocketid.validation import Check, Finding, admission, boolean_annotations
 from moorage.schema.fielderror import FieldError, invalid, required
 from moorage.schema.model import Model
 from moorage.schema.review import Review
@@ -28,8 +28,8 @@ _SHARED: Final = frozenset(
     {"external", "admin_namespaces", "allowed_namespaces", "client_rotation", "app_url", "deployment_type"}
 )
 """Fields that an external instance uses, or that a default fills in."""
-_NEAR: Final = (".svc", ".svc.cluster.local", "localhost")
-_KEPT: Final = "stands in the resource for all who may read it; a Secret (valueFrom) keeps it"
+_LOCAL_SUFFIXES: Final = (".svc", ".svc.cluster.local", "localhost")
+_INLINE_WARNING: Final = "stands in the resource for all who may read it; a Secret (valueFrom) keeps it"
 
 
 def addresses(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
@@ -40,9 +40,13 @@ def addresses(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
     for path, url in given.items():
         if url is not None:
             yield from _address(path, url)
-    if spec.external is not None and _is_open(spec.external.url):
+    if spec.external is not None and _is_cleartext(spec.external.url):
         yield "spec.external.url: over http the API key crosses the network in clear; use https"
-    if spec.external is not None and review.old is not None and {*meets(review.old)} - {*meets(review.object)}:
+    if (
+        spec.external is not None
+        and review.old is not None
+        and {*conflict_keys(review.old)} - {*conflict_keys(review.object)}
+    ):
         yield "spec.external.url: on another server everything is made anew, and what is at the old one stays there with secrets that work; the address of the same server may change"
     if spec.external is None and spec.app_url is None:
         yield "spec.appUrl: without it tokens are issued in the name of an address inside the cluster, which browsers do not know"
@@ -69,10 +73,15 @@ def _split(url: str) -> SplitResult | None:
     return parts
 
 
-def _is_open(url: str) -> bool:
+def _is_cleartext(url: str) -> bool:
     parts = _split(url)
     host = (parts.hostname or "") if parts else ""
-    return url.startswith("http://") and not host.endswith(_NEAR) and host not in ("127.0.0.1", "::1") and "." in host
+    return (
+        url.startswith("http://")
+        and not host.endswith(_LOCAL_SUFFIXES)
+        and host not in ("127.0.0.1", "::1")
+        and "." in host
+    )
 
 
 def deployment(instance: PocketIDInstance, _review: Review) -> Iterator[Finding]:
@@ -81,16 +90,16 @@ def deployment(instance: PocketIDInstance, _review: Review) -> Iterator[Finding]
     if spec.external is not None:
         yield from _unused(spec)
         return
-    for why in names.dns1035_label(instance.metadata.name):
-        yield invalid("metadata.name", instance.metadata.name, f"is the name of the Service, too: {why}")
-    if fault := _size_fault(spec.volume.size):
+    for reason in names.dns1035_label(instance.metadata.name):
+        yield invalid("metadata.name", instance.metadata.name, f"is the name of the Service, too: {reason}")
+    if fault := _size_error(spec.volume.size):
         yield invalid("spec.persistence.size", spec.volume.size, fault)
     if spec.timezone is not None and not _is_zone(spec.timezone):
         yield invalid("spec.timezone", spec.timezone, "is no time zone of the IANA database, such as Europe/Berlin")
     for index, item in enumerate(spec.env or ()):
         if not isinstance(item.get("name"), str) or not item["name"]:
             yield required(f"spec.env[{index}].name", "a variable needs a name")
-    yield from (f"{path}.value: {_KEPT}" for path in _inline("spec", spec))
+    yield from (f"{path}.value: {_INLINE_WARNING}" for path in _inline("spec", spec))
 
 
 def _unused(spec: Spec) -> Iterator[str]:
@@ -111,7 +120,7 @@ def _inline(path: str, node: Any) -> Iterator[str]:
             yield from _inline(f"{path}.{info.alias}", getattr(node, name))
 
 
-def _size_fault(size: str) -> str:
+def _size_error(size: str) -> str:
     try:
         return "" if parse_quantity(size) > 0 else "must be greater than zero"
     except ValueError as error:
@@ -130,11 +139,11 @@ def siblings(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
     """Two instances of one server would each be owner of what is there."""
     external = instance.spec.external
     for other in review.siblings:
-        if external is not None and external.url.rstrip("/") in meets(other):
+        if external is not None and external.url.rstrip("/") in conflict_keys(other):
             yield f"spec.external.url: PocketIDInstance {other['metadata']['name']} is the same server; one of the two is enough"
 
 
-def meets(obj: JsonObject) -> Iterator[str]:
+def conflict_keys(obj: JsonObject) -> Iterator[str]:
     """The address of the server."""
     if external := obj["spec"].get("external"):
         yield external["url"].rstrip("/")
@@ -144,7 +153,7 @@ CHECKS: Final[tuple[Check[PocketIDInstance], ...]] = (
     addresses,
     deployment,
     children,
-    asked_by(LEAVE, DOWNGRADE),
+    boolean_annotations(LEAVE, DOWNGRADE),
     siblings,
 )
-ADMISSION: Final = admission(KIND, CHECKS, meets)
+ADMISSION: Final = admission(KIND, CHECKS, conflict_keys)

@@ -22,19 +22,19 @@ from moorage.runtime.context import ForeignObject, ReconcileContext
 from moorage.runtime.spec import Event
 
 from .state import (
-    Deployed,
     Ensure,
-    HoldKey,
     InstanceState,
     MakeApiKey,
     MakeEncryptionKey,
     Plan,
     Remove,
     RetainClaim,
+    SetKeyFinalizer,
     Step,
+    WorkloadState,
 )
 from .workload import claims, render
-from .workload.children import is_kept_by
+from .workload.children import is_retained_by
 from .workload.observe import HTTP_ROUTES, KINDS
 
 _LENGTH: Final = 32
@@ -59,34 +59,36 @@ async def apply(ctx: ReconcileContext, state: InstanceState, plan: Plan) -> Inst
         Conflict: a child was changed meanwhile; the pass is run again.
         MoorageError: a wire broke.
     """
-    if isinstance(plan, HoldKey):
-        return await _hold(ctx, state, plan)
-    here = state.deployed
-    assert here is not None
+    if isinstance(plan, SetKeyFinalizer):
+        return await _set_key_finalizer(ctx, state, plan)
+    deployed = state.deployed
+    assert deployed is not None
     if isinstance(plan, RetainClaim):
-        return replace(state, deployed=await _retained(ctx, here, plan.claim))
+        return replace(state, deployed=await _retain(ctx, deployed, plan.claim))
     step = _step(plan)
     try:
-        return replace(state, deployed=await _performed(ctx, state, here, plan))
+        return replace(state, deployed=await _perform(ctx, state, deployed, plan))
     except children.REFUSED_WRITES as error:
         refusal = children.refusal_for(step, error)
         if refusal is None:
-            return replace(state, deployed=replace(here, namespace_ends=True))
+            return replace(state, deployed=replace(deployed, namespace_ends=True))
     except NotFound as error:
         kind = plan.manifest["kind"] if isinstance(plan, Ensure) else ""
         if kind not in _UNSERVED or error.details.get("kind") == "namespaces":
             raise
         refusal = Refusal(step, *_UNSERVED[kind])
-    return replace(state, deployed=replace(here, refusal=refusal))
+    return replace(state, deployed=replace(deployed, refusal=refusal))
 
 
-async def _retained(ctx: ReconcileContext, here: Deployed, claim: JsonObject) -> Deployed:
+async def _retain(ctx: ReconcileContext, deployed: WorkloadState, claim: JsonObject) -> WorkloadState:
     kind = "PersistentVolumeClaim"
-    live = {**here.live, (kind, key_of(claim).name): {**await claims.retain(ctx, claim), "kind": kind}}
-    return replace(here, live=live, controlled_claims=tuple(item for item in here.controlled_claims if item != claim))
+    live = {**deployed.live, (kind, key_of(claim).name): {**await claims.retain(ctx, claim), "kind": kind}}
+    return replace(
+        deployed, live=live, controlled_claims=tuple(item for item in deployed.controlled_claims if item != claim)
+    )
 
 
-async def _hold(ctx: ReconcileContext, state: InstanceState, plan: HoldKey) -> InstanceState:
+async def _set_key_finalizer(ctx: ReconcileContext, state: InstanceState, plan: SetKeyFinalizer) -> InstanceState:
     """The list is guarded by the resourceVersion, so that finalizers of others are neither lost nor brought back."""
     meta, key, keys = plan.secret["metadata"], key_of(plan.secret), state.keys
     others = [item for item in meta.get("finalizers") or () if item != KEY_FINALIZER]
@@ -94,9 +96,9 @@ async def _hold(ctx: ReconcileContext, state: InstanceState, plan: HoldKey) -> I
         "resourceVersion": meta["resourceVersion"],
         "finalizers": [*others, KEY_FINALIZER] if plan.held else others,
     }
-    answer: JsonObject | None = None
+    result: JsonObject | None = None
     try:
-        answer = await ctx.patch(SECRETS, key, {"metadata": desired})
+        result = await ctx.patch(SECRETS, key, {"metadata": desired})
     except NotFound:
         ctx.cache.forget(SECRETS, key, meta.get("uid", ""))
     except (Forbidden, Invalid):
@@ -104,8 +106,8 @@ async def _hold(ctx: ReconcileContext, state: InstanceState, plan: HoldKey) -> I
             raise
         return replace(state, keys=replace(keys, refused=True))
     if keys.own is not None and key_of(keys.own) == key:
-        return replace(state, keys=replace(keys, own=answer))
-    return replace(state, keys=replace(keys, spare=tuple(item for item in keys.spare if key_of(item) != key)))
+        return replace(state, keys=replace(keys, own=result))
+    return replace(state, keys=replace(keys, unused=tuple(item for item in keys.unused if key_of(item) != key)))
 
 
 def _step(plan: Ensure | Remove | MakeEncryptionKey | MakeApiKey) -> Step:
@@ -118,80 +120,80 @@ def _step(plan: Ensure | Remove | MakeEncryptionKey | MakeApiKey) -> Step:
             return step
 
 
-async def _performed(
+async def _perform(
     ctx: ReconcileContext,
     state: InstanceState,
-    here: Deployed,
+    deployed: WorkloadState,
     plan: Ensure | Remove | MakeEncryptionKey | MakeApiKey,
-) -> Deployed:
+) -> WorkloadState:
     match plan:
         case MakeEncryptionKey(key):
-            return await _make_encryption_key(ctx, state, here, key)
+            return await _create_encryption_key(ctx, state, deployed, key)
         case MakeApiKey(live):
-            return await _make_api_key(ctx, state, here, live)
+            return await _create_api_key(ctx, state, deployed, live)
         case Ensure(step, manifest):
-            return await _ensured(ctx, state, here, step, manifest)
+            return await _ensure(ctx, state, deployed, step, manifest)
         case Remove(step, live):
-            return await _removed(ctx, here, step, live)
+            return await _remove(ctx, deployed, step, live)
 
 
-def _fresh() -> SecretText:
+def _generate_key() -> SecretText:
     """32 random letters and digits: 190 bits."""
     return SecretText("".join(secrets.choice(_LETTERS) for _ in range(_LENGTH)))
 
 
-async def _make_encryption_key(
-    ctx: ReconcileContext, state: InstanceState, here: Deployed, key: SecretText | None
-) -> Deployed:
+async def _create_encryption_key(
+    ctx: ReconcileContext, state: InstanceState, deployed: WorkloadState, key: SecretText | None
+) -> WorkloadState:
     """Create; one that a pass before made, whose answer was lost, is taken as it is. It has no owner yet: `Ensure` sees to that."""
-    manifest = render.encryption_key(state.instance, key or _fresh())
+    manifest = render.encryption_key(state.instance, key or _generate_key())
     manifest["metadata"].pop("ownerReferences", None)
     name = manifest["metadata"]["name"]
-    answer, created = await children.create_or_read(ctx, SECRETS, manifest)
+    result, created = await children.create_or_read(ctx, SECRETS, manifest)
     if not created:
-        return _held(here, answer)
+        return _with_secret(deployed, result)
     how = "holds the encryption key that was made" if key is None else "holds the encryption key that was given"
     note = Event("Normal", "EncryptionKeyHeld", f'Secret "{name}" {how}: keep a backup of it')
-    return replace(_held(here, answer), notes=(*here.notes, note))
+    return replace(_with_secret(deployed, result), events=(*deployed.events, note))
 
 
-def _held(here: Deployed, secret: JsonObject) -> Deployed:
+def _with_secret(deployed: WorkloadState, secret: JsonObject) -> WorkloadState:
     """With a Secret in the snapshot whose step is not over."""
     name = secret["metadata"]["name"]
-    return replace(here, live={**here.live, ("Secret", name): {**secret, "kind": "Secret"}})
+    return replace(deployed, live={**deployed.live, ("Secret", name): {**secret, "kind": "Secret"}})
 
 
-async def _make_api_key(
-    ctx: ReconcileContext, state: InstanceState, here: Deployed, live: JsonObject | None
-) -> Deployed:
-    manifest = render.api_key(state.instance, _fresh())
+async def _create_api_key(
+    ctx: ReconcileContext, state: InstanceState, deployed: WorkloadState, live: JsonObject | None
+) -> WorkloadState:
+    manifest = render.api_key(state.instance, _generate_key())
     name = manifest["metadata"]["name"]
     if live is not None:
         body = {**live, "apiVersion": "v1", "kind": "Secret", "data": manifest["data"]}
-        answer = await ctx.replace(SECRETS, body)
+        result = await ctx.replace(SECRETS, body)
         note = Event("Warning", "APIKeyReplaced", f'Secret "{name}" held no usable API key; it holds a new one')
-        return replace(_held(here, answer), notes=(*here.notes, note))
+        return replace(_with_secret(deployed, result), events=(*deployed.events, note))
     secret, _ = await children.create_or_read(ctx, SECRETS, manifest)
-    return _held(here, secret)
+    return _with_secret(deployed, secret)
 
 
-async def _ensured(
-    ctx: ReconcileContext, state: InstanceState, here: Deployed, step: Step, manifest: JsonObject
-) -> Deployed:
+async def _ensure(
+    ctx: ReconcileContext, state: InstanceState, deployed: WorkloadState, step: Step, manifest: JsonObject
+) -> WorkloadState:
     """Applied. What no owner controls is looked for at the server before it is made: nobody's object is taken for ours."""
     kind, name, rt = manifest["kind"], manifest["metadata"]["name"], KINDS[manifest["kind"]]
-    if here.child(kind, name) is None and not _is_owned(manifest):
+    if deployed.child(kind, name) is None and not _is_owned(manifest):
         found = await ctx.refresh(rt, key_of(manifest))
-        if found is not None and not is_kept_by(found, state.instance):
+        if found is not None and not is_retained_by(found, state.instance):
             raise ForeignObject(rt, key_of(manifest), None)
-    return here.after(step, kind, name, await children.ensure(ctx, children.Ensure(rt, manifest)))
+    return deployed.after(step, kind, name, await children.ensure(ctx, children.Ensure(rt, manifest)))
 
 
 def _is_owned(manifest: JsonObject) -> bool:
     return any(item["controller"] for item in manifest["metadata"].get("ownerReferences") or ())
 
 
-async def _removed(ctx: ReconcileContext, here: Deployed, step: Step, live: JsonObject) -> Deployed:
+async def _remove(ctx: ReconcileContext, deployed: WorkloadState, step: Step, live: JsonObject) -> WorkloadState:
     kind, key = live["kind"], key_of(live)
-    after = here.after(step, kind, key.name, await children.remove(ctx, children.Remove(KINDS[kind], live)))
-    return replace(after, done=here.done)
+    after = deployed.after(step, kind, key.name, await children.remove(ctx, children.Remove(KINDS[kind], live)))
+    return replace(after, done=deployed.done)

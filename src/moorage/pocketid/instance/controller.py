@@ -20,12 +20,20 @@ from moorage.runtime.spec import ControllerSpec, Index, Report, Watch, by_index,
 
 from .apply import apply
 from .decide import decide
+from .dependents import (
+    BY_INSTANCE,
+    DEPENDENT_KINDS,
+    HELD_KEYS,
+    binding_changed,
+    held_in,
+    instance_of,
+    unblocked_instances,
+)
 from .observe import observe
-from .observe_bound import BY_INSTANCE, HELD_KEYS, OBJECTS, has_left, held_in, instance_of, waits_for_the_last
 from .report import report
 from .state import InstanceState, Plan
 from .workload.claims import retain_all
-from .workload.observe import brought, claim, made
+from .workload.observe import claim, generated_secrets, referenced_secrets
 
 BY_SECRET: Final = "pocketid-instance-by-secret"  # noqa: S105 - the name of an index
 BY_CLAIM: Final = "pocketid-instance-by-claim"
@@ -37,7 +45,9 @@ def _secrets_of(instance: JsonObject) -> Iterable[str]:
         yield str(key_source(instance)[0])
         return
     parsed = KIND.parse(instance)
-    yield from (f"{parsed.metadata.namespace}/{name}" for name in {*made(parsed), *brought(parsed)})
+    yield from (
+        f"{parsed.metadata.namespace}/{name}" for name in {*generated_secrets(parsed), *referenced_secrets(parsed)}
+    )
 
 
 def _claim_of(instance: JsonObject) -> Iterable[str]:
@@ -49,14 +59,14 @@ def _own_name(obj: JsonObject) -> str:
     return f"{obj['metadata'].get('namespace', '')}/{obj['metadata']['name']}"
 
 
-def _reported(state: InstanceState, outcome: Outcome) -> Report:
+def _report_with_metrics(state: InstanceState, outcome: Outcome) -> Report:
     """The report, and the same in numbers."""
-    said, spec = report(state, outcome), state.instance.spec
-    metrics.ready(KIND.kind, state.instance.key, all(item.is_true for item in said.conditions))
-    if "version" in said.status:
+    result, spec = report(state, outcome), state.instance.spec
+    metrics.ready(KIND.kind, state.instance.key, all(item.is_true for item in result.conditions))
+    if "version" in result.status:
         how = "External" if spec.external is not None else spec.deployment_type
-        metrics.instance(state.instance.key, said.status["version"], how, spec.app_url or state.url)
-    return said
+        metrics.instance(state.instance.key, result.status["version"], how, spec.app_url or state.url)
+    return result
 
 
 CONTROLLER: Final[ControllerSpec[InstanceState, Plan]] = ControllerSpec(
@@ -66,19 +76,19 @@ CONTROLLER: Final[ControllerSpec[InstanceState, Plan]] = ControllerSpec(
     observe=observe,
     decide=decide,
     apply=apply,
-    report=_reported,
+    report=_report_with_metrics,
     safeguard=retain_all,
     watches=(
         Watch(SECRETS, by_index(KIND.resource, BY_SECRET, _own_name)),
         Watch(PVCS, by_index(KIND.resource, BY_CLAIM, _own_name)),
         Watch(SERVICES, owned(KIND)),
         Watch(DEPLOYMENTS, owned(KIND)),
-        *(Watch(kind.resource, waits_for_the_last, has_left) for kind in OBJECTS),
+        *(Watch(kind.resource, unblocked_instances, binding_changed) for kind in DEPENDENT_KINDS),
     ),
     indices=(
         Index(KIND.resource, BY_SECRET, _secrets_of),
         Index(KIND.resource, BY_CLAIM, _claim_of),
         Index(SECRETS, HELD_KEYS, held_in),
-        *(Index(kind.resource, BY_INSTANCE, instance_of) for kind in OBJECTS),
+        *(Index(kind.resource, BY_INSTANCE, instance_of) for kind in DEPENDENT_KINDS),
     ),
 )

@@ -14,56 +14,56 @@ from moorage.pocketid.types.instance import KEY_TOKEN
 from moorage.runtime.rules import first_result
 from moorage.runtime.spec import Finalized
 
-from .decide_deletion import DELETION, key_is_held, next_look, spare_keys_are_let_go
-from .state import InstanceState, Plan, Trouble, Unknown
-from .workload.decide import BESIDE, SERVER
+from .decide_deletion import DELETION, protect_key_secret, release_unused_key_secrets, requeue_after
+from .state import FailureKind, InstanceState, Plan, ProbeFailure
+from .workload.decide import POST_START_RULES, STARTUP_RULES
 from .workload.takeover import claims_are_retained
 
 REFUSED_POLL: Final = 60.0
 """Seconds until another look after an answer that only a person can change; a changed Secret wakes us at once."""
 UNREACHABLE_POLL: Final = 5.0
-Answer: TypeAlias = Plan | Outcome | Finalized | None
+Decision: TypeAlias = Plan | Outcome | Finalized | None
 
 
 def decide(state: InstanceState) -> Plan | Outcome | Finalized:
     """The next plan of this pass, or what it came to."""
-    return next((answer for answer in _answers(state) if answer is not None), Done(after=next_look(state)))
+    return next((result for result in _decisions(state) if result is not None), Done(after=requeue_after(state)))
 
 
-def _answers(state: InstanceState) -> Iterator[Answer]:
+def _decisions(state: InstanceState) -> Iterator[Decision]:
     """A deployed server runs before it is asked, and is asked before anything is put in front of it."""
-    here = state.deployed
-    if here is not None:
-        yield claims_are_retained(state, here)
+    deployed = state.deployed
+    if deployed is not None:
+        yield claims_are_retained(state, deployed)
     if state.instance.metadata.deletion_timestamp:
         yield first_result(DELETION, state)
-    if here is not None:
-        yield from (rule(state, here) for rule in SERVER)
+    if deployed is not None:
+        yield from (rule(state, deployed) for rule in STARTUP_RULES)
     yield first_result(RULES, state)
-    if here is not None:
-        yield from (rule(state, here) for rule in BESIDE)
+    if deployed is not None:
+        yield from (rule(state, deployed) for rule in POST_START_RULES)
 
 
-def api_key_is_there(state: InstanceState) -> Answer:
+def api_key_exists(state: InstanceState) -> Decision:
     """A watch on Secrets wakes us when it appears."""
     return Waiting("APIClientError", state.fault, after=REFUSED_POLL) if state.fault else None
 
 
-def server_answers(state: InstanceState) -> Answer:
+def server_responds(state: InstanceState) -> Decision:
     """A broken wire is tried again within seconds, however long it was broken: one asks for all clients. A refusal within a minute."""
-    match state.look:
-        case Unknown(Trouble.UNREACHABLE, message, 0.0):
+    match state.probe:
+        case ProbeFailure(FailureKind.UNREACHABLE, message, 0.0):
             return Waiting("Unreachable", message, after=UNREACHABLE_POLL)
-        case Unknown(Trouble.UNREACHABLE, message, after):
+        case ProbeFailure(FailureKind.UNREACHABLE, message, after):
             return Waiting("Unreachable", message, after=after, keep=True)  # busy, which is not down
-        case Unknown(Trouble.FORBIDDEN, message, _):
+        case ProbeFailure(FailureKind.FORBIDDEN, message, _):
             return Waiting("NotAdministrator", _not_administrator(state, message), after=REFUSED_POLL)
-        case Unknown(_, message, _):
+        case ProbeFailure(_, message, _):
             return Waiting("APIClientError", message, after=REFUSED_POLL)
     return None
 
 
-def _not_administrator(state: InstanceState, said: str) -> str:
+def _not_administrator(state: InstanceState, message: str) -> str:
     """What is wrong with the key, and where another one goes."""
     external = state.instance.spec.external
     name = (
@@ -72,19 +72,19 @@ def _not_administrator(state: InstanceState, said: str) -> str:
     key = external.api_key_secret_ref.key if external is not None else KEY_TOKEN
     return (
         f'the API key in Secret {state.instance.metadata.namespace}/{name}, key "{key}", is valid and may not see clients, so its owner is no administrator:'
-        f" put an API key of an administrator there, or make its owner one in Pocket-ID ({said})"
+        f" put an API key of an administrator there, or make its owner one in Pocket-ID ({message})"
     )
 
 
-def version_is_known(state: InstanceState) -> Answer:
+def version_is_supported(state: InstanceState) -> Decision:
     """One bad instance never harms the others: it is told on the instance, and looked at again at the resync."""
-    look = state.look
-    if look is None or isinstance(look, Unknown) or look.is_supported:
+    lookup = state.probe
+    if lookup is None or isinstance(lookup, ProbeFailure) or lookup.is_supported:
         return None
-    message = f"Pocket-ID {look.text} is not supported: versions from 2.14.0 and before 3.0.0 are"
+    message = f"Pocket-ID {lookup.text} is not supported: versions from 2.14.0 and before 3.0.0 are"
     return Waiting("UnsupportedVersion", message, after=state.resync)
 
 
-RULES: Final[tuple[Callable[[InstanceState], Answer], ...]] = (
-    key_is_held, spare_keys_are_let_go, api_key_is_there, server_answers, version_is_known,
+RULES: Final[tuple[Callable[[InstanceState], Decision], ...]] = (
+    protect_key_secret, release_unused_key_secrets, api_key_exists, server_responds, version_is_supported,
 )  # fmt: skip

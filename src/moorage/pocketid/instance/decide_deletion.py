@@ -18,60 +18,60 @@ from moorage.pocketid.types.instance import FINALIZER, KEY_FINALIZER
 from moorage.pocketid.types.references import LEAVE
 from moorage.runtime.spec import Event, Finalized
 
-from .state import HoldKey, InstanceState, Plan
+from .state import InstanceState, Plan, SetKeyFinalizer
 
-LONGEST: Final = 600.0
+MAX_WAIT: Final = 600.0
 """Seconds that a deletion waits for objects that are being deleted, too; then the instance goes, and they are let go by their own rooms."""
 GRACE: Final = 30.0
 """Seconds in which the deletion of what belongs together reaches all of it: kubectl and the namespace controller go from kind to kind."""
 _POLL: Final = 5.0
 _SHOWN: Final = 6
-Answer: TypeAlias = Plan | Outcome | Finalized | None
+Decision: TypeAlias = Plan | Outcome | Finalized | None
 
 
-def objects_go_first(state: InstanceState) -> Answer:
+def wait_for_dependents(state: InstanceState) -> Decision:
     """Those that are being deleted. For those that are not it waits a moment: their deletion may be on its way."""
     if state.server_is_gone or state.instance.metadata.annotations.get(LEAVE) == "true":
         return None
     passed, bound = _since(state.instance.metadata.deletion_timestamp, state.now), state.bound
-    if bound.leaving and passed < LONGEST:
-        said = (
-            f"deletion waits until these are deleted at the server: {_listed(bound.leaving)}; it waits ten minutes at most;"
+    if bound.deleting and passed < MAX_WAIT:
+        message = (
+            f"deletion waits until these are deleted at the server: {_listed(bound.deleting)}; it waits ten minutes at most;"
             f' annotation {LEAVE}: "true" leaves them there at once'
         )
-        return Waiting(BLOCKED, said, after=_POLL)
-    if bound.staying and passed < GRACE:
-        said = f"deletion waits half a minute, in case these are deleted, too: {_listed(bound.staying)}"
-        return Waiting(BLOCKED, said, after=GRACE - passed)
+        return Waiting(BLOCKED, message, after=_POLL)
+    if bound.active and passed < GRACE:
+        message = f"deletion waits half a minute, in case these are deleted, too: {_listed(bound.active)}"
+        return Waiting(BLOCKED, message, after=GRACE - passed)
     return None
 
 
-def keys_are_let_go(state: InstanceState) -> Answer:
+def release_key_secrets(state: InstanceState) -> Decision:
     """Before the instance: once it is gone, nobody would know that the Secret is held."""
     own = state.keys.own
-    if own is not None and _is_held(own) and not state.keys.shared:
-        return HoldKey(own, held=False)
-    return spare_keys_are_let_go(state)
+    if own is not None and _has_finalizer(own) and not state.keys.shared:
+        return SetKeyFinalizer(own, held=False)
+    return release_unused_key_secrets(state)
 
 
-def it_is_let_go(state: InstanceState) -> Answer:
+def finalize(state: InstanceState) -> Decision:
     """What is left at the server is told. After that it may still be held by others."""
     if FINALIZER not in state.instance.metadata.finalizers:
         return Done()
-    left = (*state.bound.leaving, *state.bound.staying)
+    left = (*state.bound.deleting, *state.bound.active)
     if not left:
         return Finalized()
-    said = f"the instance goes; these belong to it and cannot be deleted at the server any more: {_listed(left)}"
-    return Finalized((Event("Warning", "ObjectsLeft", said),))
+    message = f"the instance goes; these belong to it and cannot be deleted at the server any more: {_listed(left)}"
+    return Finalized((Event("Warning", "ObjectsLeft", message),))
 
 
-DELETION: Final[tuple[Callable[[InstanceState], Answer], ...]] = (objects_go_first, keys_are_let_go, it_is_let_go)
+DELETION: Final[tuple[Callable[[InstanceState], Decision], ...]] = (wait_for_dependents, release_key_secrets, finalize)
 
 
 # --- while the instance stays
 
 
-def key_is_held(state: InstanceState) -> Answer:
+def protect_key_secret(state: InstanceState) -> Decision:
     """Of a server that runs already: the Secret outlives the moment in which it and all that needs it are deleted together.
 
     One that a person deletes alone goes after that moment: nothing is held for ever.
@@ -80,17 +80,17 @@ def key_is_held(state: InstanceState) -> Answer:
     if own is None or state.keys.refused:
         return None
     if not is_terminating(own):
-        return None if _is_held(own) else HoldKey(own, held=True)
+        return None if _has_finalizer(own) else SetKeyFinalizer(own, held=True)
     over = _since(own["metadata"]["deletionTimestamp"], state.now) >= GRACE
-    return HoldKey(own, held=False) if over and _is_held(own) else None
+    return SetKeyFinalizer(own, held=False) if over and _has_finalizer(own) else None
 
 
-def spare_keys_are_let_go(state: InstanceState) -> Answer:
+def release_unused_key_secrets(state: InstanceState) -> Decision:
     """Secrets that were named before."""
-    return HoldKey(state.keys.spare[0], held=False) if state.keys.spare else None
+    return SetKeyFinalizer(state.keys.unused[0], held=False) if state.keys.unused else None
 
 
-def next_look(state: InstanceState) -> float:
+def requeue_after(state: InstanceState) -> float:
     """Seconds: the resync, or sooner when the Secret is to be let go."""
     own = state.keys.own
     if own is None or not is_terminating(own):
@@ -99,7 +99,7 @@ def next_look(state: InstanceState) -> float:
     return min(state.resync, left) if left > 0 else state.resync
 
 
-def _is_held(secret: JsonObject) -> bool:
+def _has_finalizer(secret: JsonObject) -> bool:
     return KEY_FINALIZER in (secret["metadata"].get("finalizers") or ())
 
 

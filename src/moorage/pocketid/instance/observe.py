@@ -12,18 +12,25 @@ from datetime import datetime
 
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.pocketid import metrics
-from moorage.pocketid.lifecycle.client_factory import Lists, NotReachable, facts_of, forget_unnamed, lists_of, reach
+from moorage.pocketid.lifecycle.client_factory import (
+    ClientUnavailable,
+    ServerCache,
+    build_client,
+    instance_info,
+    prune_caches,
+    server_cache,
+)
 from moorage.pocketid.rest.client import Forbidden, PocketID, PocketIDError, RateLimited, ServerFailed, Unreachable
 from moorage.pocketid.rest.errors import InvalidResponse
 from moorage.pocketid.settings import settings
-from moorage.pocketid.tenancy.selection import home, one_server
+from moorage.pocketid.tenancy.selection import home_instance, same_server
 from moorage.pocketid.types.instance import KIND
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
 
-from .observe_bound import bound_to, keys_for
-from .state import Bound, InstanceState, Look, Trouble, Unknown
+from .dependents import dependents_of, keys_for
+from .state import Dependents, FailureKind, InstanceState, ProbeFailure, ProbeResult
 from .workload.observe import children
 from .workload.render import address
 
@@ -33,78 +40,91 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         metrics.forget(KIND.kind, key)
-        forget_unnamed(ctx)
+        prune_caches(ctx)
         return None
     instance, resync, now = KIND.parse(obj), settings().resync, ctx.now()
-    bound = bound_to(ctx, key) if instance.metadata.deletion_timestamp else Bound()
+    bound = dependents_of(ctx, key) if instance.metadata.deletion_timestamp else Dependents()
     keys = keys_for(ctx, obj)
     if instance.spec.external is not None:
-        fault, look = await _asked(ctx, obj)
-        crowd = crowd_of(ctx, obj)
-        return InstanceState(instance, facts_of(obj).url, fault, look, resync, now, None, bound, keys, crowd)
-    here = await children(ctx, instance)
-    runs = rolled_out(here.child(instance.spec.deployment_type, instance.metadata.name))
-    fault, look = await _asked(ctx, obj) if runs else ("", None)
-    return InstanceState(instance, address(instance), fault, look, resync, now, here, bound, keys, crowd_of(ctx, obj))
+        fault, lookup = await _observe_server(ctx, obj)
+        size_warning = oversized_clients_warning(ctx, obj)
+        return InstanceState(
+            instance, instance_info(obj).url, fault, lookup, resync, now, None, bound, keys, size_warning
+        )
+    deployed = await children(ctx, instance)
+    runs = rolled_out(deployed.child(instance.spec.deployment_type, instance.metadata.name))
+    fault, lookup = await _observe_server(ctx, obj) if runs else ("", None)
+    return InstanceState(
+        instance,
+        address(instance),
+        fault,
+        lookup,
+        resync,
+        now,
+        deployed,
+        bound,
+        keys,
+        oversized_clients_warning(ctx, obj),
+    )
 
 
-async def _asked(ctx: ReconcileContext, obj: JsonObject) -> tuple[str, Look | None]:
+async def _observe_server(ctx: ReconcileContext, obj: JsonObject) -> tuple[str, ProbeResult | None]:
     """Why nobody could be asked, and what the server said."""
-    client = reach(ctx, obj)
-    if isinstance(client, NotReachable):
+    client = build_client(ctx, obj)
+    if isinstance(client, ClientUnavailable):
         return client.why, None
-    return "", await _look(client, lists_of(ctx, client.url), ctx.now())
+    return "", await _probe(client, server_cache(ctx, client.url), ctx.now())
 
 
-async def _look(client: PocketID, lists: Lists, now: datetime) -> Look:
+async def _probe(client: PocketID, cache: ServerCache, now: datetime) -> ProbeResult:
     try:
         version = await client.get_current_version()
-        return await _shown(client, lists, now) or version if version.is_supported else version
+        return await _check_admin_access(client, cache, now) or version if version.is_supported else version
     except RateLimited as error:
-        return Unknown(Trouble.UNREACHABLE, str(error), error.wait)
+        return ProbeFailure(FailureKind.UNREACHABLE, str(error), error.wait)
     except (Unreachable, ServerFailed) as error:
-        return Unknown(Trouble.UNREACHABLE, str(error))
+        return ProbeFailure(FailureKind.UNREACHABLE, str(error))
     except PocketIDError as error:
-        return Unknown(Trouble.REFUSED, str(error))
+        return ProbeFailure(FailureKind.REFUSED, str(error))
 
 
-async def _shown(client: PocketID, lists: Lists, now: datetime) -> Unknown | None:
+async def _check_admin_access(client: PocketID, cache: ServerCache, now: datetime) -> ProbeFailure | None:
     """Why the key may not what every object of the instance needs; None when it may. With the key of a plain user anybody could name any server, and be Ready.
 
     Raises:
         PocketIDError: nobody answered.
     """
     try:
-        await lists.clients.get(client.reader, client.outline_oidc_clients, now, settings().resync)
+        await cache.clients.get(client.reader, client.outline_oidc_clients, now, settings().resync)
     except Forbidden as error:
-        return Unknown(Trouble.FORBIDDEN, str(error))
+        return ProbeFailure(FailureKind.FORBIDDEN, str(error))
     except InvalidResponse:
         return None  # its first page was shown; that the whole is too much is told where it is needed
     return None
 
 
-def crowd_of(ctx: ReconcileContext, instance: JsonObject) -> str:
+def oversized_clients_warning(ctx: ReconcileContext, instance: JsonObject) -> str:
     """How many clients are looked at one by one, and which namespace has the most of them; "" while the list holds them all."""
-    url = facts_of(instance).url
-    sketched = lists_of(ctx, url).clients.those(lambda client: not client.whole) if url else ()
+    url = instance_info(instance).url
+    sketched = server_cache(ctx, url).clients.matching(lambda client: not client.whole) if url else ()
     if not sketched:
         return ""
     ids = {client.id for client in sketched}
-    said = f"{len(ids)} clients are too large for the list that all share and are looked at one by one"
-    spaces = Counter(_spaces(ctx, instance, ids))
-    if not spaces:
-        return said
-    space, count = min(spaces.items(), key=lambda item: (-item[1], item[0]))
-    return f"{said}, {count} of them of namespace {space}: a ResourceQuota on count/{CLIENT.resource.plural}.{CLIENT.resource.group} bounds them"
+    message = f"{len(ids)} clients are too large for the list that all share and are looked at one by one"
+    namespaces = Counter(_namespaces(ctx, instance, ids))
+    if not namespaces:
+        return message
+    namespace, count = min(namespaces.items(), key=lambda item: (-item[1], item[0]))
+    return f"{message}, {count} of them of namespace {namespace}: a ResourceQuota on count/{CLIENT.resource.plural}.{CLIENT.resource.group} bounds them"
 
 
-def _spaces(ctx: ReconcileContext, instance: JsonObject, ids: set[str]) -> list[str]:
+def _namespaces(ctx: ReconcileContext, instance: JsonObject, ids: set[str]) -> list[str]:
     """The namespace of each resource that has one of them at this server."""
     instances = ctx.cache.list(KIND.resource)
     return [
         key_of(item).namespace
         for item in ctx.cache.list(CLIENT.resource)
         if (item.get("status") or {}).get("clientID") in ids
-        and (there := home(item, instances)) is not None
-        and one_server(instance, there)
+        and (there := home_instance(item, instances)) is not None
+        and same_server(instance, there)
     ]

@@ -17,7 +17,7 @@ from moorage.pocketid.types.instance import KEY_SUFFIX
 from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Event, Report
 
-from .state import Deployed, InstanceState, Unknown
+from .state import InstanceState, ProbeFailure, WorkloadState
 from .workload.children import ENCRYPTION_KEY, name_of
 from .workload.takeover import inherited_settings
 
@@ -42,22 +42,24 @@ EVENTS: Final = (
 def report(state: InstanceState, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
     status = {"url": state.url or None}
-    if isinstance(state.look, Version):
-        status["version"] = state.look.text
-    here = state.deployed
+    if isinstance(state.probe, Version):
+        status["version"] = state.probe.text
+    deployed = state.deployed
     if isinstance(outcome, Waiting) and outcome.reason == BLOCKED:
-        return _leaving(state, outcome, status)
+        return _deletion_report(state, outcome, status)
     if isinstance(outcome, Waiting) and outcome.keep and (before := _ready_before(state)) is not None:
-        return Report((before,), status, here.notes if here is not None else ())
-    if here is not None:
-        return _deployed(state, here, outcome, status)
+        return Report((before,), status, deployed.events if deployed is not None else ())
+    if deployed is not None:
+        return _deployed(state, deployed, outcome, status)
     if isinstance(outcome, Done) and state.instance.metadata.deletion_timestamp:
         return Report((conditions.false(READY, "Deleting", "deletion is under way"),), status)
     if isinstance(outcome, Done):
-        said = f"the running server at {state.url} is used{_crowd(state)}"
-        return Report((conditions.true(READY, "Ready", said),), status, (Event("Normal", "ServerAttached", said),))
-    told = Event("Warning", outcome.reason, outcome.message)
-    return Report((conditions.false(READY, outcome.reason, outcome.message),), status, (told,))
+        message = f"the running server at {state.url} is used{_size_warning(state)}"
+        return Report(
+            (conditions.true(READY, "Ready", message),), status, (Event("Normal", "ServerAttached", message),)
+        )
+    emitted = Event("Warning", outcome.reason, outcome.message)
+    return Report((conditions.false(READY, outcome.reason, outcome.message),), status, (emitted,))
 
 
 def _ready_before(state: InstanceState) -> conditions.Condition | None:
@@ -68,61 +70,61 @@ def _ready_before(state: InstanceState) -> conditions.Condition | None:
     return ready if current and ready is not None and ready.is_true else None
 
 
-def _leaving(state: InstanceState, outcome: Waiting, status: JsonObject) -> Report:
+def _deletion_report(state: InstanceState, outcome: Waiting, status: JsonObject) -> Report:
     """The server is as well as it was while deletion waits: others delete what they have there."""
-    told = (Event("Normal", BLOCKED, outcome.message),)
-    why = state.look.message if isinstance(state.look, Unknown) else state.fault
-    if why:
-        text = f"{outcome.message}; {why}"
-        return Report((conditions.false(READY, BLOCKED, text),), status, told)
-    return Report((conditions.true(READY, BLOCKED, outcome.message),), status, told)
+    emitted = (Event("Normal", BLOCKED, outcome.message),)
+    reason = state.probe.message if isinstance(state.probe, ProbeFailure) else state.fault
+    if reason:
+        text = f"{outcome.message}; {reason}"
+        return Report((conditions.false(READY, BLOCKED, text),), status, emitted)
+    return Report((conditions.true(READY, BLOCKED, outcome.message),), status, emitted)
 
 
-def _deployed(state: InstanceState, here: Deployed, outcome: Outcome, status: JsonObject) -> Report:
+def _deployed(state: InstanceState, deployed: WorkloadState, outcome: Outcome, status: JsonObject) -> Report:
     """A deployed server. What of it is there stands in the status even while it does not run."""
-    status |= _children(state, here)
-    if inherited := inherited_settings(state, here):
+    status |= _children(state, deployed)
+    if inherited := inherited_settings(state, deployed):
         status["inheritedSettings"] = list(inherited)
-    if isinstance(outcome, Done) and (state.instance.metadata.deletion_timestamp or here.namespace_ends):
-        said = f"what was deployed is deleted{_left(state)}"
-        return Report((conditions.false(READY, "Deleting", said),), status)
+    if isinstance(outcome, Done) and (state.instance.metadata.deletion_timestamp or deployed.namespace_ends):
+        message = f"what was deployed is deleted{_retention_note(state)}"
+        return Report((conditions.false(READY, "Deleting", message),), status)
     if isinstance(outcome, Done):
-        assert isinstance(state.look, Version)
-        said = f"Pocket-ID {state.look.text} runs at {state.url}{_crowd(state)}"
-        events = (*here.notes, *_upgraded(state, state.look), Event("Normal", "ServerDeployed", said))
-        return Report((conditions.true(READY, "Ready", said),), status, events)
-    told = (*here.notes, *_upgraded(state, state.look if isinstance(state.look, Version) else None))
+        assert isinstance(state.probe, Version)
+        message = f"Pocket-ID {state.probe.text} runs at {state.url}{_size_warning(state)}"
+        events = (*deployed.events, *_upgraded(state, state.probe), Event("Normal", "ServerDeployed", message))
+        return Report((conditions.true(READY, "Ready", message),), status, events)
+    emitted = (*deployed.events, *_upgraded(state, state.probe if isinstance(state.probe, Version) else None))
     if outcome.reason not in _QUIET:
-        told = (*told, Event("Warning", outcome.reason, outcome.message))
-    return Report((conditions.false(READY, outcome.reason, outcome.message),), status, told)
+        emitted = (*emitted, Event("Warning", outcome.reason, outcome.message))
+    return Report((conditions.false(READY, outcome.reason, outcome.message),), status, emitted)
 
 
-def _crowd(state: InstanceState) -> str:
-    return f"; {state.crowd}" if state.crowd else ""
+def _size_warning(state: InstanceState) -> str:
+    return f"; {state.size_warning}" if state.size_warning else ""
 
 
-def _left(state: InstanceState) -> str:
+def _retention_note(state: InstanceState) -> str:
     keeps = state.instance.spec.deletion_policy == "Retain"
     return "; the volume and the encryption key stay in the namespace for an instance of the same name" if keeps else ""
 
 
-def _children(state: InstanceState, here: Deployed) -> JsonObject:
+def _children(state: InstanceState, deployed: WorkloadState) -> JsonObject:
     """Names of what other rooms and people look for. That a key was held once is remembered when its Secret is gone."""
     found: JsonObject = {}
     for field, suffix in (("staticApiKeySecretName", KEY_SUFFIX), ("encryptionKeySecretName", ENCRYPTION_KEY)):
         name = name_of(state.instance, suffix)
-        if here.child("Secret", name) is not None:
+        if deployed.child("Secret", name) is not None:
             found[field] = name
-    routes = sorted(name for kind, name in here.live if kind == "HTTPRoute" and _is_ours(state, here, name))
+    routes = sorted(name for kind, name in deployed.live if kind == "HTTPRoute" and _is_ours(state, deployed, name))
     return found | {"routeName": routes[0] if routes else None}
 
 
-def _is_ours(state: InstanceState, here: Deployed, name: str) -> bool:
-    live = here.child("HTTPRoute", name)
+def _is_ours(state: InstanceState, deployed: WorkloadState, name: str) -> bool:
+    live = deployed.child("HTTPRoute", name)
     return live is not None and state.owns(live)
 
 
-def _upgraded(state: InstanceState, look: Version | None) -> Iterator[Event]:
+def _upgraded(state: InstanceState, lookup: Version | None) -> Iterator[Event]:
     before = state.instance.status.version
-    if look is not None and before is not None and before != look.text:
-        yield Event("Normal", "ServerUpgraded", f"Pocket-ID {look.text} runs in the place of {before}")
+    if lookup is not None and before is not None and before != lookup.text:
+        yield Event("Normal", "ServerUpgraded", f"Pocket-ID {lookup.text} runs in the place of {before}")

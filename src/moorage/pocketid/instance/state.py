@@ -61,7 +61,7 @@ class Remove:
 
 
 @dataclass(frozen=True, slots=True)
-class HoldKey:
+class SetKeyFinalizer:
     """Put our finalizer onto the Secret that a person brings, or take it off.
 
     Args:
@@ -79,10 +79,10 @@ class RetainClaim:
     claim: JsonObject = field(repr=False)
 
 
-Plan: TypeAlias = MakeEncryptionKey | MakeApiKey | Ensure | Remove | HoldKey | RetainClaim
+Plan: TypeAlias = MakeEncryptionKey | MakeApiKey | Ensure | Remove | SetKeyFinalizer | RetainClaim
 
 
-class Trouble(Enum):
+class FailureKind(Enum):
     """What kind of failure a look ended with."""
 
     UNREACHABLE = "Unreachable"
@@ -94,22 +94,22 @@ class Trouble(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Unknown:
+class ProbeFailure:
     """A look that failed. `after`: seconds that the server asks us to wait, 0 when it does not say."""
 
-    trouble: Trouble
+    failure: FailureKind
     message: str
     after: float = 0.0
 
 
-Look: TypeAlias = Version | Unknown
+ProbeResult: TypeAlias = Version | ProbeFailure
 
 Live: TypeAlias = Mapping[tuple[str, str], JsonObject]
 """Wire objects by kind and name."""
 
 
 @dataclass(frozen=True, slots=True)
-class Deployed:
+class WorkloadState:
     """What there is of a deployed server.
 
     Args:
@@ -127,36 +127,38 @@ class Deployed:
     image: str
     live: Live = field(default_factory=dict, repr=False)
     sources: Mapping[str, JsonObject] = field(default_factory=dict, repr=False)
-    trouble: str = ""
+    failure: str = ""
     done: frozenset[Step] = frozenset()
     refusal: Refusal[Step] | None = None
     namespace_ends: bool = False
-    notes: tuple[Event, ...] = ()
+    events: tuple[Event, ...] = ()
     controlled_claims: tuple[JsonObject, ...] = field(default=(), repr=False)
 
     def child(self, kind: str, name: str) -> JsonObject | None:
         """The live object of that kind and name, or None."""
         return self.live.get((kind, name))
 
-    def after(self, step: Step, kind: str, name: str, answer: JsonObject | None, note: Event | None = None) -> Deployed:
+    def after(
+        self, step: Step, kind: str, name: str, result: JsonObject | None, note: Event | None = None
+    ) -> WorkloadState:
         """With the answer of a step's write; None for what was deleted."""
         live = {key: obj for key, obj in self.live.items() if key != (kind, name)}
-        if answer is not None:
-            live[kind, name] = answer
-        notes = (*self.notes, note) if note is not None else self.notes
-        return replace(self, live=live, done=self.done | {step}, notes=notes)
+        if result is not None:
+            live[kind, name] = result
+        notes = (*self.events, note) if note is not None else self.events
+        return replace(self, live=live, done=self.done | {step}, events=notes)
 
 
 @dataclass(frozen=True, slots=True)
-class Bound:
+class Dependents:
     """Objects that belong to an instance on its way out, as `Kind namespace/name`: those that are being deleted, too, and those that are not."""
 
-    leaving: tuple[str, ...] = ()
-    staying: tuple[str, ...] = ()
+    deleting: tuple[str, ...] = ()
+    active: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
-class Keys:
+class KeySecrets:
     """Secrets of API keys that people bring.
 
     Args:
@@ -168,7 +170,7 @@ class Keys:
 
     own: JsonObject | None = field(default=None, repr=False)
     shared: bool = False
-    spare: tuple[JsonObject, ...] = field(default=(), repr=False)
+    unused: tuple[JsonObject, ...] = field(default=(), repr=False)
     refused: bool = False
 
 
@@ -189,13 +191,13 @@ class InstanceState:
     instance: PocketIDInstance
     url: str
     fault: str
-    look: Look | None
+    probe: ProbeResult | None
     resync: float
     now: datetime
-    deployed: Deployed | None = None
-    bound: Bound = Bound()
-    keys: Keys = Keys()
-    crowd: str = ""
+    deployed: WorkloadState | None = None
+    bound: Dependents = Dependents()
+    keys: KeySecrets = KeySecrets()
+    size_warning: str = ""
 
     @property
     def server_is_gone(self) -> bool:

@@ -17,7 +17,7 @@ from moorage.pocketid.types.user import PocketIDUser
 from moorage.pocketid.types.usergroup import PocketIDUserGroup
 from moorage.runtime.context import ReconcileContext
 
-from .client_factory import Facts, NotReachable, facts_of, reach
+from .client_factory import ClientUnavailable, InstanceInfo, build_client, instance_info
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +34,7 @@ class InstanceBinding:
 
     instances: Sequence[JsonObject] = field(repr=False)
     obj: JsonObject | None = field(default=None, repr=False)
-    info: Facts | None = None
+    info: InstanceInfo | None = None
     selection_error: str = ""
     previous: BoundInstance | None = None
     trusted: bool = False
@@ -54,9 +54,9 @@ class InstanceBinding:
         return self.info.issuer if self.info else ""
 
     @property
-    def leaves(self) -> bool:
+    def retains_objects(self) -> bool:
         """Whether the instance is annotated to keep all its objects in Pocket-ID."""
-        return self.info is not None and self.info.leaves
+        return self.info is not None and self.info.retains_objects
 
     def require_selected(self, resync: float) -> Waiting | None:
         return Waiting("InstanceSelectionError", self.selection_error, after=resync) if self.selection_error else None
@@ -75,7 +75,7 @@ class InstanceBinding:
         """Explain why an object outlives its resource. Empty if it should be deleted."""
         if by_policy:
             return f"{subject} stays in Pocket-ID because deletionPolicy is Retain"
-        if self.info is not None and self.info.leaves:
+        if self.info is not None and self.info.retains_objects:
             return f"{subject} stays in Pocket-ID because PocketIDInstance {self.info.key} has annotation {LEAVE}"
         return ""
 
@@ -97,7 +97,7 @@ def bind_instance(
         obj, previous = selection.instance, selection.left
     if obj is None:
         return InstanceBinding(instances)
-    info, client = facts_of(obj), reach(ctx, obj)
+    info, client = instance_info(obj), build_client(ctx, obj)
     # A terminating instance still serves deletions.
     closed = info.terminating and not deleting
     return InstanceBinding(
@@ -108,6 +108,6 @@ def bind_instance(
         trusted=trusts(obj, namespace),
         ready=info.ready and not closed,
         not_ready_message="it is being deleted" if closed else info.why,
-        client=None if isinstance(client, NotReachable) else client,
-        client_error=f"PocketIDInstance {info.key}: {client.why}" if isinstance(client, NotReachable) else "",
+        client=None if isinstance(client, ClientUnavailable) else client,
+        client_error=f"PocketIDInstance {info.key}: {client.why}" if isinstance(client, ClientUnavailable) else "",
     )

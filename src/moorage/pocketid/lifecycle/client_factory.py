@@ -23,10 +23,10 @@ from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
 from moorage.pocketid.rest.client import Access, Api, Client, Feature, Group, PocketID, Server, User, Version, nfc
 from moorage.pocketid.rest.listings import Listing
-from moorage.pocketid.rest.memory_budget import Scale, Weights
-from moorage.pocketid.rest.rows import as_it_was_kept
-from moorage.pocketid.rest.version import LACKED_FOR, Support
-from moorage.pocketid.tenancy.selection import is_told_of
+from moorage.pocketid.rest.memory_budget import MemoryBudget, ServerUsage
+from moorage.pocketid.rest.rows import keep_truncated
+from moorage.pocketid.rest.version import UNSUPPORTED_TTL, Support
+from moorage.pocketid.tenancy.selection import status_is_current
 from moorage.pocketid.types.instance import KEY_SUFFIX, KEY_TOKEN
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.references import LEAVE, READY
@@ -37,7 +37,7 @@ _END: Final = "-----END CERTIFICATE-----"
 
 
 @dataclass(frozen=True, slots=True)
-class Facts:
+class InstanceInfo:
     """What other rooms need to know of an instance.
 
     Args:
@@ -56,20 +56,20 @@ class Facts:
     why: str
     version: Version | None
     terminating: bool = False
-    least_spacing: str | None = None
+    min_spacing: str | None = None
     last_rotated: str | None = None
-    leaves: bool = False
+    retains_objects: bool = False
 
 
 @dataclass(frozen=True, slots=True)
-class NotReachable:
+class ClientUnavailable:
     """There is no API client, and why."""
 
     why: str
 
 
 @dataclass(frozen=True, slots=True)
-class Narrowed:
+class NarrowedGrant:
     """What the server made of a grant on an API for a client that was public or not, and until when it is not sent again."""
 
     public: bool
@@ -79,7 +79,7 @@ class Narrowed:
 
 
 @dataclass
-class Lists:
+class ServerCache:
     """What all passes share of one server.
 
     `skew`: how far its clock is ahead of ours. `lacks`: features that the server of `version` turned out not to have, and when. `refused`: logo URLs that it refused, and until
@@ -89,21 +89,21 @@ class Lists:
     had groups, and since when they have none.
     """
 
-    clients: Listing[Client] = field(default_factory=lambda: Listing(lambda client: nfc(client.name), as_it_was_kept))
+    clients: Listing[Client] = field(default_factory=lambda: Listing(lambda client: nfc(client.name), keep_truncated))
     groups: Listing[Group] = field(default_factory=Listing)
     apis: Listing[Api] = field(default_factory=Listing)
     users: Listing[User] = field(default_factory=Listing)
     skew: timedelta = timedelta(0)
-    lacks: dict[Feature, datetime] = field(default_factory=dict)
+    unsupported: dict[Feature, datetime] = field(default_factory=dict)
     version: Version | None = None
     refused: dict[str, datetime] = field(default_factory=dict)
-    narrowed: dict[tuple[str, str], Narrowed] = field(default_factory=dict)
-    takers: dict[str, tuple[str, Key]] = field(default_factory=dict)
+    narrowed: dict[tuple[str, str], NarrowedGrant] = field(default_factory=dict)
+    pending_owners: dict[str, tuple[str, Key]] = field(default_factory=dict)
     pushed: dict[str, str] = field(default_factory=dict, repr=False)
     restricted: dict[str, datetime | None] = field(default_factory=dict)
-    scale: Scale = field(default_factory=lambda: Weights().of(""), repr=False)
+    scale: ServerUsage = field(default_factory=lambda: MemoryBudget().of(""), repr=False)
 
-    def lacking(self, version: Version | None, now: datetime) -> dict[Feature, datetime]:
+    def unsupported_features(self, version: Version | None, now: datetime) -> dict[Feature, datetime]:
         """What a server of this version turned out not to have, and when: forgotten with the version; against the version's word it counts for an hour.
 
         Args:
@@ -112,22 +112,22 @@ class Lists:
         """
         if version not in (None, self.version):
             self.version = version
-            self.lacks.clear()
+            self.unsupported.clear()
         return {
             feature: since
-            for feature, since in self.lacks.items()
-            if now < since + LACKED_FOR or version is None or version.supports(feature) is not Support.YES
+            for feature, since in self.unsupported.items()
+            if now < since + UNSUPPORTED_TTL or version is None or version.supports(feature) is not Support.YES
         }
 
-    def let_go(self) -> None:
+    def evict(self) -> None:
         """Keep no list."""
         for listing in (self.clients, self.groups, self.apis, self.users):
-            listing.let_go()
+            listing.evict()
 
     def release(self, uid: str) -> None:
         """The resource takes nothing: it is held back, or its status tells by now what it has."""
-        for claim in [claim for claim, (taker, _) in self.takers.items() if taker == uid]:
-            del self.takers[claim]
+        for claim in [claim for claim, (pending_owner, _) in self.pending_owners.items() if pending_owner == uid]:
+            del self.pending_owners[claim]
 
     def clock(self, remote: PocketID, now: datetime) -> datetime:
         """The server's time by its latest answer, else by what was known of its clock; no clock is a day wrong."""
@@ -136,7 +136,7 @@ class Lists:
         return now + self.skew
 
 
-class Memory:
+class ServerCaches:
     """What a process remembers of all servers that PocketIDInstances name.
 
     Args:
@@ -145,52 +145,52 @@ class Memory:
 
     def __init__(self, instances: Callable[[], Iterable[JsonObject]]) -> None:
         self._instances = instances
-        self._servers: dict[str, Lists] = {}
-        self._weights = Weights(users=self._users)
+        self._servers: dict[str, ServerCache] = {}
+        self._weights = MemoryBudget(users=self._users)
 
-    def of(self, url: str) -> Lists:
+    def of(self, url: str) -> ServerCache:
         """What it remembers of one; with a new one goes what nobody names any more."""
         if url not in self._servers:
-            self.tidy()
+            self.prune()
             scale = self._weights.of(url)
-            found = self._servers[url] = Lists(scale=scale)
-            scale.let_go = found.let_go
+            found = self._servers[url] = ServerCache(scale=scale)
+            scale.evict = found.evict
         return self._servers[url]
 
-    def tidy(self) -> None:
+    def prune(self) -> None:
         """Forget the servers that nobody names any more: deleted, or at another address."""
-        named = {facts_of(item).url for item in self._instances()}
+        named = {instance_info(item).url for item in self._instances()}
         for url in self._servers.keys() - named:
             self._weights.forget(url)
             del self._servers[url]
 
     def _users(self) -> dict[str, set[str]]:
         found: dict[str, set[str]] = {}
-        for facts in map(facts_of, self._instances()):
-            if facts.ready:
-                found.setdefault(facts.url, set()).add(facts.key.namespace)
+        for info in map(instance_info, self._instances()):
+            if info.ready:
+                found.setdefault(info.url, set()).add(info.key.namespace)
         return found
 
 
-_MEMORIES: Final[WeakKeyDictionary[Sessions, Memory]] = WeakKeyDictionary()
+_CACHES: Final[WeakKeyDictionary[Sessions, ServerCaches]] = WeakKeyDictionary()
 
 
-def facts_of(instance: JsonObject) -> Facts:
+def instance_info(instance: JsonObject) -> InstanceInfo:
     """What the wire object says."""
     spec, status = instance["spec"], instance.get("status") or {}
     ready = conditions.find(conditions.from_wire(status.get("conditions")), READY)
-    url, told = (spec.get("external") or {}).get("url") or status.get("url") or "", is_told_of(instance)
-    return Facts(
+    url, recorded = (spec.get("external") or {}).get("url") or status.get("url") or "", status_is_current(instance)
+    return InstanceInfo(
         key=key_of(instance),
         url=url.rstrip("/"),
         issuer=(spec.get("appUrl") or url).rstrip("/"),
-        ready=ready is not None and ready.is_true and told,
-        why=ready.message if ready is not None and told else "it was not looked at yet",
+        ready=ready is not None and ready.is_true and recorded,
+        why=ready.message if ready is not None and recorded else "it was not looked at yet",
         version=Version.of(status["version"]) if status.get("version") else None,
         terminating=is_terminating(instance),
-        least_spacing=(spec.get("OIDCClientRotation") or {}).get("minSpacing"),
+        min_spacing=(spec.get("OIDCClientRotation") or {}).get("minSpacing"),
         last_rotated=status.get("lastRotatedClientSecret"),
-        leaves=(instance["metadata"].get("annotations") or {}).get(LEAVE) == "true",
+        retains_objects=(instance["metadata"].get("annotations") or {}).get(LEAVE) == "true",
     )
 
 
@@ -205,7 +205,7 @@ def key_source(instance: JsonObject) -> tuple[Key, str]:
     return Key(namespace, stored or f"{name}{KEY_SUFFIX}"), KEY_TOKEN
 
 
-def keeper_of(ctx: ReconcileContext, secret: JsonObject) -> str:
+def protected_secret_error(ctx: ReconcileContext, secret: JsonObject) -> str:
     """Why a Secret is not read for clients and users: an instance keeps its keys in it; "" when none does.
 
     Else whoever may write clients, and not read Secrets, could have the administrator's key sent to a server of theirs.
@@ -218,23 +218,25 @@ def keeper_of(ctx: ReconcileContext, secret: JsonObject) -> str:
     return f"Secret {secret['metadata']['name']} holds keys of PocketIDInstance {name}; name another Secret"
 
 
-def reach(ctx: ReconcileContext, instance: JsonObject) -> PocketID | NotReachable:
+def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | ClientUnavailable:
     """A client for one pass, with the API key as the Secret holds it now."""
-    facts = facts_of(instance)
-    if not facts.url:
-        return NotReachable("the address of the server is not known yet")
+    info = instance_info(instance)
+    if not info.url:
+        return ClientUnavailable("the address of the server is not known yet")
     source, name = key_source(instance)
     secret = ctx.cache.get(SECRETS, source)
     if secret is None:
-        return NotReachable(f"Secret {source} with the API key does not exist")
+        return ClientUnavailable(f"Secret {source} with the API key does not exist")
     api_key = data_text(secret, name)
     if not api_key:
-        return NotReachable(f"key {name} of Secret {source} is missing, empty or no UTF-8 text; it holds the API key")
+        return ClientUnavailable(
+            f"key {name} of Secret {source} is missing, empty or no UTF-8 text; it holds the API key"
+        )
     certificate, own = _certificate(ctx, instance), _serves_tls(instance)
     if own and certificate is None:
-        return NotReachable("the Secret that spec.tls names holds no certificate under tls.crt")
-    server = Server(facts.url, SecretText(api_key), certificate, own)
-    return PocketID(ctx.http.calls, server, metrics.called, lists_of(ctx, facts.url).scale)
+        return ClientUnavailable("the Secret that spec.tls names holds no certificate under tls.crt")
+    server = Server(info.url, SecretText(api_key), certificate, own)
+    return PocketID(ctx.http.calls, server, metrics.record_request, server_cache(ctx, info.url).scale)
 
 
 def _serves_tls(instance: JsonObject) -> bool:
@@ -253,20 +255,20 @@ def _certificate(ctx: ReconcileContext, instance: JsonObject) -> bytes | None:
     return f"{own}{end}\n".encode() if end else None
 
 
-def lists_of(ctx: ReconcileContext, url: str) -> Lists:
+def server_cache(ctx: ReconcileContext, url: str) -> ServerCache:
     """The shared lists of a server."""
-    return _memory(ctx).of(url)
+    return _caches(ctx).of(url)
 
 
-def forget_unnamed(ctx: ReconcileContext) -> None:
+def prune_caches(ctx: ReconcileContext) -> None:
     """An instance is gone: what is remembered of servers that no other names goes, too."""
-    _memory(ctx).tidy()
+    _caches(ctx).prune()
 
 
-def _memory(ctx: ReconcileContext) -> Memory:
-    if ctx.http not in _MEMORIES:
-        _MEMORIES[ctx.http] = Memory(partial(ctx.cache.list, INSTANCE.resource))
-    return _MEMORIES[ctx.http]
+def _caches(ctx: ReconcileContext) -> ServerCaches:
+    if ctx.http not in _CACHES:
+        _CACHES[ctx.http] = ServerCaches(partial(ctx.cache.list, INSTANCE.resource))
+    return _CACHES[ctx.http]
 
 
 def data_text(secret: JsonObject, name: str, *, whole: bool = False) -> str:

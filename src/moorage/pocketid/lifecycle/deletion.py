@@ -10,11 +10,11 @@ from typing import Any
 from moorage.core.outcome import Waiting
 from moorage.runtime.spec import Event, Finalized
 
-from .rules import Answer, Rule, instance_is_ready, look_worked, marked, server_can_be_asked
+from .rules import Decision, Rule, client_is_available, instance_is_ready, lookup_succeeded, sync_finalizer
 from .state import BLOCKED, BLOCKED_POLL, Delete, ExternalResourceState
 
 
-def no_client_refers(state: ExternalResourceState[Any, Any]) -> Answer:
+def wait_for_clients(state: ExternalResourceState[Any, Any]) -> Decision:
     """The object stays whole until the last client lets go."""
     if not state.referring:
         return None
@@ -24,54 +24,56 @@ def no_client_refers(state: ExternalResourceState[Any, Any]) -> Answer:
 
 def may_be_unfinished(state: ExternalResourceState[Any, Any]) -> bool:
     """Whether a counterpart may be there although the status has no id: the instance is written down before anything is made."""
-    bound = state.resource.status.instance is not None and state.bond.instance is not None
-    return bound and state.known is None and not (state.bond.leaves or state.gone or state.retains)
+    bound = state.resource.status.instance is not None and state.binding.instance is not None
+    return bound and state.known_id is None and not (state.binding.retains_objects or state.gone or state.retains)
 
 
-def what_was_begun_is_known(state: ExternalResourceState[Any, Any]) -> Answer:
+def check_unrecorded_create(state: ExternalResourceState[Any, Any]) -> Decision:
     """Before a deletion lets go the server is asked once."""
     if not may_be_unfinished(state):
         return None
-    return instance_is_ready(state) or server_can_be_asked(state) or look_worked(state)
+    return instance_is_ready(state) or client_is_available(state) or lookup_succeeded(state)
 
 
-def nothing_is_left_there(state: ExternalResourceState[Any, Any]) -> Answer:
+def finalize_if_absent(state: ExternalResourceState[Any, Any]) -> Decision:
     """No counterpart was made, or its instance is gone, or it is gone itself, or left to an heir."""
-    return Finalized(state.happened) if state.known is None or state.bond.instance is None or state.gone else None
+    return Finalized(state.events) if state.known_id is None or state.binding.instance is None or state.gone else None
 
 
-def no_heir_waits(state: ExternalResourceState[Any, Any]) -> Answer:
+def wait_for_successor(state: ExternalResourceState[Any, Any]) -> Decision:
     """Until the heir has taken the counterpart, or does not want it any more: then it is still ours to delete."""
-    if not state.rival:
+    if not state.conflict:
         return None
-    return Waiting(BLOCKED, f"deletion waits until {state.rival} has taken over", after=BLOCKED_POLL, keep=True)
+    return Waiting(BLOCKED, f"deletion waits until {state.conflict} has taken over", after=BLOCKED_POLL, keep=True)
 
 
-def retained(state: ExternalResourceState[Any, Any]) -> Answer:
+def retain_by_policy(state: ExternalResourceState[Any, Any]) -> Decision:
     return _retain(state, by_policy=state.retains)
 
 
-def instance_leaves_it(state: ExternalResourceState[Any, Any]) -> Answer:
+def retain_by_instance(state: ExternalResourceState[Any, Any]) -> Decision:
     return _retain(state, by_policy=False)
 
 
-def _retain(state: ExternalResourceState[Any, Any], *, by_policy: bool) -> Answer:
-    message = state.bond.retention_message(str(state.known), by_policy=by_policy)
+def _retain(state: ExternalResourceState[Any, Any], *, by_policy: bool) -> Decision:
+    message = state.binding.retention_message(str(state.known_id), by_policy=by_policy)
     return Finalized((Event("Normal", "Retained", message),)) if message else None
 
 
-def delete_external(state: ExternalResourceState[Any, Any]) -> Answer:
-    return instance_is_ready(state) or server_can_be_asked(state) or (Delete(state.known) if state.known else None)
+def delete_external(state: ExternalResourceState[Any, Any]) -> Decision:
+    return (
+        instance_is_ready(state) or client_is_available(state) or (Delete(state.known_id) if state.known_id else None)
+    )
 
 
 def before_deletion(client_finalizer: str) -> tuple[Rule, ...]:
     """Return the deletion checks for groups and APIs, which clients can reference."""
     return (
-        no_client_refers,
-        marked(client_finalizer),
-        what_was_begun_is_known,
-        nothing_is_left_there,
-        instance_leaves_it,
-        no_heir_waits,
-        retained,
+        wait_for_clients,
+        sync_finalizer(client_finalizer),
+        check_unrecorded_create,
+        finalize_if_absent,
+        retain_by_instance,
+        wait_for_successor,
+        retain_by_policy,
     )

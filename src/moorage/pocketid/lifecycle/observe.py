@@ -22,8 +22,8 @@ from moorage.pocketid.rest.client import (
     Unreachable,
 )
 from moorage.pocketid.rest.listings import Identified, Listing
-from moorage.pocketid.tenancy.ownership import age, has_it
-from moorage.pocketid.tenancy.selection import bound_instance, counts_at
+from moorage.pocketid.tenancy.ownership import age, owns_object
+from moorage.pocketid.tenancy.selection import applies_to, bound_instance
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.pocketid.types.references import AWAITED
@@ -32,27 +32,27 @@ from moorage.runtime.spec import Event
 from moorage.schema.kind import Kind
 
 from .binding import InstanceBinding
-from .client_factory import Lists
+from .client_factory import ServerCache
 from .deletion import may_be_unfinished
-from .state import REFUSED_POLL, ExternalResourceState, Trouble
+from .state import REFUSED_POLL, ExternalResourceState, RequestFailure
 
 _DIRECTORY: Final = ("ldap_user_update", "ldap_user_group_update")
 T = TypeVar("T", bound=Identified)
-Seen = TypeVar("Seen", bound=ExternalResourceState[Any, Any])
+StateT = TypeVar("Seen", bound=ExternalResourceState[Any, Any])
 
 
-def trouble_of(error: PocketIDError) -> Trouble:
+def failure_of(error: PocketIDError) -> RequestFailure:
     """How long an error keeps us from trying again: seconds when it may pass by itself, minutes when a person must act."""
     match error:
         case RateLimited():
-            return Trouble("Pocket-ID asks us to slow down (429)", after=error.wait, stops=True)
+            return RequestFailure("Pocket-ID asks us to slow down (429)", after=error.wait, stops=True)
         case Unreachable() | ServerFailed():
-            return Trouble(str(error), stops=True)
+            return RequestFailure(str(error), stops=True)
         case Unauthorized():
-            return Trouble(str(error), after=REFUSED_POLL, stops=True)
+            return RequestFailure(str(error), after=REFUSED_POLL, stops=True)
         case Forbidden():
-            return Trouble(str(error), after=REFUSED_POLL, refused_by_directory=error.reason in _DIRECTORY)
-    return Trouble(str(error), after=REFUSED_POLL)
+            return RequestFailure(str(error), after=REFUSED_POLL, refused_by_directory=error.reason in _DIRECTORY)
+    return RequestFailure(str(error), after=REFUSED_POLL)
 
 
 @dataclass(frozen=True)
@@ -61,92 +61,92 @@ class Search(Generic[T]):
 
     listing: Listing[T]
     reader: str
-    every: Callable[[], Awaitable[Iterable[T]]]
-    one: Callable[[str], Awaitable[T]]
-    fits: Callable[[T], bool]
+    list_all: Callable[[], Awaitable[Iterable[T]]]
+    get: Callable[[str], Awaitable[T]]
+    matches: Callable[[T], bool]
 
 
-async def find(ctx: ReconcileContext, state: Seen, search: Search[T]) -> Seen:
+async def find(ctx: ReconcileContext, state: StateT, search: Search[T]) -> StateT:
     """The snapshot with the counterpart: by the known id, else by what it would be adopted for.
 
     What the shared list does not know is asked for by its id before it counts as deleted.
     """
     try:
-        items = await search.listing.get(search.reader, search.every, ctx.now(), state.resync)
-        if state.known is not None:
-            found = items.get(state.known)
+        items = await search.listing.get(search.reader, search.list_all, ctx.now(), state.resync)
+        if state.known_id is not None:
+            found = items.get(state.known_id)
             if found is not None:
                 return replace(state, found=found)
             try:
-                return replace(state, found=_noted(search, await search.one(state.known)), fresh=True)
+                return replace(state, found=_cached(search, await search.get(state.known_id)), fresh=True)
             except NotFound:
                 state = replace(state, lost=True)
-        return replace(state, found=next((item for item in items.values() if search.fits(item)), None))
+        return replace(state, found=next((item for item in items.values() if search.matches(item)), None))
     except PocketIDError as error:
-        return replace(state, look=trouble_of(error))
+        return replace(state, lookup_failure=failure_of(error))
 
 
-async def look_again(state: Seen, search: Search[T]) -> Seen:
+async def refetch(state: StateT, search: Search[T]) -> StateT:
     """The counterpart as the server has it now; the shared list is a moment old, and a write needs more."""
     if state.found is None or state.fresh:
         return state
     try:
-        return replace(state, found=_noted(search, await search.one(state.found.id)), fresh=True)
+        return replace(state, found=_cached(search, await search.get(state.found.id)), fresh=True)
     except NotFound:
         search.listing.forget(state.found.id)
-        return replace(state, found=None, lost=state.known is not None)
+        return replace(state, found=None, lost=state.known_id is not None)
     except PocketIDError as error:
-        return replace(state, look=trouble_of(error))
+        return replace(state, lookup_failure=failure_of(error))
 
 
-def _noted(search: Search[T], item: T) -> T:
+def _cached(search: Search[T], item: T) -> T:
     search.listing.note(item)
     return item
 
 
 @dataclass(frozen=True, slots=True)
-class Noun:
+class ExternalKind:
     """How a kind's counterpart is called: in sentences, in event reasons; where the status keeps its id; which shared list has it; what it is shown by, and for what."""
 
     kind: Kind[Any]
-    word: str
+    noun: str
     reason: str
     field: str
-    listed: Callable[[Lists], Listing[Any]]
-    shown: str = "name"
+    listing: Callable[[ServerCache], Listing[Any]]
+    name_attribute: str = "name"
     purpose: str = ""
 
 
-def remembered(state: Seen, id: str | None, noun: Noun) -> Seen:
+def with_recorded_id(state: StateT, id: str | None, external: ExternalKind) -> StateT:
     """The snapshot with the id that the status knows; after a move it is an id of the old instance, which is told."""
-    left = state.bond.previous
+    left = state.binding.previous
     if left is None:
-        return replace(state, known=id)
+        return replace(state, known_id=id)
     if id is None:
         return state
-    stays = f"{noun.word} {id} stays at PocketIDInstance {left.namespace}/{left.name}"
-    return replace(state, happened=(*state.happened, Event("Normal", "LeftBehind", stays)))
+    stays = f"{external.noun} {id} stays at PocketIDInstance {left.namespace}/{left.name}"
+    return replace(state, events=(*state.events, Event("Normal", "LeftBehind", stays)))
 
 
-def recognised(ctx: ReconcileContext, state: Seen, noun: Noun) -> Seen:
+def check_ownership(ctx: ReconcileContext, state: StateT, external: ExternalKind) -> StateT:
     """The snapshot with what there is to say of a counterpart that was found or lost: gone, or somebody else's."""
-    if state.look is not None:
+    if state.lookup_failure is not None:
         return state
     if state.lost:
-        state = replace(state, known=None, happened=(*state.happened, _lost(state, noun)))
-    return state if state.found is None else replace(state, rival=rival_of(ctx, state, noun))
+        state = replace(state, known_id=None, events=(*state.events, _lost_event(state, external)))
+    return state if state.found is None else replace(state, conflict=conflict_message(ctx, state, external))
 
 
-async def unfinished(
-    ctx: ReconcileContext, state: Seen, search: Search[Any], noun: Noun, is_ours: Callable[[Seen], bool]
-) -> Seen:
+async def observe_deletion(
+    ctx: ReconcileContext, state: StateT, search: Search[Any], external: ExternalKind, is_ours: Callable[[StateT], bool]
+) -> StateT:
     """The snapshot of a resource on its way out, with the counterpart whose making was not answered: what can only be ours is known from now on.
 
     What may be ours or anybody's is told. Of one that is known, `rival` is who waits to inherit it.
     """
-    if state.known is not None and not others_having(ctx, state, noun, state.known):
-        waiting = others_having(ctx, state, replace(noun, field=AWAITED), state.known)
-        return replace(state, rival=f"{noun.kind.kind} {key_of(waiting[0])}") if waiting else state
+    if state.known_id is not None and not other_owners(ctx, state, external, state.known_id):
+        waiting = other_owners(ctx, state, replace(external, field=AWAITED), state.known_id)
+        return replace(state, conflict=f"{external.kind.kind} {key_of(waiting[0])}") if waiting else state
     if not may_be_unfinished(state):
         return state
     search.listing.expire()
@@ -154,56 +154,66 @@ async def unfinished(
     there = state.found
     if there is None:
         return state
-    rival = rival_of(ctx, state, noun)
-    if is_ours(state) and not rival:
-        return replace(state, known=there.id)
+    conflict = conflict_message(ctx, state, external)
+    if is_ours(state) and not conflict:
+        return replace(state, known_id=there.id)
     state = replace(state, found=None)
-    if rival or not state.bond.trusted:
+    if conflict or not state.binding.trusted:
         return state
-    told = f"{noun.word} {getattr(there, noun.shown)!r} (id {there.id}) may be there for this resource, whose status has no id: it stays; delete it by hand if it is not wanted"
-    return replace(state, happened=(*state.happened, Event("Warning", "LeftBehind", told)))
+    message = f"{external.noun} {getattr(there, external.name_attribute)!r} (id {there.id}) may be there for this resource, whose status has no id: it stays; delete it by hand if it is not wanted"
+    return replace(state, events=(*state.events, Event("Warning", "LeftBehind", message)))
 
 
-def _lost(state: ExternalResourceState[Any, Any], noun: Noun) -> Event:
+def _lost_event(state: ExternalResourceState[Any, Any], external: ExternalKind) -> Event:
     """Somebody deleted the counterpart, or the instance was pointed at another server."""
-    here, bound = state.bond.instance, state.resource.status.instance
+    here, bound = state.binding.instance, state.resource.status.instance
     if here is not None and bound is not None and bound.url not in ("", here.url):
-        told = f"{noun.word} {state.known} is not at {here.url}, where the instance points now; at {bound.url} it stays"
-        return Event("Warning", "InstanceMoved", told)
-    metrics.EXTERNAL_DELETIONS.labels(noun.kind.kind).inc()
-    return Event("Warning", "DeletedElsewhere", f"{noun.word} {state.known} is gone from Pocket-ID; it is made again")
+        message = f"{external.noun} {state.known_id} is not at {here.url}, where the instance points now; at {bound.url} it stays"
+        return Event("Warning", "InstanceMoved", message)
+    metrics.EXTERNAL_DELETIONS.labels(external.kind.kind).inc()
+    return Event(
+        "Warning", "DeletedElsewhere", f"{external.noun} {state.known_id} is gone from Pocket-ID; it is made again"
+    )
 
 
-def became(noun: Noun, item: Any, what: Literal["created", "adopted"]) -> Event:
+def ownership_event(external: ExternalKind, item: Any, what: Literal["created", "adopted"]) -> Event:
     """The event of a counterpart that is ours from now on; it is counted."""
-    metrics.operated(noun.kind.kind, what)
-    purpose = f" for {getattr(item, noun.purpose)}" if noun.purpose else ""
-    text = f"{what} {noun.word} {getattr(item, noun.shown)!r}{purpose} (id {item.id})"
-    return Event("Normal", f"{noun.reason}{what.capitalize()}", text)
+    metrics.record_operation(external.kind.kind, what)
+    purpose = f" for {getattr(item, external.purpose)}" if external.purpose else ""
+    text = f"{what} {external.noun} {getattr(item, external.name_attribute)!r}{purpose} (id {item.id})"
+    return Event("Normal", f"{external.reason}{what.capitalize()}", text)
 
 
-def rival_of(ctx: ReconcileContext, state: ExternalResourceState[Any, Any], noun: Noun) -> str:
+def conflict_message(ctx: ReconcileContext, state: ExternalResourceState[Any, Any], external: ExternalKind) -> str:
     """Why a counterpart is not ours: another resource of the kind has it in its status, and had it first; "" when none does."""
     meta, id = state.resource.metadata, state.found.id if state.found else ""
-    for other in others_having(ctx, state, noun, id):
-        if state.known != id or age(other) < (meta.creation_timestamp or "", meta.uid):
-            return f"{noun.kind.kind} {key_of(other)} has it already; name another one here, or delete one of the two"
+    for other in other_owners(ctx, state, external, id):
+        if state.known_id != id or age(other) < (meta.creation_timestamp or "", meta.uid):
+            return (
+                f"{external.kind.kind} {key_of(other)} has it already; name another one here, or delete one of the two"
+            )
     return ""
 
 
-def others_having(
-    ctx: ReconcileContext, state: ExternalResourceState[Any, Any], noun: Noun, id: str
+def other_owners(
+    ctx: ReconcileContext, state: ExternalResourceState[Any, Any], external: ExternalKind, id: str
 ) -> list[JsonObject]:
     """Other resources of the kind that stay and have this counterpart in their status."""
     instances = ctx.cache.list(INSTANCE.resource)
-    here = bound_instance(state.bond.instance, instances)
+    here = bound_instance(state.binding.instance, instances)
     if here is None:
         return []
-    having = (item for item in ctx.cache.list(noun.kind.resource) if has_it(item, noun.field, here, instances, id))
+    having = (
+        item
+        for item in ctx.cache.list(external.kind.resource)
+        if owns_object(item, external.field, here, instances, id)
+    )
     return [item for item in having if key_of(item) != state.resource.key]
 
 
-def clients_naming(ctx: ReconcileContext, bond: InstanceBinding, index: str, key: Key) -> tuple[str, ...]:
+def referring_clients(ctx: ReconcileContext, binding: InstanceBinding, index: str, key: Key) -> tuple[str, ...]:
     """PocketIDOIDCClients of the same instance that stand in an index under a key; those on their way out hold nothing."""
     found = ctx.cache.list(CLIENT.resource, index=index, value=str(key))
-    return tuple(sorted(str(key_of(item)) for item in found if not is_terminating(item) and counts_at(item, bond.obj)))
+    return tuple(
+        sorted(str(key_of(item)) for item in found if not is_terminating(item) and applies_to(item, binding.obj))
+    )

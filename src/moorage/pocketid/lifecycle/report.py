@@ -49,31 +49,31 @@ def stored_conditions(resource: Any) -> tuple[Condition, ...]:
     return conditions.from_wire([item.to_wire() for item in resource.status.conditions])
 
 
-def said(state: ExternalResourceState[Any, Any], outcome: Outcome, status: Mapping[str, Any]) -> Report:
+def build_report(state: ExternalResourceState[Any, Any], outcome: Outcome, status: Mapping[str, Any]) -> Report:
     """The report of a pass with a kind's own status fields."""
-    events = list(state.happened)
+    events = list(state.events)
     if not isinstance(outcome, Done):
         kind: Literal["Normal", "Warning"] = "Normal" if outcome.reason == BLOCKED else "Warning"
         events.append(Event(kind, outcome.reason, outcome.message))
     return Report((ready_of(state, outcome),), dict(status), tuple(events))
 
 
-def awaited(state: ExternalResourceState[Any, Any]) -> dict[str, Any]:
+def successor_status(state: ExternalResourceState[Any, Any]) -> dict[str, Any]:
     """The status field by which a resource in Conflict inherits, where it may adopt. Not for users: nobody inherits a person's passkeys."""
-    return {AWAITED: state.found.id if state.rival and state.found is not None and state.bond.trusted else None}
+    return {AWAITED: state.found.id if state.conflict and state.found is not None and state.binding.trusted else None}
 
 
-def moment(time: datetime | None) -> str | None:
+def optional_timestamp(time: datetime | None) -> str | None:
     """A time for a status: RFC 3339 in UTC, whole seconds, as the server gives it back later."""
     return None if time is None else format_timestamp(time)
 
 
-def counted(kind: Kind[Any], report: Callable[[Any, Outcome], Report]) -> Callable[[Any, Outcome], Report]:
+def with_ready_metric(kind: Kind[Any], report: Callable[[Any, Outcome], Report]) -> Callable[[Any, Outcome], Report]:
     """The report, and the same in numbers."""
 
     def reported(state: ExternalResourceState[Any, Any], outcome: Outcome) -> Report:
-        made = report(state, outcome)
-        metrics.ready(kind.kind, state.resource.key, all(item.is_true for item in made.conditions))
-        return made
+        result = report(state, outcome)
+        metrics.ready(kind.kind, state.resource.key, all(item.is_true for item in result.conditions))
+        return result
 
     return reported

@@ -26,7 +26,7 @@ BLOCKED: Final = "DeletionBlocked"
 
 
 @dataclass(frozen=True, slots=True)
-class Trouble:
+class RequestFailure:
     """Something that Pocket-ID refused or did not answer.
 
     Args:
@@ -42,7 +42,7 @@ class Trouble:
 
 
 @dataclass(frozen=True, slots=True)
-class Record:
+class PatchStatus:
     """Write fields of the status now, before the server is touched: what we are about to do must outlive us. `why` is for people."""
 
     fields: tuple[tuple[str, Any], ...]
@@ -50,7 +50,7 @@ class Record:
 
 
 @dataclass(frozen=True, slots=True)
-class Mark:
+class SetFinalizer:
     """Put the finalizer that tells of referring clients onto the object, or take it off."""
 
     finalizer: str
@@ -58,7 +58,7 @@ class Mark:
 
 
 @dataclass(frozen=True, slots=True)
-class Take:
+class TakeOwnership:
     """Write the id of the counterpart into the status, unless another resource was quicker."""
 
     id: str
@@ -71,7 +71,7 @@ class Delete:
     id: str
 
 
-SharedPlan: TypeAlias = Record | Mark | Take | Delete
+SharedPlan: TypeAlias = PatchStatus | SetFinalizer | TakeOwnership | Delete
 R = TypeVar("R")
 S = TypeVar("S", bound="Identified")
 
@@ -94,25 +94,25 @@ class ExternalResourceState(Generic[R, S]):
     """
 
     resource: R
-    bond: InstanceBinding
+    binding: InstanceBinding
     resync: float
-    known: str | None = None
+    known_id: str | None = None
     found: S | None = None
     fresh: bool = False
-    born: bool = False
+    created: bool = False
     lost: bool = False
     gone: bool = False
-    look: Trouble | None = None
+    lookup_failure: RequestFailure | None = None
     referring: tuple[str, ...] = ()
-    rival: str = ""
-    failed: tuple[tuple[Any, Trouble], ...] = ()
+    conflict: str = ""
+    failed: tuple[tuple[Any, RequestFailure], ...] = ()
     tried: tuple[Any, ...] = ()
-    happened: tuple[Event, ...] = ()
+    events: tuple[Event, ...] = ()
 
     @property
-    def had(self) -> S | None:
+    def owned(self) -> S | None:
         """The counterpart, once it is that of this resource and of no other."""
-        return self.found if self.found is not None and self.found.id == self.known and not self.rival else None
+        return self.found if self.found is not None and self.found.id == self.known_id and not self.conflict else None
 
     @property
     def retains(self) -> bool:
@@ -122,7 +122,7 @@ class ExternalResourceState(Generic[R, S]):
 
     def with_found(self, found: S, *events: Event) -> Self:
         """The snapshot with the counterpart as the server answered."""
-        return replace(self, found=found, fresh=True, lost=False, happened=(*self.happened, *events))
+        return replace(self, found=found, fresh=True, lost=False, events=(*self.events, *events))
 
 
 # --- rules before a kind's own

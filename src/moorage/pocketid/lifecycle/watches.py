@@ -16,7 +16,7 @@ from moorage.pocketid.types.references import AWAITED
 from moorage.runtime.spec import Caches, Index, Watch
 from moorage.schema.kind import Kind
 
-from .client_factory import Facts, facts_of
+from .client_factory import InstanceInfo, instance_info
 
 
 def instance_watch(kind: Kind[Any]) -> Watch:
@@ -25,22 +25,22 @@ def instance_watch(kind: Kind[Any]) -> Watch:
     def everything(_instance: JsonObject, caches: Caches) -> Iterable[Key]:
         return [key_of(item) for item in caches.list(kind.resource)]
 
-    return Watch(INSTANCE.resource, everything, _matters)
+    return Watch(INSTANCE.resource, everything, _instance_changed)
 
 
-def _matters(old: JsonObject | None, new: JsonObject | None) -> bool:
+def _instance_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
     """A rotation that the instance remembers does not, which clients write themselves, nor what it says of a server that is down."""
-    return _shape(old) != _shape(new)
+    return _watched_fields(old) != _watched_fields(new)
 
 
-def _shape(instance: JsonObject | None) -> tuple[Facts, Any, Any] | None:
+def _watched_fields(instance: JsonObject | None) -> tuple[InstanceInfo, Any, Any] | None:
     if instance is None:
         return None
     meta = instance["metadata"]
-    return replace(facts_of(instance), last_rotated=None, why=""), meta.get("labels"), meta.get("generation")
+    return replace(instance_info(instance), last_rotated=None, why=""), meta.get("labels"), meta.get("generation")
 
 
-def heirs_watch(kind: Kind[Any]) -> Watch:
+def successor_watch(kind: Kind[Any]) -> Watch:
     """Those that wait for the counterpart of another resource, when one of their kind begins to go."""
 
     def waiting(_leaving: JsonObject, caches: Caches) -> Iterable[Key]:
@@ -49,7 +49,7 @@ def heirs_watch(kind: Kind[Any]) -> Watch:
     return Watch(kind.resource, waiting, lambda _old, new: new is None or is_terminating(new))
 
 
-def names_index(resource: ResourceType, name: str, refs: Callable[[JsonObject], Iterable[JsonObject]]) -> Index:
+def reference_index(resource: ResourceType, name: str, refs: Callable[[JsonObject], Iterable[JsonObject]]) -> Index:
     """An index of objects by the keys that references of their spec name; `refs` yields {name, namespace}."""
 
     def values(obj: JsonObject) -> Iterable[str]:
@@ -59,7 +59,7 @@ def names_index(resource: ResourceType, name: str, refs: Callable[[JsonObject], 
     return Index(resource, name, values, declared=True)
 
 
-def named_keys(index: Index) -> Callable[[JsonObject, Caches], Iterable[Key]]:
+def referenced_keys(index: Index) -> Callable[[JsonObject, Caches], Iterable[Key]]:
     """The keys that an object names, by the same reading as an index of its kind."""
 
     def keys(obj: JsonObject, _caches: Caches) -> Iterable[Key]:

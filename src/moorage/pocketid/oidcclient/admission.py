@@ -19,7 +19,17 @@ from moorage.pocketid.tenancy.selection import same_instance
 from moorage.pocketid.types.client_secret import SecretKeys
 from moorage.pocketid.types.oidcclient import KIND, REFRESH, REGENERATE, SECRET_SUFFIX, PocketIDOIDCClient, Spec
 from moorage.pocketid.types.references import ALLOW_WEAKER, MANAGED_BY, OPERATOR
-from moorage.pocketid.validation import Check, Finding, admission, asked_by, limit, lines, one_line, selector, twice
+from moorage.pocketid.validation import (
+    Check,
+    Finding,
+    admission,
+    boolean_annotations,
+    duplicates,
+    limit,
+    lines,
+    one_line,
+    selector,
+)
 from moorage.schema.fielderror import ErrorType, FieldError, duplicate, forbidden, invalid
 from moorage.schema.review import Review
 
@@ -52,9 +62,9 @@ def addresses(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
     for field, urls in (("callbackUrls", spec.callback_urls), ("logoutCallbackUrls", spec.logout_callback_urls)):
         for index, url in enumerate(urls or ()):
             yield from _callback(f"spec.{field}[{index}]", url)
-    for field, (text, remedy) in _asked(spec).items():
+    for field, (text, remedy) in _fetched_urls(spec).items():
         if text is not None and _has_user(text):
-            yield invalid(field, _concealed(text), f"must not contain a user name or a password{remedy}")
+            yield invalid(field, _redacted(text), f"must not contain a user name or a password{remedy}")
     for field, text in (("launchUrl", spec.launch_url), ("scim.endpoint", spec.scim.endpoint if spec.scim else None)):
         if text is not None and _SCRIPT.match(text):
             yield _no_script(f"spec.{field}", text)
@@ -69,7 +79,7 @@ def addresses(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
             yield f"spec.{field}: {text!r} is no URL with a scheme and a host: the server will refuse it"
 
 
-def _asked(spec: Spec) -> dict[str, tuple[str | None, str]]:
+def _fetched_urls(spec: Spec) -> dict[str, tuple[str | None, str]]:
     """Addresses that Pocket-ID, the operator or a browser asks by itself, and what takes the place of a password in them."""
     logo = spec.logo
     return {
@@ -89,22 +99,22 @@ def _callback(path: str, url: str) -> Iterator[Finding]:
     elif _SCRIPT.match(url):
         yield _no_script(path, url)
     elif url == "*":
-        yield _anywhere(path, url)
+        yield _open_redirect_warning(path, url)
     elif (found := _PATTERN.fullmatch(url)) is None:
         yield f"{path}: {url!r} has no scheme such as https: the server will refuse it"
     elif found[2] and "@" in found[2]:
         host = found[2].rpartition("@")[2]
         yield invalid(path, url, f"must not hold a user: browsers go to {host!r}, what stands before the @ is no host")
     elif found[1].lower() in ("http", "https", "*") and found[2]:
-        yield from _breadth(path, url, found[1], found[2])
+        yield from _wildcard_warnings(path, url, found[1], found[2])
 
 
-def _breadth(path: str, url: str, scheme: str, authority: str) -> Iterator[str]:
+def _wildcard_warnings(path: str, url: str, scheme: str, authority: str) -> Iterator[str]:
     """What a wildcard of scheme or host admits beside the application; in a host it spans labels."""
     host = _ANY_PORT.sub("", authority)
     before, star, behind = host.rpartition("*")
     if not host.strip("*.:"):
-        yield _anywhere(path, url)
+        yield _open_redirect_warning(path, url)
         return
     if star and not _OWN_DOMAIN.fullmatch(behind):
         foreign = f"{before.replace('*', '')}attacker{behind or '.example'}"
@@ -113,7 +123,7 @@ def _breadth(path: str, url: str, scheme: str, authority: str) -> Iterator[str]:
         yield f"{path}: {url!r} admits http, where others can read the code; write https"
 
 
-def _anywhere(path: str, url: str) -> str:
+def _open_redirect_warning(path: str, url: str) -> str:
     return f"{path}: {url!r} admits every address, an attacker's too; name the application's own host"
 
 
@@ -141,7 +151,7 @@ def _has_user(text: str) -> bool:
         return False
 
 
-def _concealed(text: str) -> str:
+def _redacted(text: str) -> str:
     return text[: text.index("//") + 2] + "***@..."
 
 
@@ -168,9 +178,9 @@ def keys(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
     spec, chosen = client.spec, client.spec.credentials.key_names
     fields = [(info.alias, getattr(chosen, name)) for name, info in SecretKeys.model_fields.items()]
     taken = [(f".{field}", name) for field, name in fields]
-    yield from twice("spec.secret.keys", taken, "is the name of")
+    yield from duplicates("spec.secret.keys", taken, "is the name of")
     for field, name in fields:
-        yield from (invalid(f"spec.secret.keys.{field}", name, why) for why in names.config_key(name))
+        yield from (invalid(f"spec.secret.keys.{field}", name, reason) for reason in names.config_key(name))
     given = {name: f"secret.keys.{field}" for field, name in fields}
     for index, access in enumerate(spec.api_access or ()):
         path = f"spec.apiAccess[{index}].apiRef.name"
@@ -188,8 +198,8 @@ def apis(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
     here = client.metadata.namespace
     found: dict[str, str] = {}
     for index, access in enumerate(client.spec.api_access or ()):
-        name, space = access.api_ref.name, access.api_ref.namespace or here
-        if found.setdefault(name, space) != space:
+        name, namespace = access.api_ref.name, access.api_ref.namespace or here
+        if found.setdefault(name, namespace) != namespace:
             detail = f"is granted from namespace {found[name]} already; both would be one key of the credentials Secret"
             yield duplicate(f"spec.apiAccess[{index}].apiRef.name", name, detail)
 
@@ -205,10 +215,10 @@ def secret(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
         yield invalid("metadata.name", client.metadata.name, detail)
     for key, value in (desired.additional_labels or {}).items():
         path = f"spec.secret.additionalLabels[{key}]"
-        yield from (invalid(path, value, why) for why in (*names.qualified_name(key), *names.label_value(value)))
+        yield from (invalid(path, value, reason) for reason in (*names.qualified_name(key), *names.label_value(value)))
     for key, value in (desired.additional_annotations or {}).items():
         path = f"spec.secret.additionalAnnotations[{key}]"
-        yield from (invalid(path, value, why) for why in names.qualified_name(key))
+        yield from (invalid(path, value, reason) for reason in names.qualified_name(key))
     if (desired.additional_labels or {}).get(MANAGED_BY, OPERATOR) != OPERATOR:
         yield f"spec.secret.additionalLabels[{MANAGED_BY}]: the label stays {OPERATOR}"
 
@@ -254,10 +264,10 @@ def identities(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]
                     path, "must be one JWK; a whole JWKS document goes into a ConfigMap or Secret (valueFrom)"
                 )
             else:
-                yield from _doubts(path, entry.value)
+                yield from _jwk_warnings(path, entry.value)
 
 
-def _doubts(path: str, key: Mapping[str, Any]) -> Iterator[str]:
+def _jwk_warnings(path: str, key: Mapping[str, Any]) -> Iterator[str]:
     if not key.get("kid"):
         yield f"{path}: Pocket-ID wants a kid in every key: the server will refuse it"
     if missing := [name for name in _MEMBERS.get(str(key.get("kty")), ("kty",)) if not isinstance(key.get(name), str)]:
@@ -285,21 +295,23 @@ def siblings(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
             continue
         if client.spec.client_id is not None and spec.get("clientID") == client.spec.client_id:
             yield duplicate("spec.clientID", client.spec.client_id, f"is claimed by PocketIDOIDCClient {name} already")
-        elif _shown_name(review.object) == _shown_name(other) and not (client.spec.client_id or spec.get("clientID")):
+        elif _display_name(review.object) == _display_name(other) and not (
+            client.spec.client_id or spec.get("clientID")
+        ):
             yield f"spec.name: PocketIDOIDCClient {name} has this name too; a client is looked up by its name, so only one of them gets it"
 
 
-def meets(obj: JsonObject) -> Iterator[str]:
+def conflict_keys(obj: JsonObject) -> Iterator[str]:
     """The credentials Secret, and the declared id; the name of clients without one."""
     yield f"secret/{_secret_name(obj)}"
-    yield f"id/{obj['spec']['clientID']}" if obj["spec"].get("clientID") else f"name/{_shown_name(obj)}"
+    yield f"id/{obj['spec']['clientID']}" if obj["spec"].get("clientID") else f"name/{_display_name(obj)}"
 
 
 def _secret_name(obj: JsonObject) -> str:
     return (obj["spec"].get("secret") or {}).get("name") or f"{obj['metadata']['name']}{SECRET_SUFFIX}"
 
 
-def _shown_name(obj: JsonObject) -> str:
+def _display_name(obj: JsonObject) -> str:
     return str(obj["spec"].get("name") or obj["metadata"]["name"])
 
 
@@ -312,8 +324,8 @@ CHECKS: Final[tuple[Check[PocketIDOIDCClient], ...]] = (
     secret,
     rotation,
     identities,
-    asked_by(REGENERATE, REFRESH, ALLOW_WEAKER),
+    boolean_annotations(REGENERATE, REFRESH, ALLOW_WEAKER),
     selector,
     siblings,
 )
-ADMISSION: Final = admission(KIND, CHECKS, meets)
+ADMISSION: Final = admission(KIND, CHECKS, conflict_keys)

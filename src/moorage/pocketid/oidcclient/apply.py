@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.kube.errors import ApiError, Conflict
-from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.lifecycle.client_factory import server_cache
 from moorage.pocketid.rest.client import Forbidden, InvalidResponse, PocketIDError, RateLimited, Refused, Unauthorized
 from moorage.runtime.context import ReconcileContext
 
@@ -20,11 +20,11 @@ from .features import apply as apply_features
 from .plans import (
     ChangeSecrets,
     DeleteClient,
+    FetchClient,
+    FindAtInstance,
     LeaveInstance,
-    Look,
-    LookThere,
+    LockRotation,
     Plan,
-    TakeTurn,
 )
 from .registration import apply as apply_client
 from .state import ClientState, Failure
@@ -35,17 +35,17 @@ PERMANENT: Final = (Refused, Forbidden, Unauthorized, InvalidResponse)
 
 async def apply(ctx: ReconcileContext, state: ClientState, plan: Plan) -> ClientState:
     """Perform one plan. The session of the client is fenced by leadership."""
-    if not isinstance(plan, Look | LookThere | TakeTurn):
+    if not isinstance(plan, FetchClient | FindAtInstance | LockRotation):
         ctx.wrote()
     state = state.after(done=(*state.done, plan))
     try:
         return await _perform(ctx, state, plan)
     except PocketIDError as error:
         if state.remote is not None and not isinstance(error, (RateLimited, Refused)):
-            lists_of(ctx, state.remote.url).clients.expire()
+            server_cache(ctx, state.remote.url).clients.expire()
         if isinstance(plan, ChangeSecrets) and isinstance(plan.step, Mint):
             metrics.rotated(state.key, plan.step.trigger, "error")
-        return failed(state, plan, _said(state, plan, error), _wait(error, state))
+        return failed(state, plan, _error_message(state, plan, error), _retry_after(error, state))
     except Conflict:
         raise
     except ApiError as error:
@@ -59,10 +59,10 @@ def failed(state: ClientState, plan: Plan, message: str, after: float | None) ->
     return state.after(failures={**state.failures, plan.part: Failure(message, after)})
 
 
-def _said(state: ClientState, plan: Plan, error: PocketIDError) -> str:
+def _error_message(state: ClientState, plan: Plan, error: PocketIDError) -> str:
     """The answer; where something is held up that is to go, also at which instance, and the way out."""
     match plan:
-        case LookThere(instance) | LeaveInstance(instance):
+        case FindAtInstance(instance) | LeaveInstance(instance):
             at = instance
         case DeleteClient() if state.instance is not None:
             at = state.instance.key
@@ -71,7 +71,7 @@ def _said(state: ClientState, plan: Plan, error: PocketIDError) -> str:
     return f"PocketIDInstance {at}: {error}; set deletionPolicy to Retain to leave the client in Pocket-ID"
 
 
-def _wait(error: PocketIDError, state: ClientState) -> float | None:
+def _retry_after(error: PocketIDError, state: ClientState) -> float | None:
     """Seconds; None leaves it to the queue's back-off, which begins with less than a second."""
     if isinstance(error, RateLimited):
         return error.wait

@@ -17,9 +17,9 @@ from moorage.pocketid.lifecycle.watches import (
     client_refs,
     group_refs,
     instance_watch,
-    named_keys,
-    names_index,
     own_key,
+    reference_index,
+    referenced_keys,
 )
 from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, BY_HOLDER, claims, holder
 from moorage.pocketid.types.api import KIND as API
@@ -40,14 +40,14 @@ BY_GROUP: Final = "pocketid-client-by-group"
 BY_API: Final = "pocketid-client-by-api"
 
 
-_LISTING: Final = names_index(USER_GROUP.resource, BY_LISTED, client_refs)
-_NAMING: Final = names_index(KIND.resource, BY_GROUP, group_refs)
-_USING: Final = names_index(KIND.resource, BY_API, api_refs)
+_LISTING: Final = reference_index(USER_GROUP.resource, BY_LISTED, client_refs)
+_NAMING: Final = reference_index(KIND.resource, BY_GROUP, group_refs)
+_USING: Final = reference_index(KIND.resource, BY_API, api_refs)
 _WAITING: Final = Index(KIND.resource, BY_HOLDER, holder)
-_HOLDER: Final = named_keys(_WAITING)
+_HOLDER: Final = referenced_keys(_WAITING)
 _OWNER: Final = owned(KIND)
 _NAMED_BY: Final = by_index(KIND.resource, _NAMING.name, own_key)
-_LISTED_BY: Final = named_keys(_LISTING)
+_LISTED_BY: Final = referenced_keys(_LISTING)
 
 
 def _by_group(group: JsonObject, caches: Caches) -> Iterable[Key]:
@@ -62,12 +62,12 @@ def _reference_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
 
 def _read(obj: JsonObject) -> object:
     meta, status = obj["metadata"], obj.get("status") or {}
-    said = [(item["type"], item["status"]) for item in status.get("conditions") or ()]
+    result = [(item["type"], item["status"]) for item in status.get("conditions") or ()]
     ids = tuple(status.get(name) for name in ("groupID", "apiID", "resource", "permissions", "instance"))
-    return meta.get("generation"), meta.get("deletionTimestamp"), ids, said
+    return meta.get("generation"), meta.get("deletionTimestamp"), ids, result
 
 
-def _rivals(client: JsonObject, caches: Caches) -> Iterable[Key]:
+def _conflicting_clients(client: JsonObject, caches: Caches) -> Iterable[Key]:
     """Others that claim the same client: one that goes frees it."""
     yield from _HOLDER(client, caches)
     for claim in claims(client):
@@ -92,11 +92,11 @@ def _by_secret(secret: JsonObject, caches: Caches) -> Iterable[Key]:
     return () if (SECRETS, key_of(secret)) in caches.writing else _OWNER(secret, caches)
 
 
-def _reported(state: ClientState, outcome: Outcome) -> Report:
+def _report_with_metrics(state: ClientState, outcome: Outcome) -> Report:
     """The report, and the same in numbers."""
-    said = report(state, outcome)
-    metrics.observe(state, ready=all(item.is_true for item in said.conditions))
-    return said
+    result = report(state, outcome)
+    metrics.observe(state, ready=all(item.is_true for item in result.conditions))
+    return result
 
 
 CONTROLLER: Final[ControllerSpec[ClientState, Plan]] = ControllerSpec(
@@ -106,13 +106,13 @@ CONTROLLER: Final[ControllerSpec[ClientState, Plan]] = ControllerSpec(
     observe=observe,
     decide=decide,
     apply=apply,
-    report=_reported,
+    report=_report_with_metrics,
     watches=(
         instance_watch(KIND),
         Watch(USER_GROUP.resource, _by_group, _reference_changed),
         Watch(API.resource, by_index(KIND.resource, _USING.name, own_key), _reference_changed),
         Watch(SECRETS, _by_secret),
-        Watch(KIND.resource, _rivals, _claim_changed),
+        Watch(KIND.resource, _conflicting_clients, _claim_changed),
     ),
     indices=(
         Index(KIND.resource, BY_CLAIM, claims),

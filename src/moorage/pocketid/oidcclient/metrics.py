@@ -17,7 +17,7 @@ from moorage.pocketid.metrics import PREFIX
 from moorage.pocketid.types.oidcclient import KIND
 from moorage.runtime.series import Labels, Series
 
-from .credentials.rotation import Deferral, happened, opening
+from .credentials.rotation import Deferral, opening, past_time
 from .credentials.secrets import Retired, Trigger
 from .registration.authorization import adopts
 from .state import ClientState
@@ -73,7 +73,7 @@ def observe(state: ClientState, *, ready: bool) -> None:
     key = state.key
     shared.ready(KIND.kind, key, ready)
     if adopts(state):
-        shared.operated(KIND.kind, "adopted")
+        shared.record_operation(KIND.kind, "adopted")
     _begin(_labels(key))
     if state.secrets is not None and (waits := state.secrets.deferred):
         DEFERRED.inc(_labels(key), waits.reason)
@@ -98,7 +98,7 @@ def _begin(of: Labels) -> None:
 def _values(state: ClientState) -> dict[str, float | None]:
     """The gauges; None for one that has no meaning for this client."""
     found, secrets = state.found, state.secrets
-    rotated_at = happened(state.history.rotated_at, state.now)
+    rotated_at = past_time(state.history.rotated_at, state.now)
     return {
         "secrets": len(secrets.held) if secrets is not None else None,
         "allowed_group_count": found.group_count if found is not None else None,

@@ -14,11 +14,18 @@ from moorage.core.secret import SecretText
 from moorage.kube.errors import NotFound as NoObject
 from moorage.kube.resources import SECRETS
 from moorage.pocketid.lifecycle.binding import bind_instance
-from moorage.pocketid.lifecycle.client_factory import NotReachable, data_text, facts_of, keeper_of, lists_of, reach
+from moorage.pocketid.lifecycle.client_factory import (
+    ClientUnavailable,
+    build_client,
+    data_text,
+    instance_info,
+    protected_secret_error,
+    server_cache,
+)
 from moorage.pocketid.metrics import EXTERNAL_DELETIONS
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.settings import settings
-from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, BY_HOLDER, claims, has_client, rival_of
+from moorage.pocketid.tenancy.client_conflicts import BY_CLAIM, BY_HOLDER, claims, find_conflict, has_client
 from moorage.pocketid.tenancy.selection import bound_instance, is_bound_to, trusts
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.types.oidcclient import KIND, PocketIDOIDCClient
@@ -28,12 +35,12 @@ from moorage.runtime.rules import Unknown
 from . import metrics
 from .credentials.facts import with_secrets
 from .credentials.render import foreign, owned
-from .credentials.secrets import declared_fault, source_version
+from .credentials.secrets import declared_secret_error, source_version
 from .observe_references import apis_of, groups_of, identities_of, listing_groups
-from .registration.authorization import is_another, overreach
-from .registration.observe import look, look_aside
+from .registration.authorization import denial_reason, was_replaced
+from .registration.observe import find_client, observe_features
 from .sizes import excess
-from .state import ClientState, Declared, Kept, Place
+from .state import ClientState, CredentialsSecrets, Declared, Registration
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
@@ -46,13 +53,18 @@ async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
     state = ClientState(
         client, settings(), ctx.now(), bind_instance(ctx, client), annotations=client.metadata.annotations
     )
-    state = _with_rival(ctx, _with_instance(ctx, state), obj)
+    state = _with_conflict(ctx, _with_instance(ctx, state), obj)
     state = state.after(groups=listing_groups(ctx, state))
     if state.terminating or state.remote is None or state.held_back:
         return state
-    if state.instance is None or not state.instance.ready or state.client.spec.is_a_way_up or excess(state.client.spec):
+    if (
+        state.instance is None
+        or not state.instance.ready
+        or state.client.spec.is_path_traversal
+        or excess(state.client.spec)
+    ):
         return state
-    return await _asked(ctx, await _with_materials(ctx, state), state.remote)
+    return await _observe_server(ctx, await _with_references(ctx, state), state.remote)
 
 
 # --- Kubernetes
@@ -63,53 +75,55 @@ def _with_instance(ctx: ReconcileContext, state: ClientState) -> ClientState:
     info, bound = state.instance, state.client.status.instance
     if info is None:
         return (
-            _with_places(ctx, state, Key(bound.namespace, bound.name))
+            _with_other_registrations(ctx, state, Key(bound.namespace, bound.name))
             if state.terminating and bound is not None
             else state
         )
     if info.ready:
-        state = state.after(lacks=lists_of(ctx, info.url).lacking(info.version, state.now))
-    return _with_places(ctx, state, info.key)
+        state = state.after(unsupported=server_cache(ctx, info.url).unsupported_features(info.version, state.now))
+    return _with_other_registrations(ctx, state, info.key)
 
 
-def _with_places(ctx: ReconcileContext, state: ClientState, here: Key) -> ClientState:
+def _with_other_registrations(ctx: ReconcileContext, state: ClientState, here: Key) -> ClientState:
     """Where else the status knows of clients, and how to reach them."""
-    status, instances, selected = state.client.status, state.bond.instances, state.bond.obj
-    told = [(item.instance, item.client_id or "", bool(item.unproven), False) for item in status.moving or ()]
+    status, instances, selected = state.client.status, state.binding.instances, state.binding.obj
+    recorded = [(item.instance, item.client_id or "", bool(item.unproven), False) for item in status.moving or ()]
     if status.instance is not None:
-        told.insert(0, (status.instance, status.client_id or "", bool(status.unproven), True))
-    places, elsewhere = [], {}
-    for where, id, unproven, home in told:
+        recorded.insert(0, (status.instance, status.client_id or "", bool(status.unproven), True))
+    registrations, elsewhere = [], {}
+    for where, id, unproven, home in recorded:
         if is_bound_to(where, here):
             continue
         obj = bound_instance(where, instances)
-        facts = None if obj is None else facts_of(obj)
-        if facts is not None and where.url.rstrip("/") not in ("", facts.url):
-            facts = None
+        info = None if obj is None else instance_info(obj)
+        if info is not None and where.url.rstrip("/") not in ("", info.url):
+            info = None
         trusted = obj is not None and trusts(obj, state.key.namespace)
-        believed = selected is not None and trusts(selected, where.namespace)
-        doubted = unproven and not trusted and state.client.spec.client_id is not None
-        believes = obj is not None and trusts(obj, here.namespace)
-        places.append(Place(where, id, facts, home, trusted, believed, believes, doubted))
-        if obj is not None and not isinstance(remote := reach(ctx, obj), NotReachable):
-            elsewhere[places[-1].key] = remote
-    return state.after(places=tuple(places), elsewhere=elsewhere)
+        trusted_by_target = selected is not None and trusts(selected, where.namespace)
+        needs_proof = unproven and not trusted and state.client.spec.client_id is not None
+        trusts_target = obj is not None and trusts(obj, here.namespace)
+        registrations.append(
+            Registration(where, id, info, home, trusted, trusted_by_target, trusts_target, needs_proof)
+        )
+        if obj is not None and not isinstance(remote := build_client(ctx, obj), ClientUnavailable):
+            elsewhere[registrations[-1].key] = remote
+    return state.after(registrations=tuple(registrations), other_clients=elsewhere)
 
 
-def _with_rival(ctx: ReconcileContext, state: ClientState, obj: JsonObject) -> ClientState:
+def _with_conflict(ctx: ReconcileContext, state: ClientState, obj: JsonObject) -> ClientState:
     others = {
         item["metadata"]["uid"]: item
         for claim in claims(obj)
         for item in ctx.cache.list(KIND.resource, index=BY_CLAIM, value=claim)
     }
-    rival = rival_of(obj, others.values(), state.bond.instances)
+    conflict = find_conflict(obj, others.values(), state.binding.instances)
     state = state.after(claimed=partial(_claimant, ctx, state, obj))
-    if rival is None:
+    if conflict is None:
         waiting = ctx.cache.list(KIND.resource, index=BY_HOLDER, value=str(state.key))
-        return state.after(rival=str(min(map(key_of, waiting)))) if waiting else state
-    if rival.first and state.instance is not None:
-        lists_of(ctx, state.instance.url).release(state.client.metadata.uid)
-    return state.after(rival=str(rival.key), held_back=rival.first)
+        return state.after(conflict=str(min(map(key_of, waiting)))) if waiting else state
+    if conflict.first and state.instance is not None:
+        server_cache(ctx, state.instance.url).release(state.client.metadata.uid)
+    return state.after(conflict=str(conflict.key), held_back=conflict.first)
 
 
 def _claimant(ctx: ReconcileContext, state: ClientState, obj: JsonObject, id: str, at: Key | None = None) -> str | None:
@@ -122,33 +136,33 @@ def _claimant(ctx: ReconcileContext, state: ClientState, obj: JsonObject, id: st
         return None
     instances = ctx.cache.list(INSTANCE.resource)
     here = next(item for item in instances if key_of(item) == (at or state.instance.key))
-    if at is None and (taker := _taker(ctx, state, obj, id)) is not None:
-        return taker
+    if at is None and (pending_owner := _pending_owner(ctx, state, obj, id)) is not None:
+        return pending_owner
     for item in ctx.cache.list(KIND.resource, index=BY_CLAIM, value=f"id:{id}"):
         if item["metadata"]["uid"] != obj["metadata"]["uid"] and has_client(item, here, instances, id):
             return str(key_of(item))
     return None
 
 
-def _taker(ctx: ReconcileContext, state: ClientState, obj: JsonObject, id: str) -> str | None:
+def _pending_owner(ctx: ReconcileContext, state: ClientState, obj: JsonObject, id: str) -> str | None:
     """Another resource whose pass took the client and has not told yet."""
     assert state.instance is not None
-    uid, key = lists_of(ctx, state.instance.url).takers.get(id, ("", state.key))
+    uid, key = server_cache(ctx, state.instance.url).pending_owners.get(id, ("", state.key))
     item = ctx.cache.get(KIND.resource, key)
     if item is None or item["metadata"]["uid"] != uid or uid == obj["metadata"]["uid"] or is_terminating(item):
         return None
     status = item.get("status") or {}
     bound = status.get("instance") or {}
-    told = (bound.get("namespace"), bound.get("name")) == (state.instance.key.namespace, state.instance.key.name)
-    return str(key) if not told or status.get("clientID") in (None, id) else None
+    recorded = (bound.get("namespace"), bound.get("name")) == (state.instance.key.namespace, state.instance.key.name)
+    return str(key) if not recorded or status.get("clientID") in (None, id) else None
 
 
-async def _with_materials(ctx: ReconcileContext, state: ClientState) -> ClientState:
+async def _with_references(ctx: ReconcileContext, state: ClientState) -> ClientState:
     """What the resource refers to in Kubernetes."""
     client = state.client
     apis, audiences = apis_of(ctx, state)
     return state.after(
-        kept=_kept(ctx, client),
+        credentials=_credentials_secrets(ctx, client),
         declared=await _declared(ctx, client),
         identities=await identities_of(ctx, client),
         apis=apis,
@@ -156,7 +170,7 @@ async def _with_materials(ctx: ReconcileContext, state: ClientState) -> ClientSt
     )
 
 
-def _kept(ctx: ReconcileContext, client: PocketIDOIDCClient) -> Kept:
+def _credentials_secrets(ctx: ReconcileContext, client: PocketIDOIDCClient) -> CredentialsSecrets:
     """The Secret of the wanted name, and that of the recorded one; what is not ours is not looked at further."""
     namespace = client.metadata.namespace
     live = ctx.cache.get(SECRETS, Key(namespace, client.secret_name))
@@ -167,9 +181,9 @@ def _kept(ctx: ReconcileContext, client: PocketIDOIDCClient) -> Kept:
     if former is not None and not owned(former, client):
         former = None
     if live is not None and not owned(live, client):
-        why = keeper_of(ctx, live)
-        return Kept(None, former, f"spec.secret.name: {why}" if why else foreign(client))
-    return Kept(live, former)
+        reason = protected_secret_error(ctx, live)
+        return CredentialsSecrets(None, former, f"spec.secret.name: {reason}" if reason else foreign(client))
+    return CredentialsSecrets(live, former)
 
 
 async def _declared(ctx: ReconcileContext, client: PocketIDOIDCClient) -> Declared | None:
@@ -183,49 +197,51 @@ async def _declared(ctx: ReconcileContext, client: PocketIDOIDCClient) -> Declar
     except NoObject:
         secret = {"metadata": {}}
     else:
-        if why := keeper_of(ctx, secret):
-            return Declared(None, source_version(ref.name, ref.key, revision), f"clientSecretRef: {why}")
+        if reason := protected_secret_error(ctx, secret):
+            return Declared(None, source_version(ref.name, ref.key, revision), f"clientSecretRef: {reason}")
     if ref.key in (secret.get("data") or {}):
         value = SecretText(data_text(secret, ref.key, whole=True))
         revision = secret["metadata"].get("resourceVersion") or ""
-    fault = declared_fault(value, f"{ref.name}/{ref.key}", ref.name, client.secret_name)
+    fault = declared_secret_error(value, f"{ref.name}/{ref.key}", ref.name, client.secret_name)
     return Declared(value, source_version(ref.name, ref.key, revision), fault or "")
 
 
 # --- Pocket-ID
 
 
-async def _asked(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> ClientState:
+async def _observe_server(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> ClientState:
     """The snapshot with what the server says."""
-    lists = lists_of(ctx, remote.url)
-    refused = frozenset(url for url, until in lists.refused.items() if until > state.now)
+    cache = server_cache(ctx, remote.url)
+    refused = frozenset(url for url, until in cache.refused.items() if until > state.now)
     state = state.after(refused_logos=refused)
-    state = state.after(groups=await groups_of(ctx, state, lists))
-    state = state.after(look=await look(state, remote, lists), list_age=lists.clients.age(remote.reader, state.now))
+    state = state.after(groups=await groups_of(ctx, state, cache))
+    state = state.after(
+        lookup=await find_client(state, remote, cache), list_age=cache.clients.age(remote.reader, state.now)
+    )
     found = state.found
     if found is None:
-        return _doubting(ctx, state)
+        return _enqueue_instance_on_failure(ctx, state)
     if (other := state.claimed(found.id)) is not None:
-        return state.after(rival=other, held_back=True)
-    if is_another(state):
-        if not state.is_doubted:
+        return state.after(conflict=other, held_back=True)
+    if was_replaced(state):
+        if not state.is_unproven:
             EXTERNAL_DELETIONS.labels(KIND.kind).inc()
-        state = state.after(another=True)
-    if overreach(state):
+        state = state.after(replaced=True)
+    if denial_reason(state):
         return state
     if state.known_id == found.id:
-        lists.release(state.client.metadata.uid)
+        cache.release(state.client.metadata.uid)
     else:
-        lists.takers[found.id] = state.client.metadata.uid, state.key
+        cache.pending_owners[found.id] = state.client.metadata.uid, state.key
     if state.groups.restricted and found.group_ids != frozenset(state.groups.ids):
-        state = state.after(groups=await groups_of(ctx, state, lists, fresh=True))
-    state = await look_aside(ctx, state, remote)
-    state = state.after(last_pushed=lists.pushed.get(state.client.metadata.uid, ""))
-    return with_secrets(state, found, lists.clock(remote, state.now))
+        state = state.after(groups=await groups_of(ctx, state, cache, fresh=True))
+    state = await observe_features(ctx, state, remote)
+    state = state.after(last_pushed=cache.pushed.get(state.client.metadata.uid, ""))
+    return with_secrets(state, found, cache.clock(remote, state.now))
 
 
-def _doubting(ctx: ReconcileContext, state: ClientState) -> ClientState:
+def _enqueue_instance_on_failure(ctx: ReconcileContext, state: ClientState) -> ClientState:
     """A look that nobody answered: the instance is looked at at once, so that one asks for all while the server is down, and tells all when it is back."""
-    if isinstance(state.look, Unknown) and state.look.after is None and state.instance is not None:
+    if isinstance(state.lookup, Unknown) and state.lookup.after is None and state.instance is not None:
         ctx.wake(INSTANCE.resource, state.instance.key)
     return state

@@ -14,9 +14,9 @@ from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.core.secret_data import decode_value
 from moorage.kube.resources import CONFIG_MAPS, SECRETS
-from moorage.pocketid.lifecycle.client_factory import Facts, Lists
+from moorage.pocketid.lifecycle.client_factory import InstanceInfo, ServerCache
 from moorage.pocketid.rest.client import Access, Group, NotFound, PocketID, PocketIDError, nfc
-from moorage.pocketid.tenancy.selection import admits, counts_at, trusts
+from moorage.pocketid.tenancy.selection import admits, applies_to, trusts
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.client_access import ApiAccess, GroupRef
 from moorage.pocketid.types.oidcclient import GROUP_FINALIZER, PocketIDOIDCClient
@@ -25,11 +25,11 @@ from moorage.runtime.context import ReconcileContext
 
 from .registration.identities import resolved, source_of
 from .registration.observe import unknown
-from .state import ApiNeed, Apis, ClientState, Fault, Groups
+from .state import Apis, ClientState, DesiredGrant, Fault, Groups
 
 BY_LISTED: Final = "pocketid-group-by-client"
 NOT_FOUND: Final = "UserGroupNotFound"
-MOMENT: Final = 1.0
+MAX_AGE_FOR_WRITE: Final = 1.0
 """Seconds that a list may be old when groups are written from it: clients that are edited together share one."""
 GRACE: Final = 10.0
 """Seconds that a client stays restricted after its last group was taken away."""
@@ -37,19 +37,19 @@ GRACE: Final = 10.0
 
 def listing_groups(ctx: ReconcileContext, state: ClientState) -> Groups:
     """The groups that list the client, stay, and may: what others list is none of its business."""
-    here = state.bond.obj
+    here = state.binding.obj
     listing = ctx.cache.list(USER_GROUP.resource, index=BY_LISTED, value=str(state.key))
     found = [item for item in listing if _may_list(item, state, here)]
     vanished = not found and state.client.spec.allowed_user_groups is None and _are_gone(ctx, state, here)
-    return Groups(lists_us=tuple(sorted(str(key_of(item)) for item in found)), vanished=vanished)
+    return Groups(listed_by=tuple(sorted(str(key_of(item)) for item in found)), vanished=vanished)
 
 
 def _may_list(group: JsonObject, state: ClientState, here: JsonObject | None) -> bool:
     """Whether a group stays, is of this instance, and of a namespace that may let people into the client: its own, or one that the instance trusts."""
-    if here is None or is_terminating(group) or not counts_at(group, here):
+    if here is None or is_terminating(group) or not applies_to(group, here):
         return False
-    space = group["metadata"]["namespace"]
-    return bool(space == state.key.namespace or trusts(here, space))
+    namespace = group["metadata"]["namespace"]
+    return bool(namespace == state.key.namespace or trusts(here, namespace))
 
 
 def _are_gone(ctx: ReconcileContext, state: ClientState, here: JsonObject | None) -> bool:
@@ -66,26 +66,26 @@ def _are_gone(ctx: ReconcileContext, state: ClientState, here: JsonObject | None
     return not recorded or not known.issuperset(recorded)
 
 
-async def groups_of(ctx: ReconcileContext, state: ClientState, lists: Lists, *, fresh: bool = False) -> Groups:
+async def groups_of(ctx: ReconcileContext, state: ClientState, cache: ServerCache, *, fresh: bool = False) -> Groups:
     """The union of both directions, each group proven to be on the server.
 
     Args:
         fresh: it is about to be written, so the shared list must be of this moment: a group may have been made anew under its name.
     """
-    refs, listing = state.client.spec.allowed_user_groups or (), state.groups.lists_us
+    refs, listing = state.client.spec.allowed_user_groups or (), state.groups.listed_by
     if not refs and not listing:
-        return replace(state.groups, opens_in=wait) if (wait := _opens_in(state, lists)) else state.groups
+        return replace(state.groups, opens_in=wait) if (wait := _opens_in(state, cache)) else state.groups
     assert state.remote is not None
-    lists.restricted[state.client.metadata.uid] = None
-    age = MOMENT if fresh else state.settings.resync
+    cache.restricted[state.client.metadata.uid] = None
+    age = MAX_AGE_FOR_WRITE if fresh else state.settings.resync
     try:
-        known = await lists.groups.get(state.remote.reader, state.remote.list_user_groups, state.now, age)
-        search = _Search(state.remote, dict(known), lists)
+        known = await cache.groups.get(state.remote.reader, state.remote.list_user_groups, state.now, age)
+        search = _Search(state.remote, dict(known), cache)
         direct = [await _direct(ctx, state, ref, search) for ref in refs]
         reverse = [(name, await _reverse(ctx, state, name, search)) for name in listing]
     except PocketIDError as error:
-        look = replace(unknown(error), message=f"groups cannot be looked up: {error}")
-        return replace(state.groups, faults=(Fault("ReconcileError", look.message, look),))
+        lookup = replace(unknown(error), message=f"groups cannot be looked up: {error}")
+        return replace(state.groups, faults=(Fault("ReconcileError", lookup.message, lookup),))
     ids = {item for item in direct if isinstance(item, str)} | {id for _, id in reverse if id}
     return replace(
         state.groups,
@@ -96,16 +96,16 @@ async def groups_of(ctx: ReconcileContext, state: ClientState, lists: Lists, *, 
     )
 
 
-def _opens_in(state: ClientState, lists: Lists) -> float:
+def _opens_in(state: ClientState, cache: ServerCache) -> float:
     """Seconds that are left of the grace, which begins when this process first finds the client without the groups that it had."""
     uid = state.client.metadata.uid
-    if uid not in lists.restricted:
+    if uid not in cache.restricted:
         return 0.0
-    since = lists.restricted[uid] = lists.restricted[uid] or state.now
+    since = cache.restricted[uid] = cache.restricted[uid] or state.now
     passed = (state.now - since).total_seconds()
     if 0 <= passed < GRACE and not state.groups.vanished:
         return GRACE - passed
-    del lists.restricted[uid]
+    del cache.restricted[uid]
     return 0.0
 
 
@@ -128,8 +128,8 @@ def _not_ready(group: Key) -> Fault:
 class _Search:
     """Groups at the server: from the shared list, and one by one when the list, which is of a moment ago, does not have them."""
 
-    def __init__(self, remote: PocketID, known: dict[str, Group], lists: Lists) -> None:
-        self._remote, self._known, self._lists = remote, known, lists
+    def __init__(self, remote: PocketID, known: dict[str, Group], cache: ServerCache) -> None:
+        self._remote, self._known, self._lists = remote, known, cache
 
     async def has(self, id: str) -> bool:
         """Whether there is a group of that id."""
@@ -166,8 +166,8 @@ async def _declared_group(ctx: ReconcileContext, state: ClientState, key: Key, s
     group = ctx.cache.get(USER_GROUP.resource, key)
     if group is None:
         return Fault(NOT_FOUND, f"PocketIDUserGroup {key} does not exist")
-    if (why := _elsewhere(group, state.instance)) is not None:
-        return Fault("ReconcileError", f"PocketIDUserGroup {key} {why}")
+    if (reason := _instance_mismatch(group, state.instance)) is not None:
+        return Fault("ReconcileError", f"PocketIDUserGroup {key} {reason}")
     if not (id := (group.get("status") or {}).get("groupID")):
         return _not_ready(key)
     if not await search.has(id):
@@ -182,13 +182,13 @@ async def _reverse(ctx: ReconcileContext, state: ClientState, name: str, search:
     """
     namespace, _, plain = name.partition("/")
     group = ctx.cache.get(USER_GROUP.resource, Key(namespace, plain))
-    if group is None or _elsewhere(group, state.instance) is not None:
+    if group is None or _instance_mismatch(group, state.instance) is not None:
         return ""
     id = (group.get("status") or {}).get("groupID") or ""
     return id if id and await search.has(id) else ""
 
 
-def _elsewhere(obj: JsonObject, instance: Facts | None) -> str | None:
+def _instance_mismatch(obj: JsonObject, instance: InstanceInfo | None) -> str | None:
     """Why an object cannot be used: it is on another server."""
     bound = (obj.get("status") or {}).get("instance")
     if not bound or instance is None or Key(bound["namespace"], bound["name"]) == instance.key:
@@ -202,32 +202,34 @@ def _elsewhere(obj: JsonObject, instance: Facts | None) -> str | None:
 def apis_of(ctx: ReconcileContext, state: ClientState) -> tuple[Apis, Mapping[Key, str]]:
     """Every entry of `apiAccess`, and the audience of each API that can be read."""
     client = state.client
-    needs: list[ApiNeed] = []
+    needs: list[DesiredGrant] = []
     faults: list[Fault] = []
     audiences: dict[Key, str] = {}
-    barred: set[str] = set()
+    disallowed: set[str] = set()
     for entry in client.spec.api_access or ():
         key = Key(entry.api_ref.namespace or client.metadata.namespace, entry.api_ref.name)
         api = ctx.cache.get(API.resource, key)
-        found = _need(key, api, entry, state.instance)
+        found = _desired_grant(key, api, entry, state.instance)
         if api is not None and not admits(api, state.key.namespace):
-            barred.add((api.get("status") or {}).get("apiID") or "")
-            why = f"PocketIDAPI {key} admits no clients of namespace {state.key.namespace}: spec.allowedNamespaces there says which"
-            found = Fault("APIAccessReconcileError", why)
+            disallowed.add((api.get("status") or {}).get("apiID") or "")
+            reason = f"PocketIDAPI {key} admits no clients of namespace {state.key.namespace}: spec.allowedNamespaces there says which"
+            found = Fault("APIAccessReconcileError", reason)
         if isinstance(found, Fault):
             faults.append(found)
             continue
         audiences[key] = found.audience
         if found.access.grants_anything:
             needs.append(found)
-    return Apis(tuple(needs), tuple(faults), frozenset(barred)), audiences
+    return Apis(tuple(needs), tuple(faults), frozenset(disallowed)), audiences
 
 
-def _need(key: Key, api: JsonObject | None, entry: ApiAccess, instance: Facts | None) -> ApiNeed | Fault:
+def _desired_grant(
+    key: Key, api: JsonObject | None, entry: ApiAccess, instance: InstanceInfo | None
+) -> DesiredGrant | Fault:
     if api is None:
         return Fault("APIAccessReconcileError", f"PocketIDAPI {key} does not exist")
-    if (why := _elsewhere(api, instance)) is not None:
-        return Fault("APIAccessReconcileError", f"PocketIDAPI {key} {why}")
+    if (reason := _instance_mismatch(api, instance)) is not None:
+        return Fault("APIAccessReconcileError", f"PocketIDAPI {key} {reason}")
     status = api.get("status") or {}
     if not status.get("apiID") or not conditions.is_ready(api):
         return Fault("APIAccessReconcileError", f"PocketIDAPI {key} is not ready")
@@ -239,8 +241,8 @@ def _need(key: Key, api: JsonObject | None, entry: ApiAccess, instance: Facts | 
         frozenset(ids[name] for name in names or ())
         for names in (entry.delegated_permissions, entry.client_permissions)
     )
-    access = Access(entry.delegates, entry.acts_alone, delegated, own)
-    return ApiNeed(key.name, status["apiID"], status.get("resource") or "", access, entry.client_permissions or ())
+    access = Access(entry.delegates, entry.uses_client_credentials, delegated, own)
+    return DesiredGrant(key.name, status["apiID"], status.get("resource") or "", access, entry.client_permissions or ())
 
 
 async def identities_of(ctx: ReconcileContext, client: PocketIDOIDCClient) -> tuple[JsonObject, ...] | Fault:

@@ -23,7 +23,7 @@ Side = Literal["light", "dark"]
 class Part(Enum):
     """A part of the client that goes on by itself: its name, and the reason of Ready when it failed."""
 
-    LOOK = ("look", "GetError")
+    LOOKUP = ("look", "GetError")
     IDENTITY = ("identity", "APIClientError")
     REFRESH = ("refresh", "MetadataRefreshError")
     CONFIG = ("settings", "ReconcileError")
@@ -41,18 +41,18 @@ class Part(Enum):
 
 
 @dataclass(frozen=True, slots=True)
-class Look:
+class FetchClient:
     """Read the client again: before a write, because lists are of a moment ago, and after writes, because Ready needs a readback."""
 
-    part: Part = Part.LOOK
+    part: Part = Part.LOOKUP
 
 
 @dataclass(frozen=True, slots=True)
-class HoldForGroups:
+class SetGroupFinalizer:
     """Add or take away the finalizer that says that a group lists the client."""
 
     held: bool
-    part: Part = Part.LOOK
+    part: Part = Part.LOOKUP
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,7 +65,7 @@ class LeaveInstance:
 
 
 @dataclass(frozen=True, slots=True)
-class LookThere:
+class FindAtInstance:
     """Look at an instance for what is there of the resource, and is not known for certain: before it is left, and before a deletion lets go."""
 
     instance: Key
@@ -215,14 +215,14 @@ class AcceptRequest:
 
 
 @dataclass(frozen=True, slots=True)
-class TakeTurn:
+class LockRotation:
     """Wait until no other client of the instance rotates on schedule, and look again when the last one did."""
 
     part: Part = Part.SECRET
 
 
 @dataclass(frozen=True, slots=True)
-class MarkInstance:
+class RecordRotation:
     """Move the instance's time of the last scheduled rotation forward."""
 
     at: datetime
@@ -230,10 +230,10 @@ class MarkInstance:
 
 
 Plan: TypeAlias = (
-    Look | LookThere | HoldForGroups | LeaveInstance | CreateClient | DeleteClient | RemoveAnnotation | RefreshMetadata | UpdateClient | SetGroups
+    FetchClient | FindAtInstance | SetGroupFinalizer | LeaveInstance | CreateClient | DeleteClient | RemoveAnnotation | RefreshMetadata | UpdateClient | SetGroups
     | PushLogo | DeleteLogo | CreateScim | UpdateScim | DeleteScim | SetGrant | RemoveGrant | ChangeSecrets | WriteSecret | DeleteSecret
-    | AcceptRequest | TakeTurn | MarkInstance
+    | AcceptRequest | LockRotation | RecordRotation
 )  # fmt: skip
 
-NEEDS_LOOK: Final = (UpdateClient, SetGroups, PushLogo, DeleteLogo, ChangeSecrets)
+NEEDS_FRESH_CLIENT: Final = (UpdateClient, SetGroups, PushLogo, DeleteLogo, ChangeSecrets)
 """Plans that are made from the client as it is now, never from a list of a moment ago."""

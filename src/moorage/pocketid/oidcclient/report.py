@@ -13,25 +13,26 @@ from moorage.core import conditions
 from moorage.core.conditions import Condition
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
+from moorage.core.timestamps import format_timestamp
 from moorage.pocketid.lifecycle.state import BLOCKED
 from moorage.pocketid.rest.models import CIMD, Client
-from moorage.pocketid.types.client_status import Elsewhere
+from moorage.pocketid.types.client_status import MoveRecord
 from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Event, Report
 from moorage.schema.model import Model
 
-from .credentials.decide import facts_of
-from .credentials.facts import remembered
+from .credentials.decide import render_inputs
+from .credentials.facts import status_mark
 from .credentials.render import recorded
-from .credentials.rotation import Deferred, happened, stamp
+from .credentials.rotation import Deferred, past_time
 from .credentials.state import Mode, Secrets
 from .credentials.steps import summary
 from .decide import first_fault
-from .features.decide import resolved
+from .features.decide import logo_url
 from .plans import Part, SetGrant, Side
 from .registration.adoption import weakened_settings
-from .registration.authorization import adopts, overreach
-from .registration.moves import orphaned, stop_of
+from .registration.authorization import adopts, denial_reason
+from .registration.moves import move_destination, orphaned
 from .sizes import excess
 from .state import Absent, ClientState, Found
 
@@ -55,7 +56,7 @@ EVENTS: Final = (
 """Every event reason, for the reference."""
 
 
-_OF_ANOTHER: Final = (
+_IDENTITY_FIELDS: Final = (
     "clientID", "clientSecret", "clientSecretSourceVersion", "secrets", "name", "callbackUrls", "logoutCallbackUrls", "unproven",
 )  # fmt: skip
 """What the status told of a client that is gone."""
@@ -64,10 +65,10 @@ _OF_ANOTHER: Final = (
 def report(state: ClientState, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
     if state.terminating:
-        return _leaving(state, outcome)
+        return _deletion_report(state, outcome)
     ready = _ready(state, outcome)
     status = _status(state, lasting=ready.reason != "Creating") | {
-        "heldBackBy": state.rival if state.held_back else None
+        "heldBackBy": state.conflict if state.held_back else None
     }
     if state.is_without_scim:
         status["scimGeneration"] = state.client.metadata.generation
@@ -83,38 +84,42 @@ def _ready(state: ClientState, outcome: Outcome) -> Condition:
         return conditions.false(READY, fault.reason, fault.message)
     if isinstance(outcome, Waiting | Stalled | Failed):
         return conditions.false(READY, outcome.reason, outcome.message)
-    claimed = f"; PocketIDOIDCClient {state.rival} claims the same client and is held back" if state.rival else ""
+    claimed = f"; PocketIDOIDCClient {state.conflict} claims the same client and is held back" if state.conflict else ""
     return conditions.true(READY, "Reconciled", f"Pocket-ID has the client as declared{claimed}")
 
 
 def _events(state: ClientState, ready: Condition) -> tuple[Event, ...]:
-    events = list(state.happened)
+    events = list(state.events)
     found = state.found
-    if found is not None and state.another and not state.is_doubted:
+    if found is not None and state.replaced and not state.is_unproven:
         told = f"client {found.id} was deleted in Pocket-ID, and somebody made another one under its id"
         events.append(Event("Warning", "ClientLost", told))
     if found is not None and adopts(state) and not weakened_settings(state):
         events.append(Event("Normal", "ClientAdopted", f"adopted client {found.name!r} (id {found.id})"))
-    if state.rival and not state.held_back:
-        message = f"PocketIDOIDCClient {state.rival} claims the same client and is held back"
+    if state.conflict and not state.held_back:
+        message = f"PocketIDOIDCClient {state.conflict} claims the same client and is held back"
         events.append(Event("Warning", "Conflict", message))
     events += _deferred(state)
     events += orphaned(state)
-    events += _stayed(state)
+    events += _retained_events(state)
     if not ready.is_true and ready.reason in EVENTS:
         events.append(Event("Warning", ready.reason, ready.message))
     return tuple(events)
 
 
-def _stayed(state: ClientState) -> list[Event]:
+def _retained_events(state: ClientState) -> list[Event]:
     """That a client was not deleted where it was left, once the status forgets that place."""
-    if state.held_back or state.left_behind or overreach(state):
+    if state.held_back or state.left_behind or denial_reason(state):
         return []
-    why = "that instance and the selected one stand for one server"
+    reason = "that instance and the selected one stand for one server"
     return [
-        Event("Normal", "ClientRetained", f"client {place.id} stays at PocketIDInstance {place.key}: {why}")
-        for place in state.stays
-        if place.id
+        Event(
+            "Normal",
+            "ClientRetained",
+            f"client {registration.id} stays at PocketIDInstance {registration.key}: {reason}",
+        )
+        for registration in state.shared_registrations
+        if registration.id
     ]
 
 
@@ -126,7 +131,7 @@ def _deferred(state: ClientState) -> list[Event]:
     return []
 
 
-def _leaving(state: ClientState, outcome: Outcome) -> Report:
+def _deletion_report(state: ClientState, outcome: Outcome) -> Report:
     """The object is healthy while only its deletion waits for a group; otherwise Ready says what it waits for."""
     if isinstance(outcome, Waiting) and outcome.reason == BLOCKED:
         ready = conditions.true(READY, BLOCKED, outcome.message)
@@ -134,7 +139,7 @@ def _leaving(state: ClientState, outcome: Outcome) -> Report:
         ready = conditions.false(READY, outcome.reason, outcome.message)
     else:
         ready = conditions.false(READY, "Deleting", "deletion is under way")
-    return Report((ready,), {}, state.happened)
+    return Report((ready,), {}, state.events)
 
 
 # --- status
@@ -146,35 +151,38 @@ def _status(state: ClientState, *, lasting: bool) -> JsonObject:
     Args:
         lasting: the next pass does not follow at once.
     """
-    doubts = _doubts(state) if lasting else {}
+    unproven_fields = _unproven_status(state) if lasting else {}
     if state.held_back:
-        return doubts
-    if weakened_settings(state) and not overreach(state):
+        return unproven_fields
+    if weakened_settings(state) and not denial_reason(state):
         # Recording the client would complete the adoption, and deleting the resource would then delete the client.
-        return dict.fromkeys(_OF_ANOTHER) if state.another and not state.moved else doubts
+        return dict.fromkeys(_IDENTITY_FIELDS) if state.replaced and not state.moved else unproven_fields
     if state.left_behind:
-        return {**_marked(state), **_pending(state), **doubts, "moving": _moving(state, unproven=lasting)}
-    if overreach(state):
-        return {**(dict.fromkeys(_OF_ANOTHER) if state.another else doubts), "initialSecretPending": None}
-    match state.look:
+        return {**_marked(state), **_pending(state), **unproven_fields, "moving": _moving(state, unproven=lasting)}
+    if denial_reason(state):
+        return {
+            **(dict.fromkeys(_IDENTITY_FIELDS) if state.replaced else unproven_fields),
+            "initialSecretPending": None,
+        }
+    match state.lookup:
         case Found(client):
             return {**_bound(state), **_client(client), **_secrets(state, client), **_features(state)}
         case Absent(lost):
             kept = ("clientID", "clientSecretSourceVersion", "clientSecret")
             forgotten = dict.fromkeys(kept) if lost or state.moved else {}
             return {**_bound(state), **forgotten, "initialSecretPending": None}
-    return doubts
+    return unproven_fields
 
 
-def _doubts(state: ClientState) -> JsonObject:
+def _unproven_status(state: ClientState) -> JsonObject:
     """That nobody looked at what the status tells of, by the word of the resource, where a person chose the id."""
     spec, status = state.client.spec, state.client.status
-    if spec.client_id is None or not (state.bond.selection_error or state.held_back or state.moved or excess(spec)):
+    if spec.client_id is None or not (state.binding.selection_error or state.held_back or state.moved or excess(spec)):
         return {}
-    doubts: JsonObject = {"unproven": True} if status.client_id else {}
-    if state.bond.selection_error and status.moving:
-        doubts["moving"] = [{**_wire(item), "unproven": True} for item in status.moving]
-    return doubts
+    unproven_fields: JsonObject = {"unproven": True} if status.client_id else {}
+    if state.binding.selection_error and status.moving:
+        unproven_fields["moving"] = [{**_wire(item), "unproven": True} for item in status.moving]
+    return unproven_fields
 
 
 def _bound(state: ClientState) -> JsonObject:
@@ -192,13 +200,13 @@ def _bound(state: ClientState) -> JsonObject:
 
 def _moving(state: ClientState, *, unproven: bool) -> list[JsonObject] | None:
     """Where else there are clients: those that are still to go, and while the former home is one of them, the one that is made here."""
-    doubted = True if unproven and state.client.spec.client_id is not None else None
+    needs_proof = True if unproven and state.client.spec.client_id is not None else None
     others = [
-        Elsewhere(instance=place.where, client_id=place.id or None, unproven=doubted)
-        for place in state.to_leave
-        if not place.home
+        MoveRecord(instance=registration.instance, client_id=registration.id or None, unproven=needs_proof)
+        for registration in state.to_leave
+        if not registration.home
     ]
-    here = stop_of(state) if state.left_behind else None
+    here = move_destination(state) if state.left_behind else None
     return [_wire(item) for item in (*others, *((here,) if here else ()))] or None
 
 
@@ -225,11 +233,11 @@ def _secrets(state: ClientState, client: Client) -> JsonObject:
     secrets = state.secrets
     if secrets is None:
         return {}
-    rotated = happened(state.history.rotated_at, state.now)
+    rotated = past_time(state.history.rotated_at, state.now)
     listed = [_wire(item) for item in summary(secrets)]
     return {
         "secrets": listed or None,
-        "lastRotatedAt": stamp(rotated) if rotated else None,
+        "lastRotatedAt": format_timestamp(rotated) if rotated else None,
         **_pending(state),
         "clientSecretSourceVersion": _source(state),
         **_marked(state),
@@ -247,7 +255,7 @@ def _pending(state: ClientState) -> JsonObject:
 
 
 def _marked(state: ClientState) -> JsonObject:
-    mark = remembered(state)
+    mark = status_mark(state)
     return {"clientSecret": None if mark is None else _wire(mark)}
 
 
@@ -255,7 +263,7 @@ def _source(state: ClientState) -> str | None:
     """The revision that was pushed last; it is recorded once the value is where it should be."""
     if state.declared is None:
         return None
-    secrets, pushed = state.secrets, remembered(state)
+    secrets, pushed = state.secrets, status_mark(state)
     settled = secrets is None or not secrets.stores or secrets.stored == secrets.declared
     before = state.client.status.client_secret_source_version
     return pushed.source if pushed is not None and pushed.source and settled else before
@@ -265,10 +273,10 @@ def _credentials(state: ClientState, client: Client) -> Any:
     """The Secret as it stands; one that could not be written leaves the record of the former."""
     if not state.client.spec.credentials.enabled:
         return None
-    if state.kept.live is None or state.kept.former is not None:
+    if state.credentials.live is None or state.credentials.former is not None:
         before = state.client.status.credentials
         return _wire(before) if before else None
-    return _wire(recorded(state.client, facts_of(state, client, state.secrets, state.history)))
+    return _wire(recorded(state.client, render_inputs(state, client, state.secrets, state.history)))
 
 
 def _wire(model: Model) -> JsonObject:
@@ -286,7 +294,7 @@ def _features(state: ClientState) -> JsonObject:
 
 
 def _logo(state: ClientState, side: Side, names: tuple[str, str]) -> JsonObject:
-    url, applied = resolved(state, side), state.applied(side)
+    url, applied = logo_url(state, side), state.applied(side)
     return {names[0]: applied, names[1]: None if not url else applied == url}
 
 

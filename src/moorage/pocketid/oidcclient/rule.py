@@ -15,25 +15,25 @@ from moorage.runtime.spec import Finalized
 from .plans import Part, Plan
 from .state import ClientState, Fault
 
-Answer: TypeAlias = Plan | Outcome | Finalized | None
+Decision: TypeAlias = Plan | Outcome | Finalized | None
 """The next plan, what a part came to, or None for "go on"."""
-Rule: TypeAlias = Callable[[ClientState], Answer]
+Rule: TypeAlias = Callable[[ClientState], Decision]
 
 
-def first_answer(rules: Sequence[Rule], state: ClientState) -> Answer:
+def cached_result(rules: Sequence[Rule], state: ClientState) -> Decision:
     """What the first rule says that says anything. A snapshot is asked once: what is decided is reported."""
-    known = state.answers
+    known = state.rule_results
     key = tuple(rules)
     if key in known:
-        return cast(Answer, known[key])
-    answer = known[key] = first_result(key, state)
-    return answer
+        return cast(Decision, known[key])
+    result = known[key] = first_result(key, state)
+    return result
 
 
-def worked(part: Part) -> Rule:
+def stop_on_failure(part: Part) -> Rule:
     """The rule that a failed write ends its part for this pass."""
 
-    def last_write_worked(state: ClientState) -> Answer:
+    def last_write_worked(state: ClientState) -> Decision:
         failure = state.failures.get(part) if state.failures else None
         if failure is None:
             return None
@@ -44,13 +44,17 @@ def worked(part: Part) -> Rule:
     return last_write_worked
 
 
-def not_known(reason: str, look: object) -> Failed | Waiting | None:
+def retry_failed_lookup(reason: str, lookup: object) -> Failed | Waiting | None:
     """A look that failed is tried again soon; None for any other."""
-    if not isinstance(look, Unknown):
+    if not isinstance(lookup, Unknown):
         return None
-    return Failed(reason, look.message) if look.after is None else Waiting(reason, look.message, after=look.after)
+    return (
+        Failed(reason, lookup.message) if lookup.after is None else Waiting(reason, lookup.message, after=lookup.after)
+    )
 
 
-def told(fault: Fault, state: ClientState) -> Failed | Waiting:
+def fault_outcome(fault: Fault, state: ClientState) -> Failed | Waiting:
     """A declaration that cannot be used now: nothing wakes us for sure, so it is looked at again at the resync."""
-    return not_known(fault.reason, fault.look) or Waiting(fault.reason, fault.message, after=state.settings.resync)
+    return retry_failed_lookup(fault.reason, fault.lookup) or Waiting(
+        fault.reason, fault.message, after=state.settings.resync
+    )

@@ -28,18 +28,18 @@ class Excess(NamedTuple):
 def excess(spec: Spec) -> Excess | None:
     """What is declared too much of, None when it may be sent."""
     identities = [item.to_wire() for item in spec.federated_identities or ()]
-    lists = {
+    cache = {
         "callbackUrls": spec.callback_urls,
         "logoutCallbackUrls": spec.logout_callback_urls,
         "federatedIdentities": identities,
     }
-    sizes = {name: len(wire.dumps(items)) for name, items in lists.items() if items}
+    sizes = {name: len(wire.dumps(items)) for name, items in cache.items() if items}
     if sum(sizes.values()) <= LIMIT:
         return None
     most = max(sizes, key=lambda name: sizes[name])
     return Excess(
         f"spec.{most}",
-        f"has {sizes[most]} bytes as JSON; {', '.join(lists)} may have {LIMIT} together, these have {sum(sizes.values())}:"
+        f"has {sizes[most]} bytes as JSON; {', '.join(cache)} may have {LIMIT} together, these have {sum(sizes.values())}:"
         " take out what is not used, let one wildcard stand for many addresses, or make several clients",
     )
 

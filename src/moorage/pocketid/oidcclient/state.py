@@ -21,7 +21,7 @@ from moorage.pocketid.rest.models import CIMD, Access, Client, Grant, ScimProvid
 from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.settings import Settings
 from moorage.pocketid.tenancy.selection import is_bound_to
-from moorage.pocketid.types.client_status import Elsewhere
+from moorage.pocketid.types.client_status import MoveRecord
 from moorage.pocketid.types.oidcclient import PocketIDOIDCClient
 from moorage.pocketid.types.references import READY, BoundInstance
 from moorage.runtime.rules import Unknown
@@ -33,7 +33,7 @@ from .plans import LeaveInstance, Part, Plan
 
 if TYPE_CHECKING:
     from moorage.pocketid.lifecycle.binding import InstanceBinding
-    from moorage.pocketid.lifecycle.client_factory import Facts
+    from moorage.pocketid.lifecycle.client_factory import InstanceInfo
     from moorage.pocketid.rest.client import PocketID
 
 
@@ -65,7 +65,7 @@ Lookup: TypeAlias = Found | Absent | Ambiguous | Unknown | None
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class Registration:
     """An instance where the resource has a client and is not to have one.
 
     Args:
@@ -80,24 +80,24 @@ class Place:
         there: what a look of this pass found there.
     """
 
-    where: BoundInstance
+    instance: BoundInstance
     id: str
-    facts: Facts | None
+    info: InstanceInfo | None
     home: bool = False
     trusted: bool = False
-    believed: bool = False
-    believes: bool = False
+    trusted_by_target: bool = False
+    trusts_target: bool = False
     unproven: bool = False
-    there: Lookup = None
+    lookup: Lookup = None
 
-    def looked_at(self, there: Lookup) -> Place:
+    def with_lookup(self, there: Lookup) -> Registration:
         """With what a look found."""
-        return replace(self, there=there, id=there.client.id if isinstance(there, Found) else "")
+        return replace(self, lookup=there, id=there.client.id if isinstance(there, Found) else "")
 
     @property
     def key(self) -> Key:
         """Namespace and name of the instance."""
-        return Key(self.where.namespace, self.where.name)
+        return Key(self.instance.namespace, self.instance.name)
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +106,7 @@ class Fault:
 
     reason: str
     message: str
-    look: Unknown | None = None
+    lookup: Unknown | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,7 +127,7 @@ class Groups:
     faults: tuple[Fault, ...] = ()
     unready: tuple[Fault, ...] = ()
     pending: tuple[str, ...] = ()
-    lists_us: tuple[str, ...] = ()
+    listed_by: tuple[str, ...] = ()
     vanished: bool = False
     opens_in: float = 0.0
 
@@ -142,7 +142,7 @@ class Groups:
 
 
 @dataclass(frozen=True, slots=True)
-class ApiNeed:
+class DesiredGrant:
     """One entry of `apiAccess`, resolved. `audience` and `scopes` go into the Secret."""
 
     name: str
@@ -160,9 +160,9 @@ class Apis:
     before: (sent, granted).
     """
 
-    needs: tuple[ApiNeed, ...] = ()
+    desired: tuple[DesiredGrant, ...] = ()
     faults: tuple[Fault, ...] = ()
-    barred: frozenset[str] = frozenset()
+    disallowed: frozenset[str] = frozenset()
     grants: tuple[Grant, ...] | Unknown | None = None
     narrowed: Mapping[str, tuple[Access, Access]] = field(default_factory=dict)
 
@@ -175,7 +175,7 @@ class Scim:
     provider: ScimProvider | None = None
     token: SecretText = SecretText("")  # noqa: RUF009 - immutable
     fault: str = ""
-    look: Unknown | None = None
+    lookup: Unknown | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,7 +188,7 @@ class Declared:
 
 
 @dataclass(frozen=True, slots=True)
-class Kept:
+class CredentialsSecrets:
     """Secrets of Kubernetes that matter: the one that is wanted, and the one of before a rename. `foreign`: the wanted name is somebody else's."""
 
     live: JsonObject | None = field(default=None, repr=False)
@@ -225,30 +225,30 @@ class ClientState(Snapshot):
         remote, elsewhere: the REST clients, of this instance and of places, for `apply` only.
     """
 
-    derived = ("answers",)
+    derived = ("rule_results",)
 
     client: PocketIDOIDCClient
     settings: Settings
     now: datetime
-    bond: InstanceBinding
-    places: tuple[Place, ...] = ()
-    rival: str = ""
+    binding: InstanceBinding
+    registrations: tuple[Registration, ...] = ()
+    conflict: str = ""
     held_back: bool = False
     claimed: Callable[..., str | None] = field(default=lambda _id, _at=None: None, repr=False, compare=False)
-    look: Lookup = None
+    lookup: Lookup = None
     list_age: float = 0.0
     groups: Groups = Groups()
     identities: tuple[JsonObject, ...] | Fault = ()
     apis: Apis = Apis()
     scim: Scim = Scim()
     declared: Declared | None = None
-    kept: Kept = Kept()
+    credentials: CredentialsSecrets = CredentialsSecrets()
     secrets: Secrets | None = None
     history: History = History()  # noqa: RUF009 - frozen
     audiences: Mapping[Key, str] = field(default_factory=dict)
     refused_logos: frozenset[str] = frozenset()
-    lacks: Mapping[Feature, datetime] = field(default_factory=dict)
-    another: bool = False
+    unsupported: Mapping[Feature, datetime] = field(default_factory=dict)
+    replaced: bool = False
     created: bool = False
     refreshing: bool = False
     gone: bool = False
@@ -259,8 +259,8 @@ class ClientState(Snapshot):
     instance_rotated: datetime | None = None
     done: tuple[Plan, ...] = ()
     failures: Mapping[Part, Failure] = field(default_factory=dict)
-    happened: tuple[Event, ...] = ()
-    elsewhere: Mapping[Key, PocketID] = field(default_factory=dict, repr=False, compare=False)
+    events: tuple[Event, ...] = ()
+    other_clients: Mapping[Key, PocketID] = field(default_factory=dict, repr=False, compare=False)
 
     @property
     def key(self) -> Key:
@@ -268,22 +268,22 @@ class ClientState(Snapshot):
         return self.client.key
 
     @property
-    def instance(self) -> Facts | None:
-        return self.bond.info
+    def instance(self) -> InstanceInfo | None:
+        return self.binding.info
 
     @property
     def remote(self) -> PocketID | None:
-        return self.bond.client
+        return self.binding.client
 
     @property
     def moved(self) -> bool:
         """Whether the selector now points to a different instance than the status."""
-        return self.bond.previous is not None
+        return self.binding.previous is not None
 
     @property
     def found(self) -> Client | None:
         """The client on the server, None when it is not there or was not looked at."""
-        return self.look.client if isinstance(self.look, Found) else None
+        return self.lookup.client if isinstance(self.lookup, Found) else None
 
     @property
     def terminating(self) -> bool:
@@ -306,7 +306,7 @@ class ClientState(Snapshot):
         return self.found is not None and not self.created and not self.is_recorded and not self.held_back
 
     @property
-    def way(self) -> Elsewhere | None:
+    def move_record(self) -> MoveRecord | None:
         """What the status says of this instance while the client is on its way to it."""
         instance, moving = self.instance, self.client.status.moving
         if instance is None or not moving:
@@ -315,11 +315,11 @@ class ClientState(Snapshot):
         return next((item for item in found if item.instance.url == instance.url), None)
 
     @property
-    def is_doubted(self) -> bool:
+    def is_unproven(self) -> bool:
         """Whether the recorded id alone proves nothing: it is declared, nobody looked for a while, and the instance takes no namespace's word for clients."""
-        recorded = self.way if self.moved else self.client.status
+        recorded = self.move_record if self.moved else self.client.status
         return (
-            not self.bond.trusted
+            not self.binding.trusted
             and self.client.spec.client_id is not None
             and recorded is not None
             and bool(recorded.unproven)
@@ -328,44 +328,48 @@ class ClientState(Snapshot):
     @property
     def is_recorded(self) -> bool:
         """Whether the status has the id of the client that was found, of this instance."""
-        if self.found is None or self.another:
+        if self.found is None or self.replaced:
             return False
-        return self.found.id in (self.known_id, self.way.client_id if self.way else None)
+        return self.found.id in (self.known_id, self.move_record.client_id if self.move_record else None)
 
     @property
     def moving(self) -> bool:
         """Whether a client is at the former instance, or may be, that is to go once there is one here; they may be the same."""
-        return self.moved and any(place.home for place in self._going)
+        return self.moved and any(registration.home for registration in self._removable)
 
     @property
-    def to_leave(self) -> tuple[Place, ...]:
+    def to_leave(self) -> tuple[Registration, ...]:
         """Where a client is to go, the former home first."""
-        if not self.places:
+        if not self.registrations:
             return ()
         left = {plan for plan in self.done if isinstance(plan, LeaveInstance)}
         if Part.IDENTITY in self.failures and self.done and isinstance(self.done[-1], LeaveInstance):
             left.discard(self.done[-1])
         return tuple(
-            place
-            for place in self._going
-            if (place.id or place.there is None)
-            and LeaveInstance(place.key, place.id) not in left
-            and not self._has_stayed(place)
+            registration
+            for registration in self._removable
+            if (registration.id or registration.lookup is None)
+            and LeaveInstance(registration.key, registration.id) not in left
+            and not self._is_same_client(registration)
         )
 
     @property
-    def stays(self) -> tuple[Place, ...]:
+    def shared_registrations(self) -> tuple[Registration, ...]:
         """Where the client is not deleted, as it is the one of the selected instance."""
-        return tuple(place for place in self._going if self._has_stayed(place))
+        return tuple(registration for registration in self._removable if self._is_same_client(registration))
 
-    def is_doubtful(self, place: Place) -> bool:
+    def needs_lookup(self, registration: Registration) -> bool:
         """Whether a look must tell first what is there: something that the status does not know, or this very client at another address."""
-        if place.there is not None:
+        if registration.lookup is not None:
             return False
-        return not place.id or place.unproven or (self.client.spec.client_id is not None and self.found is not None)
+        return (
+            not registration.id
+            or registration.unproven
+            or (self.client.spec.client_id is not None and self.found is not None)
+        )
 
     @property
-    def told(self) -> Condition | None:
+    def previous_ready(self) -> Condition | None:
         """Ready of a former pass over this very declaration; None when there was none."""
         status = self.client.status
         if status.observed_generation != self.client.metadata.generation:
@@ -381,40 +385,44 @@ class ClientState(Snapshot):
         if self.known_id is None:
             return True
         if status.scim_generation is None:
-            return self.told is not None and self.told.is_true
+            return self.previous_ready is not None and self.previous_ready.is_true
         return (self.client.metadata.generation or 0) <= status.scim_generation + 1
 
     @property
     def left_behind(self) -> bool:
         """Whether the client that was made at the former instance may still be there and is to go."""
-        return any(place.home for place in self.to_leave)
+        return any(registration.home for registration in self.to_leave)
 
     @property
-    def _going(self) -> tuple[Place, ...]:
+    def _removable(self) -> tuple[Registration, ...]:
         """Places whose instance is there, and that do not keep what they have."""
         if self.client.spec.deletion_policy == "Retain":
             return ()
-        return tuple(place for place in self.places if place.facts is not None and not place.facts.leaves)
+        return tuple(
+            registration
+            for registration in self.registrations
+            if registration.info is not None and not registration.info.retains_objects
+        )
 
-    def _has_stayed(self, place: Place) -> bool:
+    def _is_same_client(self, registration: Registration) -> bool:
         """Whether the client of both instances is one: they stand for one server. An id that a person chose may be on two; ids of secrets are drawn.
 
         A server of somebody's own may give any of them: they count where the place that is left trusts the namespace of the new instance.
         """
-        found, left, here = self.found, place.facts, self.instance
-        if found is None or left is None or here is None or found.id != (place.id or self.client.spec.client_id):
+        found, left, here = self.found, registration.info, self.instance
+        if found is None or left is None or here is None or found.id != (registration.id or self.client.spec.client_id):
             return False
         if left.url == here.url:
             return True
-        if not place.believes:
+        if not registration.trusts_target:
             return False
         if self.client.spec.client_id is None or left.issuer == here.issuer:
             return True
-        there = place.there.client.secrets if isinstance(place.there, Found) else ()
+        there = registration.lookup.client.secrets if isinstance(registration.lookup, Found) else ()
         return not {item.id for item in there}.isdisjoint(item.id for item in found.secrets)
 
     @property
-    def shown_name(self) -> str:
+    def display_name(self) -> str:
         """The declared name."""
         return self.client.spec.name or self.client.metadata.name
 
@@ -426,17 +434,17 @@ class ClientState(Snapshot):
         return status.logo_url if side == "light" else status.dark_logo_url
 
     @cached_property
-    def answers(self) -> dict[Any, Any]:
+    def rule_results(self) -> dict[Any, Any]:
         """What rules said of this very snapshot, for `rule.first_answer`."""
         return {}
 
-    def tells(self, *events: Event) -> ClientState:
+    def with_events(self, *events: Event) -> ClientState:
         """The snapshot with what happened."""
-        return self.after(happened=(*self.happened, *events))
+        return self.after(events=(*self.events, *events))
 
     def with_client(self, client: Client, *, fresh: bool = True, dirty: bool = False) -> ClientState:
         """The snapshot with the client as the server answered; its secrets follow."""
         secrets = self.secrets
         if secrets is not None:
             secrets = secrets.after(held=client.secrets)
-        return self.after(look=Found(client, fresh, dirty), secrets=secrets)
+        return self.after(lookup=Found(client, fresh, dirty), secrets=secrets)

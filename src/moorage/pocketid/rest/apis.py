@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from .models import Access, Api, Grant, Holder, Permission, audience
-from .pagination import Paged, every, pattern
+from .pagination import Paged, list_all, pattern
 from .parsing import access_of, api_of, grant_of, holder_of, list_of
 from .requests import Call, Caller, quoted
 
@@ -22,13 +22,13 @@ class Apis(Caller):
 
     async def list_apis(self, search: str = "") -> tuple[Api, ...]:
         """Every API with its permissions. `search` is the server's own, which is not exact."""
-        return await every(self, Paged("list_apis", _APIS, "name", search), api_of)
+        return await list_all(self, Paged("list_apis", _APIS, "name", search), api_of)
 
     async def find_api_of(self, resource: str) -> Api | None:
         """The API of exactly that audience, trailing slashes aside; None when there is none."""
-        wanted = audience(resource)
-        found = await self.list_apis(pattern(wanted))
-        return next((item for item in found if audience(item.resource) == wanted), None)
+        expected = audience(resource)
+        found = await self.list_apis(pattern(expected))
+        return next((item for item in found if audience(item.resource) == expected), None)
 
     async def get_api(self, id: str) -> Api:
         """One API.
@@ -87,7 +87,7 @@ class Apis(Caller):
         Raises:
             NotFound: there is no such API.
         """
-        rows = await every(self, Paged("list_api_holders", f"{_api(id)}/clients", "name"), holder_of)
+        rows = await list_all(self, Paged("list_api_holders", f"{_api(id)}/clients", "name"), holder_of)
         return tuple(row for row in rows if row.access.grants_anything)
 
     async def list_api_client_grants(self, client_id: str) -> tuple[Grant, ...]:

@@ -104,5 +104,5 @@ class PocketID(Clients, Apis, Groups, Users):
 
     async def get_current_version(self) -> Version:
         """Which version the server says it is; it needs a valid key, so it is also the cheapest look whether the key works."""
-        answer = await self.ask(Call("get_current_version", "GET", "/api/version/current"))
-        return Version.of(object_of("version", answer, "currentVersion")["currentVersion"])
+        response = await self.ask(Call("get_current_version", "GET", "/api/version/current"))
+        return Version.of(object_of("version", response, "currentVersion")["currentVersion"])

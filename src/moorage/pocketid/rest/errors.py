@@ -25,16 +25,15 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any, Final
 
-from moorage.core.remote_errors import RemoteError
+from moorage.core.remote_errors import RemoteError, redact
 
-SENTENCE_LIMIT: Final = 256
 SHORTEST_WAIT: Final = 5.0
 """Fewest seconds that a server which limits the rate is left alone."""
 LONGEST_WAIT: Final = 300.0
 """Most seconds, whatever it asks for."""
 ECHO_LENGTH: Final = 8
 """A value of a request that is at least this long is blotted out of the server's sentence; shorter ones would eat its own words."""
-_GAPS: Final = re.compile("[\\s\x00-\x1f\x7f-\x9f\u2028\u2029]+")
+
 _CODE: Final = re.compile(r"[A-Za-z0-9_.:-]{1,64}")
 _FIELD: Final = re.compile(r"[A-Za-z0-9_.\[\]-]{1,128}")
 
@@ -78,7 +77,7 @@ class TooLarge(InvalidResponse):
     code = "pocketid_too_large"
 
 
-class TooMuch(InvalidResponse):
+class ListTooLarge(InvalidResponse):
     """All rows together take more memory than they may."""
 
     code = "pocketid_too_much"
@@ -184,7 +183,7 @@ def error_of(
     fields = _fields(details)
     kind = _kind(status, reason, fields)
     error = kind(
-        request, _sentence(status, reason, fields, clean(str(envelope.get("error") or ""), hidden)), status, reason
+        request, _message(status, reason, fields, redact(str(envelope.get("error") or ""), hidden)), status, reason
     )
     match error:
         case Refused():
@@ -208,12 +207,12 @@ def _kind(status: int, reason: str, fields: tuple[FieldFault, ...]) -> type[Pock
     return _BY_STATUS.get(status, ServerFailed if status >= 500 else Refused)
 
 
-def _sentence(status: int, reason: str, fields: tuple[FieldFault, ...], said: str) -> str:
+def _message(status: int, reason: str, fields: tuple[FieldFault, ...], message: str) -> str:
     head = f"Pocket-ID answered {status}" + (f" {reason}" if reason else "")
     if status == 404 and not reason:
         return f"{head} without its error envelope: no such route, or no Pocket-ID behind this address"
     named = ", ".join(map(str, fields[:8]))
-    sentence = ": ".join(filter(None, (head, named or said)))
+    sentence = ": ".join(filter(None, (head, named or message)))
     return "; ".join(filter(None, (sentence, _REMEDIES.get(reason, ""))))
 
 
@@ -228,11 +227,3 @@ def _fields(details: Any) -> tuple[FieldFault, ...]:
 def _plain(text: Any, shape: re.Pattern[str]) -> str:
     """A word of the server's vocabulary; anything else is not repeated."""
     return text if isinstance(text, str) and shape.fullmatch(text) else ""
-
-
-def clean(text: str, hidden: Iterable[str] = ()) -> str:
-    """One line of at most 256 characters, what is hidden blotted out, without a final full stop."""
-    for secret in sorted(filter(None, hidden), key=len, reverse=True):
-        text = text.replace(secret, "***")
-    line = _GAPS.sub(" ", text).strip().removesuffix(".")
-    return line if len(line) <= SENTENCE_LIMIT else f"{line[: SENTENCE_LIMIT - 1]}…"

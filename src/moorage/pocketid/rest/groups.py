@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from .models import Claim, Group, nfc
-from .pagination import Paged, every, pattern
+from .pagination import Paged, list_all, pattern
 from .parsing import claims_of, group_of
 from .requests import Call, Caller, quoted
 
@@ -22,13 +22,13 @@ class Groups(Caller):
 
     async def list_user_groups(self, search: str = "") -> tuple[Group, ...]:
         """Every group, members only counted. `search` is the server's own, which is not exact."""
-        return await every(self, Paged("list_user_groups", _GROUPS, "name", search), group_of)
+        return await list_all(self, Paged("list_user_groups", _GROUPS, "name", search), group_of)
 
     async def find_user_group_named(self, name: str) -> Group | None:
         """The group of exactly that name (compared in NFC), None when there is none; names are unique."""
-        wanted = nfc(name)
-        found = await self.list_user_groups(pattern(wanted))
-        return next((item for item in found if nfc(item.name) == wanted), None)
+        expected = nfc(name)
+        found = await self.list_user_groups(pattern(expected))
+        return next((item for item in found if nfc(item.name) == expected), None)
 
     async def get_user_group(self, id: str) -> Group:
         """One group with its members and clients.

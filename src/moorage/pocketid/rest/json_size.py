@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from typing import Final
 
-WEIGHT_LIMIT: Final = 32 << 20
+MAX_DECODED_SIZE: Final = 32 << 20
 """Bytes of memory of one answer once it is decoded: a group of ten thousand users has some 26 MiB."""
 _WIDEST: Final = re.compile(rb"[\xf0-\xf4]"), re.compile(rb"\\u[dD]")
 """A character that makes four bytes of each of the text that it stands in, as it is and escaped."""
@@ -24,13 +24,13 @@ _SHORT: Final = 64
 """Bytes of a text that is not worth a look: it counts as four bytes a character."""
 
 
-def weight_of(body: bytes) -> int:
+def decoded_size(body: bytes) -> int:
     """Bytes of memory that JSON takes once it is decoded, rather too many: every value is 64 and every object 256, whatever it holds.
 
     Known before it is decoded, in a few passes over the bytes: `[],` is three bytes of text and twenty times as many of memory.
     """
     weight = len(body) + 64 * (body.count(b",") + body.count(b"[")) + 256 * body.count(b"{")
-    if weight > WEIGHT_LIMIT or (body.isascii() and b"\\u" not in body):
+    if weight > MAX_DECODED_SIZE or (body.isascii() and b"\\u" not in body):
         return weight
     if body.count(b"\\") > _ESCAPES:  # texts full of them take long to find the end of
         return weight + _width(body) * len(body) + _ODD_TEXT_EXTRA * body.count(b'"')

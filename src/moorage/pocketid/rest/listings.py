@@ -13,15 +13,15 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Final, Generic, Protocol, TypeVar
 
-from .errors import PocketIDError, RateLimited, TooMuch
+from .errors import ListTooLarge, PocketIDError, RateLimited
 
-QUIET: Final = timedelta(seconds=2)
+FAILURE_TTL: Final = timedelta(seconds=2)
 """How long a failed fetch answers for the others of its reader: a server in trouble is not asked by every object in turn."""
-LONG: Final = timedelta(seconds=30)
+OVERSIZE_FAILURE_TTL: Final = timedelta(seconds=30)
 """The same for a list that is too much: to find that out takes long."""
-OVERTAKEN: Final = timedelta(seconds=30)
+MAX_CLOCK_LEAD: Final = timedelta(seconds=30)
 """How far a list may be ahead of a pass, because a later pass fetched it; beyond that the clock was set back."""
-KNOWN: Final = timedelta(days=1)
+READER_TTL: Final = timedelta(days=1)
 """How long a reader is remembered that asks no more: its key was exchanged, or its instance is gone."""
 
 
@@ -46,8 +46,8 @@ class Listing(Generic[T]):
         kept: of an item that is noted what is kept, by what was kept of it before.
     """
 
-    called: Callable[[T], str] | None = None
-    kept: Callable[[T, T], T] | None = None
+    name_of: Callable[[T], str] | None = None
+    merge: Callable[[T, T], T] | None = None
     _items: dict[str, T] = field(default_factory=dict)
     _named: dict[str, dict[str, T]] = field(default_factory=dict)
     _fetched: dict[str, datetime] = field(default_factory=dict)
@@ -69,7 +69,7 @@ class Listing(Generic[T]):
         """
         async with self._lock:
             fetched, failure = self._fetched.get(reader), self._failures.get(reader)
-            if fetched is not None and -OVERTAKEN <= now - fetched < timedelta(seconds=max_age):
+            if fetched is not None and -MAX_CLOCK_LEAD <= now - fetched < timedelta(seconds=max_age):
                 return self._items
             if failure is not None and now < failure[1]:
                 raise failure[0]
@@ -84,9 +84,9 @@ class Listing(Generic[T]):
         """Items that are called so, of the last `get` and what was noted since."""
         return tuple(self._named.get(name, {}).values())
 
-    def those(self, wanted: Callable[[T], bool]) -> tuple[T, ...]:
+    def matching(self, expected: Callable[[T], bool]) -> tuple[T, ...]:
         """Items of which this holds, of the last `get` and what was noted since."""
-        return tuple(item for item in self._items.values() if wanted(item))
+        return tuple(item for item in self._items.values() if expected(item))
 
     async def _fetch(self, reader: str, fetch: Callable[[], Awaitable[Iterable[T]]], now: datetime) -> None:
         self._noted, expiries = {}, self._expiries
@@ -94,14 +94,14 @@ class Listing(Generic[T]):
         try:
             found = {item.id: item for item in await fetch()}
         except PocketIDError as error:
-            wait = LONG if isinstance(error, TooMuch) else QUIET
+            wait = OVERSIZE_FAILURE_TTL if isinstance(error, ListTooLarge) else FAILURE_TTL
             wait = timedelta(seconds=error.retry_after) if isinstance(error, RateLimited) else wait
-            self._failures[reader] = (error, now + max(wait, QUIET))
+            self._failures[reader] = (error, now + max(wait, FAILURE_TTL))
             raise
         finally:
             noted, self._noted = self._noted or {}, None
         self._items, self._named = {}, {}
-        self._fetched = {who: then for who, then in self._fetched.items() if now - then < KNOWN}
+        self._fetched = {who: then for who, then in self._fetched.items() if now - then < READER_TTL}
         if expiries == self._expiries:  # else the answer may be older than the write that nobody knows the end of
             self._fetched[reader] = now
         for id, item in {**found, **noted}.items():
@@ -124,24 +124,24 @@ class Listing(Generic[T]):
         self._fetched.clear()
         self._expiries += 1
 
-    def let_go(self) -> None:
+    def evict(self) -> None:
         """Keep nothing, and answer with nothing that was kept."""
         self._items, self._named, self._fetched = {}, {}, {}
 
     def _put(self, id: str, item: T | None) -> None:
         before = self._items.get(id)
-        if item is not None and before is not None and self.kept is not None:
-            item = self.kept(before, item)
+        if item is not None and before is not None and self.merge is not None:
+            item = self.merge(before, item)
         if item is None:
             self._items.pop(id, None)
         else:
             self._items[id] = item
-        if self.called is None:
+        if self.name_of is None:
             return
         if before is not None:
-            name = self.called(before)
+            name = self.name_of(before)
             del self._named[name][id]
             if not self._named[name]:
                 del self._named[name]
         if item is not None:
-            self._named.setdefault(self.called(item), {})[id] = item
+            self._named.setdefault(self.name_of(item), {})[id] = item

@@ -15,9 +15,9 @@ from .errors import InvalidResponse
 
 LIMIT: Final = 192 << 20
 """Bytes for the lists of all servers: a third of what the chart gives a pod, with what a second copy takes while a list is read anew."""
-SIZES: Final = (100, 25, 5, 1)
+PAGE_SIZES: Final = (100, 25, 5, 1)
 """Rows a page; 100 is the most that the server gives. Fewer where a page of more is too large to be read."""
-LIGHT: Final = 8 << 20
+GROW_PAGE_BELOW: Final = 8 << 20
 """Bytes of weight of as many pages as make a larger one, at most: that one is surely small enough, since text weighs at least its length."""
 FORGOTTEN: Final = "no PocketIDInstance names this address any more"
 
@@ -32,7 +32,7 @@ def _nobody() -> Mapping[str, set[str]]:
 
 
 @dataclass
-class Scale:
+class ServerUsage:
     """The lists of one server.
 
     Args:
@@ -45,71 +45,71 @@ class Scale:
     """
 
     url: str
-    whole: Weights = field(repr=False)
+    budget: MemoryBudget = field(repr=False)
     sizes: dict[str, int] = field(default_factory=dict)
     kept: dict[str, int] = field(default_factory=dict)
-    walked: dict[str, int] = field(default_factory=dict)
+    read_bytes: dict[str, int] = field(default_factory=dict)
     refused: str = ""
-    let_go: Callable[[], None] = _nothing
+    evict: Callable[[], None] = _nothing
 
     @property
     def weight(self) -> int:
         """Bytes. What is being read takes the place of what is kept."""
-        paths = {*self.kept, *self.walked}
-        return sum(max(self.kept.get(path, 0), self.walked.get(path, 0)) for path in paths)
+        paths = {*self.kept, *self.read_bytes}
+        return sum(max(self.kept.get(path, 0), self.read_bytes.get(path, 0)) for path in paths)
 
     def size(self, path: str) -> int:
         """Rows a page."""
-        return self.sizes.get(path, SIZES[0])
+        return self.sizes.get(path, PAGE_SIZES[0])
 
     def shrink(self, path: str) -> bool:
         """Fewer rows a page from now on; False when it is one already."""
-        smaller = [size for size in SIZES if size < self.size(path)]
+        smaller = [size for size in PAGE_SIZES if size < self.size(path)]
         self.sizes |= {path: smaller[0]} if smaller else {}
         return bool(smaller)
 
-    def grow(self, path: str, rows: int, heaviest: int) -> None:
+    def grow(self, path: str, rows: int, largest: int) -> None:
         """More rows a page from now on, where the heaviest of those pages shows that they fit.
 
         Args:
             rows: a page had.
             heaviest: what the heaviest page weighed, in bytes.
         """
-        larger = [size for size in SIZES if size > rows]
-        if larger and heaviest * (larger[-1] // rows) <= LIGHT:
+        larger = [size for size in PAGE_SIZES if size > rows]
+        if larger and largest * (larger[-1] // rows) <= GROW_PAGE_BELOW:
             self.sizes[path] = larger[-1]
 
-    def weigh(self, path: str, weight: int) -> None:
+    def measure(self, path: str, weight: int) -> None:
         """A list that is being read weighs so much by now.
 
         Raises:
             Nonsense: that is too much beside all others.
         """
-        self.walked[path] = weight
+        self.read_bytes[path] = weight
         if not self.refused:
-            self.whole.settle()
-        why = self.refused or ("" if self.whole.servers.get(self.url) is self else FORGOTTEN)
-        if why:
-            raise InvalidResponse(f"GET {path}", why)
+            self.budget.enforce()
+        reason = self.refused or ("" if self.budget.servers.get(self.url) is self else FORGOTTEN)
+        if reason:
+            raise InvalidResponse(f"GET {path}", reason)
 
-    def ends(self, path: str, *, kept: bool) -> None:
+    def finish(self, path: str, *, kept: bool) -> None:
         """The list was read to its end, or not."""
-        weight = self.walked.pop(path, 0)
+        weight = self.read_bytes.pop(path, 0)
         if kept and not self.refused:
             self.kept[path] = weight
-        if not self.walked:
+        if not self.read_bytes:
             self.refused = ""
 
-    def is_let_go(self, why: str) -> None:
+    def evict_because(self, reason: str) -> None:
         """Nothing of it is kept, and what is being read ends with the next page."""
-        self.refused = why if self.walked else ""
+        self.refused = reason if self.read_bytes else ""
         self.kept.clear()
-        self.walked = dict.fromkeys(self.walked, 0)
-        self.let_go()
+        self.read_bytes = dict.fromkeys(self.read_bytes, 0)
+        self.evict()
 
 
 @dataclass
-class Weights:
+class MemoryBudget:
     """The lists of all servers of a process.
 
     Args:
@@ -118,34 +118,34 @@ class Weights:
 
     limit: int = LIMIT
     users: Callable[[], Mapping[str, set[str]]] = _nobody
-    servers: dict[str, Scale] = field(default_factory=dict)
+    servers: dict[str, ServerUsage] = field(default_factory=dict)
 
-    def of(self, url: str) -> Scale:
+    def of(self, url: str) -> ServerUsage:
         """Those of one server."""
         if url not in self.servers:
-            self.servers[url] = Scale(url, self)
+            self.servers[url] = ServerUsage(url, self)
         return self.servers[url]
 
     def forget(self, url: str) -> None:
         """Nobody names the server any more; what is still being read of it ends."""
         if url in self.servers:
-            self.servers.pop(url).is_let_go(FORGOTTEN)
+            self.servers.pop(url).evict_because(FORGOTTEN)
 
-    def settle(self) -> None:
+    def enforce(self) -> None:
         """Let go of what is worth least until the rest is not too much."""
-        why = f"the lists of all instances would take more than {self.limit >> 20} MiB of memory, and those of this namespace take the most"
-        while sum(scale.weight for scale in self.servers.values()) > self.limit:
-            self._heaviest().is_let_go(why)
+        reason = f"the lists of all instances would take more than {self.limit >> 20} MiB of memory, and those of this namespace take the most"
+        while sum(usage.weight for usage in self.servers.values()) > self.limit:
+            self._eviction_candidate().evict_because(reason)
 
-    def _heaviest(self) -> Scale:
+    def _eviction_candidate(self) -> ServerUsage:
         """What nobody uses; else what only namespaces use that take much. Of equals the largest."""
         users, taken = self.users(), dict[str, int]()
-        for scale in self.servers.values():
-            for space in users.get(scale.url, ()):
-                taken[space] = taken.get(space, 0) + scale.weight
+        for usage in self.servers.values():
+            for namespace in users.get(usage.url, ()):
+                taken[namespace] = taken.get(namespace, 0) + usage.weight
 
-        def worth(scale: Scale) -> tuple[bool, int, int]:
-            shares = [taken[space] for space in users.get(scale.url, ())]
-            return not shares, min(shares, default=0), scale.weight
+        def worth(usage: ServerUsage) -> tuple[bool, int, int]:
+            shares = [taken[namespace] for namespace in users.get(usage.url, ())]
+            return not shares, min(shares, default=0), usage.weight
 
-        return max((scale for scale in self.servers.values() if scale.weight), key=worth)
+        return max((usage for usage in self.servers.values() if usage.weight), key=worth)

@@ -16,10 +16,10 @@ from moorage.core.secret import SecretText
 
 from .errors import InvalidResponse, NotFound
 from .models import Client, MadeClient, MadeSecret, ScimProvider
-from .pagination import Paged, every
+from .pagination import Paged, list_all
 from .parsing import client_of, made_client_of, made_secret_of, scim_provider_of
 from .requests import Call, Caller, quoted, repeated
-from .rows import Rows, lighter_client, weight_of_client
+from .rows import Rows, client_size, truncate_client
 
 _CLIENTS: Final = "/api/oidc/clients"
 _PROVIDERS: Final = "/api/scim/service-provider"
@@ -33,12 +33,12 @@ class Clients(Caller):
 
     async def list_oidc_clients(self) -> tuple[Client, ...]:
         """Every client, secrets and identities included, groups only counted."""
-        return await every(self, Paged("list_oidc_clients", _CLIENTS, "name"), client_of)
+        return await list_all(self, Paged("list_oidc_clients", _CLIENTS, "name"), client_of)
 
     async def outline_oidc_clients(self) -> tuple[Client, ...]:
         """The same for those who keep it: where it would be too much, the heaviest clients are sketches."""
-        gather = partial(Rows[Client], lighter=lighter_client, weigh=weight_of_client)
-        return await every(self, Paged("list_oidc_clients", _CLIENTS, "name"), client_of, gather)
+        gather = partial(Rows[Client], truncate=truncate_client, measure=client_size)
+        return await list_all(self, Paged("list_oidc_clients", _CLIENTS, "name"), client_of, gather)
 
     async def get_oidc_client(self, id: str) -> Client:
         """One client with its groups.
@@ -116,10 +116,10 @@ class Clients(Caller):
             {"expiresAt": expires_at.isoformat()} if expires_at else {}
         )
         call = Call("create_oidc_client_secret", "POST", f"{_client(id)}/secrets", body=body)
-        made = made_secret_of(await self.ask(call))
-        if value and made.value != value:
+        created = made_secret_of(await self.ask(call))
+        if value and created.value != value:
             raise InvalidResponse(call.request, "the server keeps another secret than the one it was given")
-        return made
+        return created
 
     async def delete_oidc_client_secret(self, id: str, secret_id: str) -> None:
         """Delete one secret; it authenticates no more.

@@ -22,7 +22,7 @@ from .rows import Rows
 PAGE_LIMIT: Final = 1000
 SECONDS_LIMIT: Final = 300.0
 """For a whole list, with all its walks."""
-WALKS: Final = 3
+MAX_ATTEMPTS: Final = 3
 """How often a list that moves is walked."""
 T = TypeVar("T")
 
@@ -57,7 +57,7 @@ class Paged:
         )
 
 
-async def every(
+async def list_all(
     caller: Caller, listing: Paged, read: Callable[[Any], T], rows: Callable[[str], Rows[T]] = Rows
 ) -> tuple[T, ...]:
     """Every row of a list.
@@ -72,7 +72,7 @@ async def every(
     whole = False
     try:
         async with asyncio.timeout(SECONDS_LIMIT):
-            for _ in range(WALKS):
+            for _ in range(MAX_ATTEMPTS):
                 found, still = await _read(caller, listing, read, rows)
                 if still and unique(found):
                     whole = True
@@ -81,8 +81,8 @@ async def every(
     except TimeoutError:
         raise Unreachable(f"GET {listing.path}", f"the list was not whole after {SECONDS_LIMIT:.0f} seconds") from None
     finally:
-        caller.scale.ends(listing.name, kept=whole and not listing.search and listing.session is None)
-    raise InvalidResponse(f"GET {listing.path}", f"the list changed during each of {WALKS} walks")
+        caller.scale.finish(listing.name, kept=whole and not listing.search and listing.session is None)
+    raise InvalidResponse(f"GET {listing.path}", f"the list changed during each of {MAX_ATTEMPTS} walks")
 
 
 async def _read(
@@ -91,28 +91,30 @@ async def _read(
     """One walk, with pages that can be read: where one is too large the walk begins anew with fewer rows a page, from now on."""
     while True:
         try:
-            return await _walk(caller, listing, read, rows(f"GET {listing.path}"))
+            return await _read_pages(caller, listing, read, rows(f"GET {listing.path}"))
         except TooLarge:
             if not caller.scale.shrink(listing.path):
                 raise
 
 
-async def _walk(caller: Caller, listing: Paged, read: Callable[[Any], T], rows: Rows[T]) -> tuple[tuple[T, ...], bool]:
+async def _read_pages(
+    caller: Caller, listing: Paged, read: Callable[[Any], T], rows: Rows[T]
+) -> tuple[tuple[T, ...], bool]:
     totals: set[int] = set()
-    heaviest = 0
+    largest = 0
     size = caller.scale.size(listing.path)
     for number in range(1, PAGE_LIMIT + 1):
         page = await caller.answer(listing.page(number, size))
-        heaviest = max(heaviest, page.weight)
-        answer = object_of(f"GET {listing.path}", page.body)
-        rows.add([read(item) for item in list_of(f"GET {listing.path}", answer.get("data"))], page.weight)
-        caller.scale.weigh(listing.name, rows.weight)
-        pagination = object_of(f"GET {listing.path}", answer.get("pagination"))
+        largest = max(largest, page.weight)
+        response = object_of(f"GET {listing.path}", page.body)
+        rows.add([read(item) for item in list_of(f"GET {listing.path}", response.get("data"))], page.weight)
+        caller.scale.measure(listing.name, rows.weight)
+        pagination = object_of(f"GET {listing.path}", response.get("pagination"))
         totals.add(_count(listing, pagination, "totalItems"))
         current = _count(listing, pagination, "currentPage")
         if current >= _count(listing, pagination, "totalPages"):
             if not listing.search:  # what is searched for is few rows, and tells nothing of the others
-                caller.scale.grow(listing.path, size, heaviest)
+                caller.scale.grow(listing.path, size, largest)
             return tuple(rows.found), totals == {len(rows.found)} and current == number
         if current != number:
             return tuple(rows.found), False

@@ -89,22 +89,22 @@ def client_of(body: Any) -> Client:
     return client if client.groups is None else replace(client, group_count=len(client.groups))
 
 
-def made_client_of(answer: Any) -> MadeClient:
+def made_client_of(response: Any) -> MadeClient:
     """A client just created. A newer server tells the secret that it made, as an object like a created secret's or as bare text."""
-    client = client_of(answer)
-    made = answer.get(_CREATED_SECRET)
-    if isinstance(made, str) and made:
-        held = [item for item in client.secrets if item.prefix == made[:4]]
-        return MadeClient(client, MadeSecret(held[0], SecretText(made)) if len(held) == 1 else None)
-    return MadeClient(client, made_secret_of(made) if isinstance(made, dict) and made.get("secret") else None)
+    client = client_of(response)
+    created = response.get(_CREATED_SECRET)
+    if isinstance(created, str) and created:
+        held = [item for item in client.secrets if item.prefix == created[:4]]
+        return MadeClient(client, MadeSecret(held[0], SecretText(created)) if len(held) == 1 else None)
+    return MadeClient(client, made_secret_of(created) if isinstance(created, dict) and created.get("secret") else None)
 
 
-def made_secret_of(answer: Any) -> MadeSecret:
+def made_secret_of(response: Any) -> MadeSecret:
     """A secret just created, with its value."""
-    value = object_of("created secret", answer, "id", "secret")["secret"]
+    value = object_of("created secret", response, "id", "secret")["secret"]
     if not value:
         raise InvalidResponse("created secret", "the answer does not tell its value")
-    return MadeSecret(_parse(ClientSecret, answer), SecretText(value))
+    return MadeSecret(_parse(ClientSecret, response), SecretText(value))
 
 
 def scim_provider_of(body: Any) -> ScimProvider:
@@ -131,9 +131,9 @@ def api_key_of(body: Any) -> ApiKey:
     return _parse(ApiKey, body)
 
 
-def made_api_key_of(answer: Any) -> MadeApiKey:
+def made_api_key_of(response: Any) -> MadeApiKey:
     """An API key just created, with its token."""
-    whole = object_of("API key", answer, "token")
+    whole = object_of("API key", response, "token")
     return MadeApiKey(api_key_of(whole.get("apiKey")), SecretText(whole["token"]))
 
 
@@ -150,9 +150,9 @@ def access_of(body: Any) -> Access:
     return _parse(Access, body)
 
 
-def grant_of(answer: Any) -> Grant:
+def grant_of(response: Any) -> Grant:
     """One row of a client's grants."""
-    item = object_of("grant", answer)
+    item = object_of("grant", response)
     return Grant(api_of(item.get("api")), access_of(item), bool(item.get("cimdGrantedAccess")))
 
 

@@ -11,15 +11,15 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Final, Generic, TypeVar
 
-from .errors import TooMuch
-from .json_size import weight_of
+from .errors import ListTooLarge
+from .json_size import decoded_size
 from .models import Client
 
-WEIGHT_LIMIT: Final = 64 << 20
+MAX_LIST_SIZE: Final = 64 << 20
 """Bytes of memory of a whole list, some twenty thousand clients: anybody may declare a server of his own, and the operator keeps its lists in memory."""
-WALKED_LIMIT: Final = 4 * WEIGHT_LIMIT
+MAX_READ_SIZE: Final = 4 * MAX_LIST_SIZE
 """Bytes that all pages may weigh, with what is left out of them: reading them takes the time of everybody."""
-SKETCHED: Final = 1 << 10
+TRUNCATED_SIZE: Final = 1 << 10
 """Bytes of a row of which nothing is kept but what it is known by."""
 T = TypeVar("T")
 
@@ -35,11 +35,11 @@ class Rows(Generic[T]):
     """
 
     what: str
-    lighter: Callable[[T], T | None] | None = None
-    weigh: Callable[[T], int] = lambda _row: 0
+    truncate: Callable[[T], T | None] | None = None
+    measure: Callable[[T], int] = lambda _row: 0
     found: list[T] = field(default_factory=list)
     weight: int = 0
-    walked: int = 0
+    read_bytes: int = 0
 
     def add(self, rows: Sequence[T], weight: int) -> None:
         """A page, which weighs so much.
@@ -49,41 +49,41 @@ class Rows(Generic[T]):
         """
         self.found += rows
         self.weight += weight
-        self.walked += weight
-        if self.weight > WEIGHT_LIMIT and self.lighter is not None:
-            self._lighten(self.lighter)
-        if self.weight > WEIGHT_LIMIT or self.walked > WALKED_LIMIT:
-            raise TooMuch(
+        self.read_bytes += weight
+        if self.weight > MAX_LIST_SIZE and self.truncate is not None:
+            self._truncate_largest(self.truncate)
+        if self.weight > MAX_LIST_SIZE or self.read_bytes > MAX_READ_SIZE:
+            raise ListTooLarge(
                 self.what,
-                f"the list would take more than {WEIGHT_LIMIT >> 20} MiB of memory; whoever administers the server takes out, or makes smaller, what weighs most in it",
+                f"the list would take more than {MAX_LIST_SIZE >> 20} MiB of memory; whoever administers the server takes out, or makes smaller, what weighs most in it",
             )
 
-    def _lighten(self, lighter: Callable[[T], T | None]) -> None:
+    def _truncate_largest(self, truncate: Callable[[T], T | None]) -> None:
         """The heaviest rows become sketches, until there is room for as much again."""
-        weights = [self.weigh(row) for row in self.found]
+        weights = [self.measure(row) for row in self.found]
         self.weight = sum(weights)
         for index in sorted(range(len(weights)), key=weights.__getitem__, reverse=True):
-            if self.weight <= WEIGHT_LIMIT // 2 or weights[index] <= 2 * SKETCHED:
+            if self.weight <= MAX_LIST_SIZE // 2 or weights[index] <= 2 * TRUNCATED_SIZE:
                 return
-            if (sketch := lighter(self.found[index])) is not None:
+            if (sketch := truncate(self.found[index])) is not None:
                 self.found[index] = sketch
-                self.weight -= weights[index] - SKETCHED
+                self.weight -= weights[index] - TRUNCATED_SIZE
 
 
-def lighter_client(client: Client) -> Client | None:
+def truncate_client(client: Client) -> Client | None:
     """A sketch of a client that is whole."""
     return client.sketch() if client.whole else None
 
 
-def weight_of_client(client: Client) -> int:
+def client_size(client: Client) -> int:
     """As its page was weighed."""
     return (
-        weight_of(json.dumps(client.raw, separators=(",", ":"), ensure_ascii=False).encode())
+        decoded_size(json.dumps(client.raw, separators=(",", ":"), ensure_ascii=False).encode())
         if client.whole
-        else SKETCHED
+        else TRUNCATED_SIZE
     )
 
 
-def as_it_was_kept(before: Client, client: Client) -> Client:
+def keep_truncated(before: Client, client: Client) -> Client:
     """A client that was asked for, as the list keeps it: what was too much before is too much now."""
     return client if before.whole else client.sketch()

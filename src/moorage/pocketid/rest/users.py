@@ -16,7 +16,7 @@ from moorage.core.secret import SecretText
 
 from .errors import InvalidResponse
 from .models import ApiKey, Claim, MadeApiKey, User
-from .pagination import Paged, every, pattern
+from .pagination import Paged, list_all, pattern
 from .parsing import api_key_of, claims_of, made_api_key_of, object_of, user_of
 from .requests import Call, Caller, quoted
 
@@ -31,7 +31,7 @@ class Users(Caller):
 
     async def list_users(self, search: str = "") -> tuple[User, ...]:
         """Every user, the owner of the static key (`STATIC_KEY_OWNER`) included. `search` is the server's own, which is not exact."""
-        return await every(self, Paged("list_users", _USERS, "username", search), user_of)
+        return await list_all(self, Paged("list_users", _USERS, "username", search), user_of)
 
     async def find_user_named(self, username: str) -> User | None:
         """The user of that username, letter case aside as the server has it; None when there is none."""
@@ -103,8 +103,8 @@ class Users(Caller):
         """
         path = f"{_user(id)}/one-time-access-token"
         body = {"ttl": int(life.total_seconds())}
-        answer = await self.ask(Call("create_one_time_access_token", "POST", path, body=body))
-        return SecretText(object_of("one-time access token", answer, "token")["token"])
+        response = await self.ask(Call("create_one_time_access_token", "POST", path, body=body))
+        return SecretText(object_of("one-time access token", response, "token")["token"])
 
     async def create_api_key_for_user(
         self, id: str, name: str, expires_at: datetime, description: str = ""
@@ -128,7 +128,7 @@ class Users(Caller):
             NotFound: there is no such user.
         """
         session = await self._session_of(user_id)
-        return await every(self, Paged("list_api_keys", _KEYS, "name", session=session), api_key_of)
+        return await list_all(self, Paged("list_api_keys", _KEYS, "name", session=session), api_key_of)
 
     async def delete_api_key(self, user_id: str, id: str) -> None:
         """Delete an API key of that user, after a login as with its creation.
@@ -154,8 +154,8 @@ class Users(Caller):
         code = await self.create_one_time_access_token(id, _LOGIN)
         path = "/api/one-time-access-token/"
         call = Call("exchange_one_time_access_token", "POST", path + quoted(code.reveal()), shown=f"{path}***")
-        answer = await self.answer(call)
-        found = next((answer.cookies[name] for name in _COOKIES if answer.cookies.get(name)), "")
+        response = await self.answer(call)
+        found = next((response.cookies[name] for name in _COOKIES if response.cookies.get(name)), "")
         if not found:
             raise InvalidResponse(call.request, "the answer holds no session")
         return SecretText(found)

@@ -18,9 +18,9 @@ OLDEST: Final = (2, 14, 0)
 """The first server with plural secrets."""
 TOO_NEW: Final = (3, 0, 0)
 """The first server that nothing is known about."""
-LACKED_FOR: Final = timedelta(hours=1)
+UNSUPPORTED_TTL: Final = timedelta(hours=1)
 """How long what a server dropped counts against the word of its version."""
-_NEVER_ANSWERED: Final = frozenset({"logoUrl", "darkLogoUrl"})
+_WRITE_ONLY: Final = frozenset({"logoUrl", "darkLogoUrl"})
 
 
 class Feature(Enum):
@@ -79,7 +79,7 @@ def dropped(sent: Mapping[str, Any], answered: Mapping[str, Any]) -> tuple[str, 
 
     A value that came back different is not named: that is drift, not a missing feature. Lists are compared entry by entry. Logo URLs never come back.
     """
-    return tuple(name for name in _dropped("", sent, answered) if name not in _NEVER_ANSWERED)
+    return tuple(name for name in _dropped("", sent, answered) if name not in _WRITE_ONLY)
 
 
 def _dropped(path: str, sent: Any, answered: Any) -> list[str]:

@@ -15,14 +15,14 @@ from typing import Any, Final
 from moorage.core.meta import Key
 from moorage.pocketid.lifecycle.state import ExternalResourceState
 
-_MARKS: Final = uuid.UUID("2b0f6a52-7f0e-4a57-9c1d-3a1c6f1f7d04")
+_MARKER_NAMESPACE: Final = uuid.UUID("2b0f6a52-7f0e-4a57-9c1d-3a1c6f1f7d04")
 """Space of the birthmarks; any constant would do."""
 _LENGTH: Final = 36
 """Characters of a birthmark."""
 
 
 @dataclass(frozen=True, slots=True)
-class Birth:
+class OwnershipProof:
     """How a counterpart is known as ours from its making on.
 
     Args:
@@ -31,59 +31,61 @@ class Birth:
         called: what people read of it, which may be changed at any time: the place of the birthmark.
     """
 
-    word: str
+    noun: str
     field: str
-    called: Callable[[Any], str]
+    marker_field: Callable[[Any], str]
 
     def is_marked(self, state: ExternalResourceState[Any, Any]) -> bool:
         """Whether the object found carries this resource's ownership marker."""
-        return state.found is not None and is_birthmark(self.called(state.found), state.resource.metadata.uid)
+        return state.found is not None and is_ownership_marker(
+            self.marker_field(state.found), state.resource.metadata.uid
+        )
 
     def denial_reason(self, state: ExternalResourceState[Any, Any]) -> str:
         """Explain why the namespace may not adopt the object found. Empty if it may."""
         found = state.found
-        if found is None or found.id == state.known or self.is_marked(state):
+        if found is None or found.id == state.known_id or self.is_marked(state):
             return ""
-        action = f"{self.word} {found.name!r} exists already, and would be taken over"
-        return not_trusted(state, action, taken_back(self.field))
+        action = f"{self.noun} {found.name!r} exists already, and would be taken over"
+        return deny_if_untrusted(state, action, adoption_remedies(self.field))
 
 
-def not_trusted(state: ExternalResourceState[Any, Any], asked: str, further: str = "") -> str:
+def deny_if_untrusted(state: ExternalResourceState[Any, Any], asked: str, further: str = "") -> str:
     """Why the namespace of a resource may not have what is asked of its instance, with the ways out; "" where the instance trusts it."""
-    instance = state.bond.instance
-    if instance is None or state.bond.trusted:
+    instance = state.binding.instance
+    if instance is None or state.binding.trusted:
         return ""
-    return may_not(asked, state.resource.metadata.namespace, Key(instance.namespace, instance.name), further)
+    return denial_message(asked, state.resource.metadata.namespace, Key(instance.namespace, instance.name), further)
 
 
-def may_not(asked: str, space: str, instance: Key, further: str = "") -> str:
+def denial_message(asked: str, namespace: str, instance: Key, further: str = "") -> str:
     """What is asked, which namespace may not have it, and the ways out."""
     return (
-        f"{asked}, which namespace {space} may not: {further}declare it in namespace {instance.namespace},"
-        f" or name {space} in spec.adminNamespaces of PocketIDInstance {instance}"
+        f"{asked}, which namespace {namespace} may not: {further}declare it in namespace {instance.namespace},"
+        f" or name {namespace} in spec.adminNamespaces of PocketIDInstance {instance}"
     )
 
 
-def taken_back(field: str) -> str:
+def adoption_remedies(field: str) -> str:
     """The ways out where something is there: one for what was made here before, and the status is lost, or the resource was deleted and it stayed."""
     return f"take another name, have what is there deleted in Pocket-ID, have its id written into status.{field} (kubectl edit --subresource=status) if it was made here before, "
 
 
-def first_name(state: ExternalResourceState[Any, Any], declared: str) -> str:
+def initial_name(state: ExternalResourceState[Any, Any], declared: str) -> str:
     """What people read of a counterpart that is created now: its birthmark, where ours must be told from those of others."""
-    return declared if state.bond.trusted else birthmark(state)
+    return declared if state.binding.trusted else ownership_marker(state)
 
 
-def birthmark(state: ExternalResourceState[Any, Any]) -> str:
+def ownership_marker(state: ExternalResourceState[Any, Any]) -> str:
     """What only this resource calls anything."""
-    return birthmark_of(state.resource.metadata.uid)
+    return marker_for_uid(state.resource.metadata.uid)
 
 
-def birthmark_of(uid: str) -> str:
+def marker_for_uid(uid: str) -> str:
     """It follows from the uid of a resource: nobody else calls anything so."""
-    return str(uuid.uuid5(_MARKS, uid))
+    return str(uuid.uuid5(_MARKER_NAMESPACE, uid))
 
 
-def is_birthmark(text: str, uid: str) -> bool:
+def is_ownership_marker(text: str, uid: str) -> bool:
     """Whether it is that of a resource; nearly nothing is as long as one, so one is seldom drawn."""
-    return len(text) == _LENGTH and text == birthmark_of(uid)
+    return len(text) == _LENGTH and text == marker_for_uid(uid)

@@ -13,15 +13,15 @@ from typing import Final
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.pocketid.rest.models import nfc
 
-from .ownership import age, believes, has_it, was_seen
-from .selection import home, is_ready, one_server, trusts
+from .ownership import accepts_claims_from, age, is_credible_record, owns_object
+from .selection import home_instance, is_ready, same_server, trusts
 
 BY_CLAIM: Final = "pocketid-client-by-claim"
 BY_HOLDER: Final = "pocketid-client-by-holder"
 
 
 @dataclass(frozen=True, slots=True)
-class Rival:
+class ClientConflict:
     """Another resource that claims the client; `first`: the client is the other's."""
 
     key: Key
@@ -33,7 +33,7 @@ def claims(obj: JsonObject) -> Iterator[str]:
     spec, known = obj["spec"], _known(obj)
     yield from (f"id:{id}" for id in sorted(_ids(obj)))
     if not spec.get("clientID") and (not known or _moving(obj)):
-        yield f"name:{shown_name(obj)}"
+        yield f"name:{display_name(obj)}"
 
 
 def holder(obj: JsonObject) -> tuple[str, ...]:
@@ -42,32 +42,34 @@ def holder(obj: JsonObject) -> tuple[str, ...]:
     return (named,) if named and not is_terminating(obj) else ()
 
 
-def shown_name(obj: JsonObject) -> str:
+def display_name(obj: JsonObject) -> str:
     """The declared name, as the server stores it."""
     return nfc(str(obj["spec"].get("name") or obj["metadata"]["name"]))
 
 
-def rival_of(obj: JsonObject, others: Iterable[JsonObject], instances: Sequence[JsonObject]) -> Rival | None:
+def find_conflict(
+    obj: JsonObject, others: Iterable[JsonObject], instances: Sequence[JsonObject]
+) -> ClientConflict | None:
     """The foremost of those that claim the same at the same server; one that is being deleted gives way.
 
     It counts at our own instance, at one of a namespace that ours trusts, and at one that is Ready at our address, so that its key is an administrator's;
     one that has no client yet only where that is Ready. Else whoever may create an instance, with a key of a plain user or none to the server, could
     keep names from everybody. Of two administrators' instances each would adopt, in turn, what the other made.
     """
-    mine, here = obj["metadata"].get("uid"), home(obj, instances)
+    mine, here = obj["metadata"].get("uid"), home_instance(obj, instances)
     if here is None:
         return None
-    rivals = []
+    conflicts = []
     for item in others:
         if item["metadata"].get("uid") == mine or is_terminating(item):
             continue
         has, shared = has_client(item, here, instances), _ids(obj) & _ids(item)
-        for there in _places(item, instances):
-            counts = believes(here, there) and (has or there is here or is_ready(there))
-            if counts and one_server(here, there, *shared):
-                rivals.append((_rank(item, there, has=has), key_of(item)))
-    first = min(rivals, default=None)
-    return None if first is None else Rival(first[1], first[0] < _rank(obj, here, has=bool(_known(obj))))
+        for there in _instances_of(item, instances):
+            counts = accepts_claims_from(here, there) and (has or there is here or is_ready(there))
+            if counts and same_server(here, there, *shared):
+                conflicts.append((_rank(item, there, has=has), key_of(item)))
+    first = min(conflicts, default=None)
+    return None if first is None else ClientConflict(first[1], first[0] < _rank(obj, here, has=bool(_known(obj))))
 
 
 def _rank(obj: JsonObject, instance: JsonObject, *, has: bool) -> tuple[bool, bool, str, str]:
@@ -86,22 +88,22 @@ def has_client(obj: JsonObject, here: JsonObject, instances: Sequence[JsonObject
     Args:
         id: of the client; None: any.
     """
-    return has_it(obj, "clientID", here, instances, id) or any(
-        was_seen(here, there, item["instance"]) and one_server(here, there, told)
-        for item, there in _stops(obj, instances)
-        if (told := item.get("clientID")) and id in (None, told) and not is_terminating(obj)
+    return owns_object(obj, "clientID", here, instances, id) or any(
+        is_credible_record(here, there, item["instance"]) and same_server(here, there, recorded)
+        for item, there in _move_entries(obj, instances)
+        if (recorded := item.get("clientID")) and id in (None, recorded) and not is_terminating(obj)
     )
 
 
-def _places(obj: JsonObject, instances: Sequence[JsonObject]) -> Iterator[JsonObject]:
+def _instances_of(obj: JsonObject, instances: Sequence[JsonObject]) -> Iterator[JsonObject]:
     """The instances where a resource has a client, or makes one."""
-    at_home = home(obj, instances)
+    at_home = home_instance(obj, instances)
     if at_home is not None:
         yield at_home
-    yield from (there for _, there in _stops(obj, instances))
+    yield from (there for _, there in _move_entries(obj, instances))
 
 
-def _stops(obj: JsonObject, instances: Sequence[JsonObject]) -> Iterator[tuple[JsonObject, JsonObject]]:
+def _move_entries(obj: JsonObject, instances: Sequence[JsonObject]) -> Iterator[tuple[JsonObject, JsonObject]]:
     """What the status tells of clients elsewhere, with the instance of each."""
     known = {key_of(item): item for item in instances}
     for item in _moving(obj):

@@ -12,10 +12,10 @@ from collections.abc import Sequence
 
 from moorage.core.meta import JsonObject, is_terminating, key_of
 
-from .selection import home, is_reached_at, is_ready, one_address, one_server, trusts
+from .selection import home_instance, is_reached_at, is_ready, same_address, same_server, trusts
 
 
-def has_it(
+def owns_object(
     obj: JsonObject, field: str, here: JsonObject, instances: Sequence[JsonObject], id: str | None = None
 ) -> bool:
     """Whether a resource that stays has a counterpart at the server of an instance.
@@ -25,25 +25,27 @@ def has_it(
         here: the instance.
         id: of the counterpart; None: any.
     """
-    told = (obj.get("status") or {}).get(field)
-    there = home(obj, instances)
-    if not told or id not in (None, told) or is_terminating(obj) or there is None:
+    recorded = (obj.get("status") or {}).get(field)
+    there = home_instance(obj, instances)
+    if not recorded or id not in (None, recorded) or is_terminating(obj) or there is None:
         return False
-    return was_seen(here, there, obj["status"].get("instance") or {}) and one_server(here, there, told)
+    return is_credible_record(here, there, obj["status"].get("instance") or {}) and same_server(here, there, recorded)
 
 
-def was_seen(here: JsonObject, there: JsonObject, told: JsonObject) -> bool:
+def is_credible_record(here: JsonObject, there: JsonObject, recorded: JsonObject) -> bool:
     """Whether what a status tells of another instance was seen at the server of this one.
 
     Args:
         told: how the status names that instance.
     """
-    return _is_trusted(here, there) or (believes(here, there) and is_reached_at(here, told.get("url") or ""))
+    return _is_trusted(here, there) or (
+        accepts_claims_from(here, there) and is_reached_at(here, recorded.get("url") or "")
+    )
 
 
-def believes(here: JsonObject, there: JsonObject) -> bool:
+def accepts_claims_from(here: JsonObject, there: JsonObject) -> bool:
     """Whether an instance takes another's word for what is at its server: its own, of a namespace that it trusts, and of one that administers it, too."""
-    return _is_trusted(here, there) or (is_ready(there) and one_address(here, there))
+    return _is_trusted(here, there) or (is_ready(there) and same_address(here, there))
 
 
 def _is_trusted(here: JsonObject, there: JsonObject) -> bool:

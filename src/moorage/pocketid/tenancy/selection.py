@@ -20,7 +20,7 @@ from moorage.pocketid.types.references import BoundInstance, LabelSelector
 from moorage.schema.fielderror import FieldError, forbidden, invalid, required
 
 _LISTED: Final = 8
-_DRAWN: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
+_UUID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
 """An id that Pocket-ID drew by chance; what a person chose, two servers may both have."""
 
 
@@ -66,7 +66,7 @@ def select(
     """
     everything = sorted(instances, key=key_of)
     matching = _matching({} if selector is None else selector.to_wire(), everything)
-    open_to_us = _staying([item for item in matching if admits(item, namespace)])
+    open_to_us = _prefer_active([item for item in matching if admits(item, namespace)])
     if (stays := bound_instance(bound, open_to_us)) is not None:
         return Selected(stays)
     if len(open_to_us) == 1:
@@ -81,7 +81,7 @@ def _matching(selector: JsonObject, instances: Iterable[JsonObject]) -> list[Jso
     return [item for item in instances if chosen.matches(_labels(item))]
 
 
-def _staying(found: list[JsonObject]) -> list[JsonObject]:
+def _prefer_active(found: list[JsonObject]) -> list[JsonObject]:
     """Without those that are being deleted, unless there are no others."""
     return [item for item in found if not is_terminating(item)] or found
 
@@ -114,14 +114,14 @@ def trusts(instance: JsonObject, namespace: str) -> bool:
     )
 
 
-def selector_faults(selector: LabelSelector | None) -> Iterator[FieldError]:
+def selector_errors(selector: LabelSelector | None) -> Iterator[FieldError]:
     """What apimachinery refuses of a label selector: keys and values that no label has, operators with the wrong values."""
     if selector is None:
         return
     for key, value in (selector.match_labels or {}).items():
         yield from _key_faults("spec.instanceSelector.matchLabels", key)
         yield from (
-            invalid(f"spec.instanceSelector.matchLabels[{key}]", value, why) for why in names.label_value(value)
+            invalid(f"spec.instanceSelector.matchLabels[{key}]", value, reason) for reason in names.label_value(value)
         )
     for index, item in enumerate(selector.match_expressions or ()):
         path = f"spec.instanceSelector.matchExpressions[{index}]"
@@ -130,7 +130,7 @@ def selector_faults(selector: LabelSelector | None) -> Iterator[FieldError]:
             if not item.values:
                 yield required(f"{path}.values", "must be specified when `operator` is 'In' or 'NotIn'")
             for at, value in enumerate(item.values or ()):
-                yield from (invalid(f"{path}.values[{at}]", value, why) for why in names.label_value(value))
+                yield from (invalid(f"{path}.values[{at}]", value, reason) for reason in names.label_value(value))
         elif item.values:
             yield forbidden(f"{path}.values", "may not be specified when `operator` is 'Exists' or 'DoesNotExist'")
 
@@ -144,7 +144,7 @@ def same_instance(one: JsonObject, other: JsonObject) -> bool:
     return bool(one["spec"].get("instanceSelector") == other["spec"].get("instanceSelector"))
 
 
-def home(obj: JsonObject, instances: Iterable[JsonObject]) -> JsonObject | None:
+def home_instance(obj: JsonObject, instances: Iterable[JsonObject]) -> JsonObject | None:
     """The instance that a wire object is bound to, else the one that it selects; None when there is none or more than one."""
     bound = bound_key(obj)
     if bound is None:
@@ -152,7 +152,7 @@ def home(obj: JsonObject, instances: Iterable[JsonObject]) -> JsonObject | None:
     return next((item for item in instances if key_of(item) == bound), None)
 
 
-def counts_at(obj: JsonObject, instance: JsonObject | None) -> bool:
+def applies_to(obj: JsonObject, instance: JsonObject | None) -> bool:
     """Whether what an object refers to may count at an instance: its namespace is admitted there, and it is bound to it or could be.
 
     Else a namespace that may not use the instance could close its clients to everybody, or hold up deletions in other namespaces. One that is
@@ -163,7 +163,7 @@ def counts_at(obj: JsonObject, instance: JsonObject | None) -> bool:
     return bound_key(obj) == key_of(instance) or bool(_matching(obj["spec"].get("instanceSelector") or {}, [instance]))
 
 
-def one_server(here: JsonObject, there: JsonObject, *ids: str) -> bool:
+def same_server(here: JsonObject, there: JsonObject, *ids: str) -> bool:
     """Whether two instances stand for one server, in the eyes of the first: they are one, or are reached at one address.
 
     What an instance only says of itself counts where the first one trusts its namespace: elsewhere whoever may create an instance, with a server
@@ -173,57 +173,57 @@ def one_server(here: JsonObject, there: JsonObject, *ids: str) -> bool:
         ids: what an object of each claims. An id that was drawn by chance is on one server, by whatever two addresses it is reached, unless each
             instance says by `appUrl` that it is another issuer (a copy of a server has its ids).
     """
-    if key_of(here) == key_of(there) or one_address(here, there):
+    if key_of(here) == key_of(there) or same_address(here, there):
         return True
     if not trusts(here, key_of(there).namespace):
         return False
-    said, other_said = _issuer(here), _issuer(there)
-    if (_reached(here) | said) & (_reached(there) | other_said):
+    issuer, other_issuer = _issuer(here), _issuer(there)
+    if (_addresses(here) | issuer) & (_addresses(there) | other_issuer):
         return True
-    differ = said and other_said and said != other_said
-    return not differ and any(_DRAWN.fullmatch(id) for id in ids)
+    differ = issuer and other_issuer and issuer != other_issuer
+    return not differ and any(_UUID.fullmatch(id) for id in ids)
 
 
-def one_address(here: JsonObject, there: JsonObject) -> bool:
+def same_address(here: JsonObject, there: JsonObject) -> bool:
     """Whether two instances are reached at one address."""
-    return bool(_reached(here) & _reached(there))
+    return bool(_addresses(here) & _addresses(there))
 
 
 def is_reached_at(instance: JsonObject, address: str) -> bool:
     """Whether the operator asks the server of an instance at an address."""
-    return _plain(address) in _reached(instance)
+    return _normalized(address) in _addresses(instance)
 
 
 def is_ready(instance: JsonObject) -> bool:
     """Whether the server at the address that it names now showed its clients to its key: that of an administrator."""
-    return conditions.is_ready(instance) and is_told_of(instance)
+    return conditions.is_ready(instance) and status_is_current(instance)
 
 
-def is_told_of(instance: JsonObject) -> bool:
+def status_is_current(instance: JsonObject) -> bool:
     """Whether the status of an instance speaks of the address that it names now."""
     status, named = instance.get("status") or {}, (instance["spec"].get("external") or {}).get("url")
-    return not named or _plain(named) == _plain(status.get("url") or named)
+    return not named or _normalized(named) == _normalized(status.get("url") or named)
 
 
-def _reached(instance: JsonObject) -> set[str]:
+def _addresses(instance: JsonObject) -> set[str]:
     """The addresses at which the operator asks it."""
     found = ((instance["spec"].get("external") or {}).get("url"), (instance.get("status") or {}).get("url"))
-    return {_plain(text) for text in found if text}
+    return {_normalized(text) for text in found if text}
 
 
 def _issuer(instance: JsonObject) -> set[str]:
     """What it says that its tokens name; empty when it says nothing."""
-    said = instance["spec"].get("appUrl")
-    return {_plain(said)} if said else set()
+    issuer = instance["spec"].get("appUrl")
+    return {_normalized(issuer)} if issuer else set()
 
 
-def _plain(address: str) -> str:
+def _normalized(address: str) -> str:
     return address.rstrip("/").casefold()
 
 
 def _selected(obj: JsonObject, instances: Iterable[JsonObject]) -> JsonObject | None:
     found = _matching(obj["spec"].get("instanceSelector") or {}, instances)
-    open_to_it = _staying([item for item in found if admits(item, obj["metadata"]["namespace"])])
+    open_to_it = _prefer_active([item for item in found if admits(item, obj["metadata"]["namespace"])])
     return open_to_it[0] if len(open_to_it) == 1 else None
 
 
@@ -234,7 +234,7 @@ def bound_key(obj: JsonObject) -> Key | None:
 
 
 def _key_faults(path: str, key: str) -> Iterator[FieldError]:
-    yield from (invalid(path, key, why) for why in names.qualified_name(key))
+    yield from (invalid(path, key, reason) for reason in names.qualified_name(key))
 
 
 def _labels(instance: JsonObject) -> dict[str, str]:

@@ -131,7 +131,7 @@ class ApiAccess(Model):
         return bool(self.delegated_permissions) if self.delegated_access is None else self.delegated_access
 
     @property
-    def acts_alone(self) -> bool:
+    def uses_client_credentials(self) -> bool:
         """Whether the entry grants the client-credentials flow."""
         return bool(self.client_permissions) if self.client_access is None else self.client_access
 

@@ -12,7 +12,7 @@ from moorage.schema.model import Model, field
 from .references import BoundInstance, BoundStatus
 
 
-class Elsewhere(Model):
+class MoveRecord(Model):
     """A client that was made, or is about to be, at an instance where the resource is not at home."""
 
     instance: BoundInstance = field(doc="Where.")
@@ -69,7 +69,7 @@ class Status(BoundStatus):
         doc="True since the resource selects no instance, another one, or is held back: whoever has a client with this declared id by now, nobody looks."
         " Where the instance does not trust the namespace, only a secret that this status tells of proves that it is still ours.",
     )
-    moving: tuple[Elsewhere, ...] | None = field(
+    moving: tuple[MoveRecord, ...] | None = field(
         None,
         doc="Clients of this resource at other instances than `instance`, as long as it moves: each is deleted there once the client is at its new home.",
         list_type="atomic",

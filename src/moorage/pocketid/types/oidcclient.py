@@ -231,7 +231,7 @@ class Spec(Model):
         return (self.client_id or "").startswith("https://")
 
     @property
-    def is_a_way_up(self) -> bool:
+    def is_path_traversal(self) -> bool:
         """Whether the declared id would lead out of the clients in an address; an object that is older than its CRD may have one."""
         return self.client_id is not None and not self.client_id.strip(".")
 

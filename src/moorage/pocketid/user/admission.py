@@ -15,7 +15,16 @@ from moorage.core import names
 from moorage.core.meta import JsonObject
 from moorage.pocketid.types.references import ALLOW_WEAKER
 from moorage.pocketid.types.user import DATA_SUFFIX, DELETE, KIND, PocketIDUser
-from moorage.pocketid.validation import Check, Finding, admission, asked_by, beside, claims, one_line, selector
+from moorage.pocketid.validation import (
+    Check,
+    Finding,
+    admission,
+    boolean_annotations,
+    claims,
+    one_line,
+    same_instance_siblings,
+    selector,
+)
 from moorage.schema.fielderror import duplicate, invalid
 from moorage.schema.review import Review
 
@@ -43,7 +52,7 @@ def secrets(user: PocketIDUser, _review: Review) -> Iterator[Finding]:
         taken.setdefault((name, entry), key.name)
 
 
-def doubts(user: PocketIDUser, review: Review) -> Iterator[Finding]:
+def server_limits(user: PocketIDUser, review: Review) -> Iterator[Finding]:
     """What only the server refuses is told at once (decisions, Admission 4)."""
     email = user.spec.email
     if email is not None and email.value is not None and "@" not in email.value.strip("@"):
@@ -68,7 +77,7 @@ def doubts(user: PocketIDUser, review: Review) -> Iterator[Finding]:
 
 def siblings(user: PocketIDUser, review: Review) -> Iterator[Finding]:
     """Two resources never claim one user; the later one is told."""
-    for other in beside(review):
+    for other in same_instance_siblings(review):
         name, user_id = other["metadata"]["name"], user.spec.user_id
         if user_id is not None and other["spec"].get("userID") == user_id:
             yield duplicate("spec.userID", user_id, f"is claimed by PocketIDUser {name} already")
@@ -78,7 +87,7 @@ def siblings(user: PocketIDUser, review: Review) -> Iterator[Finding]:
             yield duplicate(path, mine, f"is claimed by PocketIDUser {name} already (letter case does not count)")
 
 
-def meets(obj: JsonObject) -> Iterator[str]:
+def conflict_keys(obj: JsonObject) -> Iterator[str]:
     """The declared id, and the user name without letter case."""
     if user_id := obj["spec"].get("userID"):
         yield f"id/{user_id}"
@@ -95,5 +104,11 @@ def _username(obj: JsonObject) -> str | None:
     return None if spec.get("userInfoSecretRef") else str(obj["metadata"]["name"])
 
 
-CHECKS: Final[tuple[Check[PocketIDUser], ...]] = (secrets, doubts, asked_by(DELETE, ALLOW_WEAKER), selector, siblings)
-ADMISSION: Final = admission(KIND, CHECKS, meets)
+CHECKS: Final[tuple[Check[PocketIDUser], ...]] = (
+    secrets,
+    server_limits,
+    boolean_annotations(DELETE, ALLOW_WEAKER),
+    selector,
+    siblings,
+)
+ADMISSION: Final = admission(KIND, CHECKS, conflict_keys)

@@ -14,23 +14,23 @@ from moorage.core.meta import Key
 from moorage.kube.errors import ApiError, BadRequest, ConnectionFailed, Forbidden, Invalid, TooLarge
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
-from moorage.pocketid.lifecycle.apply import created, deleted, perform, updated
-from moorage.pocketid.lifecycle.client_factory import lists_of
-from moorage.pocketid.lifecycle.state import REFUSED_POLL, Delete, Trouble
+from moorage.pocketid.lifecycle.apply import create_object, delete_object, perform, record_update
+from moorage.pocketid.lifecycle.client_factory import server_cache
+from moorage.pocketid.lifecycle.state import REFUSED_POLL, Delete, RequestFailure
 from moorage.pocketid.rest.client import AlreadyExists, NotFound, PocketID, ServerFailed, User
 from moorage.pocketid.types.user import ApiKey
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
-from .authorization import is_made_here
-from .keys import Held, Shelf, described, encoded, end_of, manifest, place, shelf_of
-from .observe import NOUN
+from .authorization import was_created_here
+from .keys import KeySecret, StoredKey, described, encoded, expiry_of, manifest, parse_key_secret, token_location
+from .observe import EXTERNAL_KIND
 from .state import (
     Create,
-    DropKey,
+    CreateKey,
+    CreateLink,
+    DeleteKey,
     FindKeys,
-    MakeKey,
-    MakeLink,
     Plan,
     SetClaims,
     Update,
@@ -42,50 +42,52 @@ from .state import (
 
 async def apply(ctx: ReconcileContext, state: UserState, plan: Plan) -> UserState:
     """Perform one plan; a refusal becomes a trouble of it."""
-    return await perform(ctx, NOUN, state, plan, _act)
+    return await perform(ctx, EXTERNAL_KIND, state, plan, _apply_plan)
 
 
-async def _act(ctx: ReconcileContext, state: UserState, plan: Plan) -> UserState:
+async def _apply_plan(ctx: ReconcileContext, state: UserState, plan: Plan) -> UserState:
     match plan:
         case WriteData():
-            return replace(state, data=await ctx.ensure(SECRETS, state.wanted_data()))
+            return replace(state, data=await ctx.ensure(SECRETS, state.desired_data()))
         case WriteKeys():
             return await _try_to_write_keys(ctx, state, plan)
-    client = state.bond.client
+    client = state.binding.client
     assert client is not None, "decide plans nothing without a client"
-    users = lists_of(ctx, client.url).users
+    users = server_cache(ctx, client.url).users
     match plan:
         case Create():
-            return await created(ctx, NOUN, state, partial(_create, state, client, plan))
+            return await create_object(ctx, EXTERNAL_KIND, state, partial(_create, state, client, plan))
         case Update(id, members):
             assert state.found is not None
             body = state.found.body(state.managed)
             if "email" in members and body["email"].lower() != (state.found.email or "").lower():
                 # The server trusts the flag that an administrator sends, even when the address changes.
                 body["emailVerified"] = await client.verifies_all_emails()
-            made = await client.update_user(id, body)
-            return updated(NOUN, state, users, made, f"set {', '.join(members)} of user {made.username!r}")
+            result = await client.update_user(id, body)
+            return record_update(
+                EXTERNAL_KIND, state, users, result, f"set {', '.join(members)} of user {result.username!r}"
+            )
         case SetClaims(id, claims):
-            answered = await client.update_user_custom_claims(id, claims)
+            response = await client.update_user_custom_claims(id, claims)
             assert state.found is not None
-            return updated(
-                NOUN,
+            return record_update(
+                EXTERNAL_KIND,
                 state,
                 users,
-                replace(state.found, claims=answered),
+                replace(state.found, claims=response),
                 f"set claims of user {state.found.username!r}",
             )
-        case MakeLink(id, until):
+        case CreateLink(id, until):
             link = await client.create_one_time_access_token(id, datetime.fromisoformat(until) - state.now)
             return replace(state, link=link)
-        case MakeKey():
-            return await _make_key(state, client, plan)
+        case CreateKey():
+            return await _create_key(state, client, plan)
         case FindKeys():
             return await _find_keys(state, client, plan)
-        case DropKey(user, id):
-            return await _drop_key(state, client, user, id)
+        case DeleteKey(user, id):
+            return await _delete_key(state, client, user, id)
         case Delete(id):
-            return await deleted(ctx, NOUN, state, id, client.delete_user)
+            return await delete_object(ctx, EXTERNAL_KIND, state, id, client.delete_user)
     raise AssertionError(f"no such plan: {plan!r}")
 
 
@@ -96,15 +98,15 @@ def _declared(state: UserState, name: str) -> ApiKey:
 async def _create(state: UserState, client: PocketID, plan: Create) -> tuple[User, bool]:
     """A taken name or address is somebody's, who may be adopted; a taken id is our own from a pass whose answer was lost."""
     try:
-        return await client.create_user(state.fresh_body), True
+        return await client.create_user(state.create_body), True
     except (AlreadyExists, ServerFailed):
-        there = await _there(state, client, plan)
+        there = await _find_existing(state, client, plan)
         if there is None:
             raise
-        return there, is_made_here(state.with_found(there))
+        return there, was_created_here(state.with_found(there))
 
 
-async def _there(state: UserState, client: PocketID, plan: Create) -> User | None:
+async def _find_existing(state: UserState, client: PocketID, plan: Create) -> User | None:
     try:
         return await client.get_user(plan.id)
     except NotFound:
@@ -117,12 +119,12 @@ async def _there(state: UserState, client: PocketID, plan: Create) -> User | Non
     return next((user for user in await client.list_users() if (user.email or "").casefold() == email), None)
 
 
-async def _make_key(state: UserState, client: PocketID, plan: MakeKey) -> UserState:
+async def _create_key(state: UserState, client: PocketID, plan: CreateKey) -> UserState:
     key, mark = _declared(state, plan.name), state.resource.status.pending_api_key_mark
     assert mark, "decide has it written down first"
-    made = await client.create_api_key_for_user(plan.id, key.name, end_of(key, state.now), described(key, mark))
+    result = await client.create_api_key_for_user(plan.id, key.name, expiry_of(key, state.now), described(key, mark))
     _counted(state, "created")
-    return replace(state, made={**state.made, key.name: made}, key_ids=state.key_ids | {made.key.id})
+    return replace(state, made={**state.made, key.name: result}, key_ids=state.key_ids | {result.key.id})
 
 
 async def _find_keys(state: UserState, client: PocketID, plan: FindKeys) -> UserState:
@@ -131,23 +133,23 @@ async def _find_keys(state: UserState, client: PocketID, plan: FindKeys) -> User
     except NotFound:
         keys = ()
     marked = {key.id for key in keys if key.description.endswith(plan.mark)}
-    return replace(state, key_ids=state.key_ids | marked, sought=None)
+    return replace(state, key_ids=state.key_ids | marked, pending_mark=None)
 
 
-async def _drop_key(state: UserState, client: PocketID, user: str, id: str) -> UserState:
+async def _delete_key(state: UserState, client: PocketID, user: str, id: str) -> UserState:
     done = replace(state, dropped=state.dropped | {id})
     try:
         await client.delete_api_key(user, id)
     except NotFound:
         return done
     _counted(state, "deleted")
-    return replace(done, happened=(*state.happened, Event("Normal", "APIKeyDeleted", f"deleted API key (id {id})")))
+    return replace(done, events=(*state.events, Event("Normal", "APIKeyDeleted", f"deleted API key (id {id})")))
 
 
 def _counted(state: UserState, operation: Literal["created", "deleted"]) -> None:
-    instance = state.bond.instance
+    instance = state.binding.instance
     if instance is not None:
-        metrics.key_operated(instance.namespace, instance.name, operation)
+        metrics.record_key_operation(instance.namespace, instance.name, operation)
 
 
 # --- Secrets with keys
@@ -158,51 +160,55 @@ async def _try_to_write_keys(ctx: ReconcileContext, state: UserState, plan: Writ
     try:
         return await _write_keys(ctx, state, plan)
     except (BadRequest, Forbidden, Invalid, TooLarge) as error:
-        why = f"Secret {plan.secret} cannot be written ({error.status} {error.reason}): delete it if it is immutable, else see to quota and admission policies"
-        return replace(state, made={}, failed=(*state.failed, (plan, Trouble(why, after=REFUSED_POLL))))
+        reason = f"Secret {plan.secret} cannot be written ({error.status} {error.reason}): delete it if it is immutable, else see to quota and admission policies"
+        return replace(state, made={}, failed=(*state.failed, (plan, RequestFailure(reason, after=REFUSED_POLL))))
     except (ApiError, ConnectionFailed) as error:
-        why = f"the write of Secret {plan.secret} failed ({type(error).__name__}); it is tried again"
-        return replace(state, failed=(*state.failed, (plan, Trouble(why, stops=True))))
+        reason = f"the write of Secret {plan.secret} failed ({type(error).__name__}); it is tried again"
+        return replace(state, failed=(*state.failed, (plan, RequestFailure(reason, stops=True))))
 
 
 async def _write_keys(ctx: ReconcileContext, state: UserState, plan: WriteKeys) -> UserState:
     """The Secret with the keys that are declared for it and held, those made in this pass included; none left: no Secret."""
-    before = state.shelves[plan.secret]
-    shelf = before if plan.names else Shelf(plan.secret)
+    before = state.key_secrets[plan.secret]
+    key_secret = before if plan.names else KeySecret(plan.secret)
     if state.found is not None:
-        shelf = replace(shelf if shelf.user == state.found.id else Shelf(plan.secret), user=state.found.id)
-    shelf = _stocked(state, shelf)
-    if shelf.held:
-        live = await ctx.ensure(SECRETS, manifest(state.resource, shelf))
-        shelves = {**state.shelves, plan.secret: shelf_of(live, foreign=False)}
+        key_secret = replace(
+            key_secret if key_secret.user == state.found.id else KeySecret(plan.secret), user=state.found.id
+        )
+    key_secret = _with_declared_keys(state, key_secret)
+    if key_secret.held:
+        live = await ctx.ensure(SECRETS, manifest(state.resource, key_secret))
+        key_secrets = {**state.key_secrets, plan.secret: parse_key_secret(live, foreign=False)}
     else:
         live_secret = ctx.cache.get(SECRETS, Key(state.resource.key.namespace, plan.secret))
         if live_secret is not None:
             await ctx.delete(SECRETS, live_secret)
-        shelves = {**state.shelves, plan.secret: Shelf(plan.secret)}
-    state = replace(state, key_ids=state.key_ids | {item.id for item in shelf.held})
-    kept = {item.name for item in shelf.held}
-    return replace(state, shelves=shelves, made={name: key for name, key in state.made.items() if name not in kept})
+        key_secrets = {**state.key_secrets, plan.secret: KeySecret(plan.secret)}
+    state = replace(state, key_ids=state.key_ids | {item.id for item in key_secret.held})
+    kept = {item.name for item in key_secret.held}
+    return replace(
+        state, key_secrets=key_secrets, made={name: key for name, key in state.made.items() if name not in kept}
+    )
 
 
-def _stocked(state: UserState, shelf: Shelf) -> Shelf:
-    held: list[Held] = []
-    data = dict(shelf.data)
+def _with_declared_keys(state: UserState, key_secret: KeySecret) -> KeySecret:
+    held: list[StoredKey] = []
+    data = dict(key_secret.data)
     for key in state.resource.spec.api_keys or ():
-        secret, entry = place(state.resource, key)
-        before = next((item for item in shelf.held if (item.name, item.entry) == (key.name, entry)), None)
-        if secret != shelf.secret:
+        secret, entry = token_location(state.resource, key)
+        before = next((item for item in key_secret.held if (item.name, item.entry) == (key.name, entry)), None)
+        if secret != key_secret.secret:
             continue
         former = tuple(id for id in (before.former if before else ()) if id not in state.dropped)
         if key.name in state.made:
-            made = state.made[key.name]
-            data |= encoded([(entry, made.token.reveal())])
+            result = state.made[key.name]
+            data |= encoded([(entry, result.token.reveal())])
             replaced = (before.id,) if before else ()
-            ends = (made.key.expires_at or end_of(key, state.now)).isoformat()
+            ends = (result.key.expires_at or expiry_of(key, state.now)).isoformat()
             held.append(
-                Held(
+                StoredKey(
                     key.name,
-                    made.key.id,
+                    result.key.id,
                     entry,
                     ends,
                     state.now.isoformat(timespec="seconds"),
@@ -212,4 +218,4 @@ def _stocked(state: UserState, shelf: Shelf) -> Shelf:
             )
         elif before is not None:
             held.append(replace(before, former=former))
-    return replace(shelf, held=tuple(held), data=data)
+    return replace(key_secret, held=tuple(held), data=data)

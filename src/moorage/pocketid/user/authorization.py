@@ -7,41 +7,41 @@ administrator otherwise. A user that we made is known by its id, which nobody el
 
 from __future__ import annotations
 
-from moorage.pocketid.tenancy.authorization import birthmark, not_trusted, taken_back
+from moorage.pocketid.tenancy.authorization import adoption_remedies, deny_if_untrusted, ownership_marker
 from moorage.pocketid.types.references import ALLOW_WEAKER
 
 from .state import UserState
 
 
-def overreach(state: UserState) -> str:
+def denial_reason(state: UserState) -> str:
     """Why the namespace of this user may not have it as declared; "" when it may."""
     there = state.found
     if state.resource.spec.admin:
-        return not_trusted(state, "spec.admin makes an administrator")
+        return deny_if_untrusted(state, "spec.admin makes an administrator")
     if there is not None and there.is_admin:
-        return not_trusted(state, f"user {there.username!r} is an administrator")
-    if there is not None and there.id != state.known and not is_made_here(state):
-        return not_trusted(
-            state, f"user {there.username!r} exists already, and would be taken over", taken_back("userID")
+        return deny_if_untrusted(state, f"user {there.username!r} is an administrator")
+    if there is not None and there.id != state.known_id and not was_created_here(state):
+        return deny_if_untrusted(
+            state, f"user {there.username!r} exists already, and would be taken over", adoption_remedies("userID")
         )
     return ""
 
 
-def is_made_here(state: UserState) -> bool:
+def was_created_here(state: UserState) -> bool:
     """Whether the user that was found can only be ours, whatever the status remembers; a declared id may be anybody's, a birthmark may not."""
     user = state.found
     if user is None:
         return False
-    drawn = state.resource.spec.user_id is None and user.id == state.wanted_id
-    return drawn or user.display_name == birthmark(state)
+    derived = state.resource.spec.user_id is None and user.id == state.desired_id
+    return derived or user.display_name == ownership_marker(state)
 
 
 def weakened_settings(state: UserState) -> list[str]:
     """List the fields that block adoption, each with the value that keeps the server's setting."""
     user, resource = state.found, state.resource
     # pocket-id-operator records the user ID but not the instance.
-    first_adoption = state.had is None or resource.status.instance is None
-    if user is None or not first_adoption or state.born or is_made_here(state):
+    first_adoption = state.owned is None or resource.status.instance is None
+    if user is None or not first_adoption or state.created or was_created_here(state):
         return []
     if (resource.metadata.annotations or {}).get(ALLOW_WEAKER) == "true":
         return []

@@ -11,8 +11,8 @@ from typing import Final
 
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.lifecycle.report import counted
-from moorage.pocketid.lifecycle.watches import instance_watch, names_index, own_key
+from moorage.pocketid.lifecycle.report import with_ready_metric
+from moorage.pocketid.lifecycle.watches import instance_watch, own_key, reference_index
 from moorage.pocketid.types.user import FINALIZER, KIND
 from moorage.runtime.spec import Caches, ControllerSpec, Index, Watch, by_index, owned
 
@@ -36,7 +36,7 @@ def _secrets_of(user: JsonObject) -> Iterable[JsonObject]:
             yield {"name": source["secretKeyRef"]["name"]}
 
 
-_READING: Final = names_index(KIND.resource, "pocketid-user-by-secret", _secrets_of)
+_READING: Final = reference_index(KIND.resource, "pocketid-user-by-secret", _secrets_of)
 _READ_BY: Final = by_index(KIND.resource, _READING.name, own_key)
 _OWNING: Final = owned(KIND)
 
@@ -52,7 +52,7 @@ CONTROLLER: Final[ControllerSpec[UserState, Plan]] = ControllerSpec(
     observe=observe,
     decide=decide,
     apply=apply,
-    report=counted(KIND, report),
+    report=with_ready_metric(KIND, report),
     watches=(instance_watch(KIND), Watch(SECRETS, _of_secret)),
     indices=(_READING, Index(SECRETS, KEYS_BY_USER, owner_of_keys)),
 )

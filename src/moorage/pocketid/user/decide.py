@@ -12,43 +12,43 @@ from typing import Final
 from moorage.core.outcome import Done, Outcome, Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
 from moorage.pocketid.lifecycle.deletion import (
+    check_unrecorded_create,
     delete_external,
-    instance_leaves_it,
-    nothing_is_left_there,
-    what_was_begun_is_known,
+    finalize_if_absent,
+    retain_by_instance,
 )
 from moorage.pocketid.lifecycle.rules import (
-    Answer,
+    Decision,
     Rule,
     authorized,
-    bound_first,
-    first_answer,
+    client_is_available,
     instance_is_ready,
     instance_is_selected,
-    it_is_taken,
-    look_worked,
-    nobody_else_has_it,
-    server_can_be_asked,
+    lookup_succeeded,
+    next_decision,
+    no_conflict,
+    record_binding,
+    record_ownership,
 )
-from moorage.pocketid.lifecycle.state import REFUSED_POLL, Record
+from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus
 from moorage.pocketid.rest.models import STATIC_KEY_OWNER, nfc
 from moorage.pocketid.types.references import ALLOW_WEAKER
 from moorage.pocketid.types.user import DELETE
 from moorage.runtime.spec import Event, Finalized
 
-from .authorization import overreach, weakened_settings
+from .authorization import denial_reason, weakened_settings
 from .decide_keys import (
+    clear_deleted_user_keys,
+    create_keys,
     inherited_keys_are_recorded,
-    keys_are_made,
-    keys_go,
-    keys_of_a_lost_user_go,
-    keys_of_an_administrator_go,
-    made_keys_are_kept,
-    secrets_are_tidy,
-    stray_keys_go,
+    prune_key_secrets,
+    revoke_all_keys,
+    revoke_promoted_user_keys,
+    revoke_stray_keys,
+    store_new_keys,
 )
 from .keys import encoded
-from .state import Create, MakeLink, Plan, SetClaims, Update, UserState, WriteData
+from .state import Create, CreateLink, Plan, SetClaims, Update, UserState, WriteData
 
 LINK_LIFE: Final = timedelta(minutes=60)
 
@@ -56,25 +56,25 @@ LINK_LIFE: Final = timedelta(minutes=60)
 def decide(state: UserState) -> Plan | Outcome | Finalized:
     """The next plan, or what the pass came to."""
     rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
-    answer: Plan | Outcome | Finalized = first_answer(rules, state)
-    if isinstance(answer, Done) and state.link_until is not None:
+    result: Plan | Outcome | Finalized = next_decision(rules, state)
+    if isinstance(result, Done) and state.link_until is not None:
         return Done(after=min(state.resync, (state.link_until - state.now).total_seconds() + 1))
-    return answer
+    return result
 
 
-def values_are_there(state: UserState) -> Answer:
+def values_are_resolved(state: UserState) -> Decision:
     """A watch on Secrets wakes us when they are."""
     return None if state.values else Waiting("ValueNotFound", state.fault, after=state.resync)
 
 
-def it_is_a_person(state: UserState) -> Answer:
+def reject_static_key_owner(state: UserState) -> Decision:
     """The owner of the server's static key is the operator itself."""
     if STATIC_KEY_OWNER not in (state.resource.spec.user_id, state.found.id if state.found else None):
         return None
     return Stalled("ReconcileError", f"user {STATIC_KEY_OWNER} owns the API key of the operator; declare another one")
 
 
-def secrets_are_ours(state: UserState) -> Answer:
+def secrets_are_ours(state: UserState) -> Decision:
     """A Secret that is there and is not ours is never written over."""
     if not state.foreign:
         return None
@@ -84,7 +84,7 @@ def secrets_are_ours(state: UserState) -> Answer:
     )
 
 
-def adoption_weakens_nothing(state: UserState) -> Answer:
+def adoption_weakens_nothing(state: UserState) -> Decision:
     """Leave an existing user untouched until the spec covers their disabled state and claims."""
     settings = weakened_settings(state)
     if not settings:
@@ -96,20 +96,20 @@ def adoption_weakens_nothing(state: UserState) -> Answer:
     return Waiting("AdoptionBlocked", message, after=state.resync)
 
 
-def link_is_announced(state: UserState) -> Answer:
+def record_link_expiry(state: UserState) -> Decision:
     """Written down before the user is made: after a crash it is known that the link is still owed."""
     if state.found is not None or state.link_until is not None:
         return None
     end = format_timestamp(state.now + LINK_LIFE)
-    return Record((("oneTimeLoginExpiresAt", end),), "a login link is owed to the user that is made next")
+    return PatchStatus((("oneTimeLoginExpiresAt", end),), "a login link is owed to the user that is made next")
 
 
-def user_exists(state: UserState) -> Answer:
+def user_exists(state: UserState) -> Decision:
     """Created when nobody has the name or address; who has, is adopted."""
-    return Create(state.wanted_id) if state.found is None else None
+    return Create(state.desired_id) if state.found is None else None
 
 
-def settings_are_current(state: UserState) -> Answer:
+def settings_are_current(state: UserState) -> Decision:
     """What is declared; everything else stays as people set it."""
     user = state.found
     if user is None or user.ldap_id:
@@ -129,7 +129,7 @@ def drifted(state: UserState) -> tuple[str, ...]:
     return tuple(name for name in state.managed if differs(name))
 
 
-def claims_are_exact(state: UserState) -> Answer:
+def claims_are_exact(state: UserState) -> Decision:
     """Exactly the declared claims; their order means nothing."""
     user = state.found
     if user is None or tuple(sorted(user.claims, key=lambda item: item.key)) == state.claims:
@@ -137,25 +137,25 @@ def claims_are_exact(state: UserState) -> Answer:
     return SetClaims(user.id, state.claims)
 
 
-def link_is_made(state: UserState) -> Answer:
+def create_login_link(state: UserState) -> Decision:
     """Once, for a user that we made, while there is time to use it."""
     user, end = state.found, state.link_until
-    if user is None or end is None or state.link is not None or user.id != state.wanted_id or user.disabled:
+    if user is None or end is None or state.link is not None or user.id != state.desired_id or user.disabled:
         return None
     until = format_timestamp(end)
     if state.stored_link in encoded([("x", until)]).values() or end - state.now < timedelta(minutes=1):
         return None
-    return MakeLink(user.id, until)
+    return CreateLink(user.id, until)
 
 
-def data_is_written(state: UserState) -> Answer:
+def data_is_written(state: UserState) -> Decision:
     """What the user is, and the link as long as it is good."""
-    if state.found is None or ((state.data or {}).get("data") or {}) == state.wanted_data()["data"]:
+    if state.found is None or ((state.data or {}).get("data") or {}) == state.desired_data()["data"]:
         return None
     return WriteData(state.link is not None)
 
 
-def directory_agrees(state: UserState) -> Answer:
+def directory_agrees(state: UserState) -> Decision:
     """A user of the directory takes claims only."""
     wrong = drifted(state) if state.found is not None and state.found.ldap_id else ()
     if not wrong or state.found is None:
@@ -165,11 +165,11 @@ def directory_agrees(state: UserState) -> Answer:
 
 
 RULES: Final[tuple[Rule, ...]] = (
-    instance_is_selected, instance_is_ready, server_can_be_asked, values_are_there, look_worked, nobody_else_has_it, it_is_a_person,
-    keys_of_an_administrator_go, authorized(overreach), secrets_are_ours, adoption_weakens_nothing,
-    bound_first("userID", "oneTimeLoginExpiresAt"), keys_of_a_lost_user_go, link_is_announced, user_exists,
-    it_is_taken, inherited_keys_are_recorded,
-    made_keys_are_kept, stray_keys_go, settings_are_current, claims_are_exact, link_is_made, data_is_written, secrets_are_tidy, keys_are_made,
+    instance_is_selected, instance_is_ready, client_is_available, values_are_resolved, lookup_succeeded, no_conflict, reject_static_key_owner,
+    revoke_promoted_user_keys, authorized(denial_reason), secrets_are_ours, adoption_weakens_nothing,
+    record_binding("userID", "oneTimeLoginExpiresAt"), clear_deleted_user_keys, record_link_expiry, user_exists,
+    record_ownership, inherited_keys_are_recorded,
+    store_new_keys, revoke_stray_keys, settings_are_current, claims_are_exact, create_login_link, data_is_written, prune_key_secrets, create_keys,
     directory_agrees,
 )  # fmt: skip
 
@@ -177,24 +177,26 @@ RULES: Final[tuple[Rule, ...]] = (
 # --- deletion
 
 
-def user_stays(state: UserState) -> Answer:
+def retain_user(state: UserState) -> Decision:
     """By default; keys that stay with the user are told."""
     if not state.retains:
         return None
-    told = [Event("Normal", "Retained", f"user {state.known} stays in Pocket-ID; annotation {DELETE} would delete it")]
-    if state.key_trouble:
-        which = ", ".join(sorted(state.live_keys)) or state.sought
-        told.append(
-            Event("Warning", "LeftBehind", f"API keys {which} stay, delete them by hand: {state.key_trouble.message}")
+    events = [
+        Event("Normal", "Retained", f"user {state.known_id} stays in Pocket-ID; annotation {DELETE} would delete it")
+    ]
+    if state.key_failure:
+        which = ", ".join(sorted(state.live_keys)) or state.pending_mark
+        events.append(
+            Event("Warning", "LeftBehind", f"API keys {which} stay, delete them by hand: {state.key_failure.message}")
         )
-    return Finalized((*state.happened, *told))
+    return Finalized((*state.events, *events))
 
 
 DELETION: Final[tuple[Rule, ...]] = (
-    what_was_begun_is_known,
-    nothing_is_left_there,
-    instance_leaves_it,
-    keys_go,
-    user_stays,
+    check_unrecorded_create,
+    finalize_if_absent,
+    retain_by_instance,
+    revoke_all_keys,
+    retain_user,
     delete_external,
 )

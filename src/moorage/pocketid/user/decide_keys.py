@@ -6,96 +6,96 @@ was made; never by its name. Only a login as the user reaches keys, and nobody i
 
 from __future__ import annotations
 
-from moorage.pocketid.lifecycle.rules import Answer, instance_is_ready, outcome_of, server_can_be_asked
-from moorage.pocketid.lifecycle.state import Record
-from moorage.pocketid.tenancy.authorization import birthmark_of
+from moorage.pocketid.lifecycle.rules import Decision, client_is_available, instance_is_ready, outcome_of
+from moorage.pocketid.lifecycle.state import PatchStatus
+from moorage.pocketid.tenancy.authorization import marker_for_uid
 
-from .authorization import overreach
-from .keys import place
-from .state import DropKey, FindKeys, MakeKey, UserState, WriteKeys
+from .authorization import denial_reason
+from .keys import token_location
+from .state import CreateKey, DeleteKey, FindKeys, UserState, WriteKeys
 
 
-def _revoking(state: UserState, ids: frozenset[str]) -> list[FindKeys | DropKey]:
+def _revoking(state: UserState, ids: frozenset[str]) -> list[FindKeys | DeleteKey]:
     """The plans that end these keys, and that find those of which no id is known."""
-    user = str(state.known)
-    finding = [FindKeys(user, state.sought)] if state.sought else []
-    return [*(DropKey(user, id) for id in sorted(ids)), *finding]
+    user = str(state.known_id)
+    finding = [FindKeys(user, state.pending_mark)] if state.pending_mark else []
+    return [*(DeleteKey(user, id) for id in sorted(ids)), *finding]
 
 
-def keys_of_an_administrator_go(state: UserState) -> Answer:
+def revoke_promoted_user_keys(state: UserState) -> Decision:
     """Made for an ordinary person of a namespace that is not trusted, they would open the whole server since that person was promoted."""
-    user = state.had
-    if user is None or not user.is_admin or not overreach(state):
+    user = state.owned
+    if user is None or not user.is_admin or not denial_reason(state):
         return None
     emptying = [
         WriteKeys(name, ())
-        for name, shelf in sorted(state.shelves.items())
-        if shelf.user == user.id and not shelf.inherited
+        for name, key_secret in sorted(state.key_secrets.items())
+        if key_secret.user == user.id and not key_secret.inherited
     ]
     return next(iter([*_revoking(state, state.live_keys), *emptying]), None)
 
 
-def keys_of_a_lost_user_go(state: UserState) -> Answer:
+def clear_deleted_user_keys(state: UserState) -> Decision:
     """They went with the user; a Secret that still holds one would be taken for good, so the user waits for that."""
     if state.found is not None or not state.lost:
         return None
-    emptying = (WriteKeys(name, ()) for name, shelf in sorted(state.shelves.items()) if shelf.exists)
-    return _nothing_went_wrong(state) or next(emptying, None)
+    emptying = (WriteKeys(name, ()) for name, key_secret in sorted(state.key_secrets.items()) if key_secret.exists)
+    return _key_failure_outcome(state) or next(emptying, None)
 
 
-def made_keys_are_kept(state: UserState) -> Answer:
+def store_new_keys(state: UserState) -> Decision:
     """At once: a token is seen once."""
     for key in state.resource.spec.api_keys or ():
         if key.name in state.made:
-            return WriteKeys(place(state.resource, key)[0], (key.name, state.made[key.name].key.id))
+            return WriteKeys(token_location(state.resource, key)[0], (key.name, state.made[key.name].key.id))
     return None
 
 
-def inherited_keys_are_recorded(state: UserState) -> Answer:
+def inherited_keys_are_recorded(state: UserState) -> Decision:
     """Record inherited keys on their Secret. From then on they are renewed and revoked like any other."""
-    names = (name for name, shelf in sorted(state.shelves.items()) if shelf.inherited)
+    names = (name for name, key_secret in sorted(state.key_secrets.items()) if key_secret.inherited)
     return next((WriteKeys(name, ("inherited",)) for name in names), None)
 
 
-def stray_keys_go(state: UserState) -> Answer:
+def revoke_stray_keys(state: UserState) -> Decision:
     """Before the user is disabled, which a failure here does not hold up: `keys_are_made` tells of it."""
-    if state.had is None or state.had.disabled or any(trouble.stops for _, trouble in state.failed):
+    if state.owned is None or state.owned.disabled or any(failure.stops for _, failure in state.failed):
         return None
     failed = [plan for plan, _ in state.failed]
     return next((plan for plan in _revoking(state, state.stray_keys) if plan not in failed), None)
 
 
-def secrets_are_tidy(state: UserState) -> Answer:
+def prune_key_secrets(state: UserState) -> Decision:
     """They tell no more of keys that were replaced, or are declared no more."""
-    if state.had is None:
+    if state.owned is None:
         return None
-    declared = {key.name: place(state.resource, key) for key in state.resource.spec.api_keys or ()}
-    for name, shelf in sorted(state.shelves.items()):
-        for held in shelf.held:
+    declared = {key.name: token_location(state.resource, key) for key in state.resource.spec.api_keys or ()}
+    for name, key_secret in sorted(state.key_secrets.items()):
+        for held in key_secret.held:
             if declared.get(held.name) != (name, held.entry) or state.dropped.intersection(held.former):
                 return WriteKeys(name, (held.id, *held.former))
     return None
 
 
-def keys_are_made(state: UserState) -> Answer:
+def create_keys(state: UserState) -> Decision:
     """One after the other, their mark written down first; none after a trouble with keys, so that they never pile up."""
-    if state.key_trouble or state.had is None or state.had.disabled or not state.due_keys:
-        return _nothing_went_wrong(state)
+    if state.key_failure or state.owned is None or state.owned.disabled or not state.due_keys:
+        return _key_failure_outcome(state)
     if state.resource.status.pending_api_key_mark:
-        return MakeKey(state.had.id, state.due_keys[0].name)
+        return CreateKey(state.owned.id, state.due_keys[0].name)
     meta = state.resource.metadata
-    mark = birthmark_of(f"{meta.uid}/{meta.resource_version}")
-    return Record((("pendingAPIKeyMark", f"(moorage {mark})"),), "the mark of the keys that are made next")
+    mark = marker_for_uid(f"{meta.uid}/{meta.resource_version}")
+    return PatchStatus((("pendingAPIKeyMark", f"(moorage {mark})"),), "the mark of the keys that are made next")
 
 
-def _nothing_went_wrong(state: UserState) -> Answer:
-    return outcome_of("ReconcileError", state.key_trouble) if state.key_trouble else None
+def _key_failure_outcome(state: UserState) -> Decision:
+    return outcome_of("ReconcileError", state.key_failure) if state.key_failure else None
 
 
-def keys_go(state: UserState) -> Answer:
+def revoke_all_keys(state: UserState) -> Decision:
     """With the resource, also of a user that stays: their Secrets go, and nobody would know of them. What is refused is left."""
-    refused = [plan for plan, trouble in state.failed if not trouble.stops]
+    refused = [plan for plan, failure in state.failed if not failure.stops]
     left = [plan for plan in _revoking(state, state.live_keys) if plan not in refused]
     if not left:
         return None
-    return instance_is_ready(state) or server_can_be_asked(state) or left[0]
+    return instance_is_ready(state) or client_is_available(state) or left[0]

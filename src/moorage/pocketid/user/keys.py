@@ -19,13 +19,13 @@ from moorage.pocketid.types.user import ApiKey, PocketIDUser
 
 RECORD: Final = f"{GROUP}/api-keys"
 """Annotation of a Secret with API keys: JSON with the user's id and, by name, each key's id, end, and entry in the data."""
-LIFE: Final = timedelta(days=365)
+DEFAULT_LIFETIME: Final = timedelta(days=365)
 """How long a key lives that declares no end; it is made anew `AHEAD` before it ends."""
-AHEAD: Final = timedelta(days=30)
+RENEW_BEFORE: Final = timedelta(days=30)
 
 
 @dataclass(frozen=True, slots=True)
-class Held:
+class StoredKey:
     """A key that a Secret holds.
 
     Args:
@@ -45,7 +45,7 @@ class Held:
 
 
 @dataclass(frozen=True, slots=True)
-class Shelf:
+class KeySecret:
     """One Secret with keys; `data` is base64 as on the wire. `foreign`: somebody else's, or nobody's.
 
     `inherited`: pocket-id-operator wrote the Secret, and its keys are not recorded in the annotation yet.
@@ -53,19 +53,19 @@ class Shelf:
 
     secret: str
     user: str = ""
-    held: tuple[Held, ...] = ()
+    held: tuple[StoredKey, ...] = ()
     data: Mapping[str, str] = field(default_factory=dict, repr=False)
     exists: bool = False
     foreign: bool = False
     inherited: bool = False
 
-    def get(self, name: str) -> Held | None:
+    def get(self, name: str) -> StoredKey | None:
         """The key of that name whose token is there."""
         found = next((item for item in self.held if item.name == name), None)
         return found if found is not None and self.data.get(found.entry) else None
 
 
-def place(user: PocketIDUser, key: ApiKey) -> tuple[str, str]:
+def token_location(user: PocketIDUser, key: ApiKey) -> tuple[str, str]:
     """Secret and entry of a declared key."""
     return (
         (key.secret_ref.name, key.secret_ref.key)
@@ -74,28 +74,28 @@ def place(user: PocketIDUser, key: ApiKey) -> tuple[str, str]:
     )
 
 
-def shelf_of(secret: JsonObject, *, foreign: bool) -> Shelf:
+def parse_key_secret(secret: JsonObject, *, foreign: bool) -> KeySecret:
     """What a Secret holds; a record that cannot be read counts as none."""
     name, data = secret["metadata"]["name"], secret.get("data") or {}
     if foreign:
-        return Shelf(name, exists=True, foreign=True)
+        return KeySecret(name, exists=True, foreign=True)
     user, held = _read((secret["metadata"].get("annotations") or {}).get(RECORD, ""))
-    return Shelf(name, user, held, data, exists=True)
+    return KeySecret(name, user, held, data, exists=True)
 
 
-def with_inherited_keys(user: PocketIDUser, shelf: Shelf) -> Shelf:
+def with_inherited_keys(user: PocketIDUser, key_secret: KeySecret) -> KeySecret:
     """Recognize the keys that pocket-id-operator created, which only the status records."""
-    if shelf.held or not user.status.user_id:
-        return shelf
+    if key_secret.held or not user.status.user_id:
+        return key_secret
     managed = user.status.managed_api_key_ids or ()
     recorded = {item.name: item for item in user.status.api_keys or () if item.id not in managed}
     held = []
     for key in user.spec.api_keys or ():
-        (name, entry), known = place(user, key), recorded.get(key.name)
-        if name == shelf.secret and shelf.data.get(entry) and known is not None and known.id:
-            ends, made = _timestamp(known.expires_at), _timestamp(known.created_at)
-            held.append(Held(key.name, known.id, entry, ends, made, key.expires_at or ""))
-    return replace(shelf, user=user.status.user_id, held=tuple(held), inherited=True) if held else shelf
+        (name, entry), known = token_location(user, key), recorded.get(key.name)
+        if name == key_secret.secret and key_secret.data.get(entry) and known is not None and known.id:
+            ends, created_at = _timestamp(known.expires_at), _timestamp(known.created_at)
+            held.append(StoredKey(key.name, known.id, entry, ends, created_at, key.expires_at or ""))
+    return replace(key_secret, user=user.status.user_id, held=tuple(held), inherited=True) if held else key_secret
 
 
 def _timestamp(text: str | None) -> str:
@@ -111,29 +111,29 @@ def supplies_tokens(user: PocketIDUser, secret: JsonObject) -> bool:
     meta, data = secret["metadata"], secret.get("data") or {}
     if controlled_by(secret, user.metadata.uid) or RECORD in (meta.get("annotations") or {}):
         return False
-    keys = (key for key in user.spec.api_keys or () if place(user, key)[0] == meta["name"])
+    keys = (key for key in user.spec.api_keys or () if token_location(user, key)[0] == meta["name"])
     return all(key.secret_ref is not None and data.get(key.secret_ref.key) for key in keys)
 
 
-def _read(text: str) -> tuple[str, tuple[Held, ...]]:
+def _read(text: str) -> tuple[str, tuple[StoredKey, ...]]:
     try:
         record = json.loads(text)
-        held = [Held(**{**item, "former": tuple(item.get("former") or ())}) for item in record["keys"]]
+        held = [StoredKey(**{**item, "former": tuple(item.get("former") or ())}) for item in record["keys"]]
         return str(record["user"]), tuple(held)
     except (ValueError, TypeError, KeyError, AttributeError):
         return "", ()
 
 
-def is_due(key: ApiKey, held: Held | None, now: datetime) -> bool:
+def is_due(key: ApiKey, held: StoredKey | None, now: datetime) -> bool:
     """Whether a key is to be made: there is none, its end was declared anew, or it ends soon without a declared end."""
     if held is None or held.declared_end != (key.expires_at or ""):
         return True
-    return key.expires_at is None and bool(held.ends) and datetime.fromisoformat(held.ends) - AHEAD <= now
+    return key.expires_at is None and bool(held.ends) and datetime.fromisoformat(held.ends) - RENEW_BEFORE <= now
 
 
-def end_of(key: ApiKey, now: datetime) -> datetime:
+def expiry_of(key: ApiKey, now: datetime) -> datetime:
     """When a key that is made now ends."""
-    return datetime.fromisoformat(key.expires_at) if key.expires_at else (now + LIFE).replace(microsecond=0)
+    return datetime.fromisoformat(key.expires_at) if key.expires_at else (now + DEFAULT_LIFETIME).replace(microsecond=0)
 
 
 def described(key: ApiKey, mark: str) -> str:
@@ -141,24 +141,30 @@ def described(key: ApiKey, mark: str) -> str:
     return f"{(key.description or '')[:200]} {mark}".lstrip()
 
 
-def ids_of(user: PocketIDUser, shelves: Iterable[Shelf]) -> frozenset[str]:
+def ids_of(user: PocketIDUser, key_secrets: Iterable[KeySecret]) -> frozenset[str]:
     """Keys that were made for a resource, as its status and its Secrets tell: either may be lost."""
-    shelved = (id for shelf in shelves if not shelf.inherited for held in shelf.held for id in (held.id, *held.former))
+    stored_ids = (
+        id
+        for key_secret in key_secrets
+        if not key_secret.inherited
+        for held in key_secret.held
+        for id in (held.id, *held.former)
+    )
     # A declared key that appears only in status.apiKeys came from another operator and may be in use.
     declared = {key.name for key in user.spec.api_keys or ()}
     shown = (key.id for key in user.status.api_keys or () if key.id and key.name not in declared)
-    return frozenset((*shelved, *shown, *(user.status.managed_api_key_ids or ())))
+    return frozenset((*stored_ids, *shown, *(user.status.managed_api_key_ids or ())))
 
 
-def manifest(user: PocketIDUser, shelf: Shelf) -> JsonObject:
+def manifest(user: PocketIDUser, key_secret: KeySecret) -> JsonObject:
     """The Secret of a shelf: tokens of the keys that it holds, and nothing else."""
-    kept = {item.entry: shelf.data[item.entry] for item in shelf.held if item.entry in shelf.data}
-    record = {"user": shelf.user, "keys": [_written(item) for item in shelf.held]}
+    kept = {item.entry: key_secret.data[item.entry] for item in key_secret.held if item.entry in key_secret.data}
+    record = {"user": key_secret.user, "keys": [_written(item) for item in key_secret.held]}
     annotations = {RECORD: json.dumps(record, sort_keys=True, separators=(",", ":"))}
-    return secret(user, shelf.secret, kept, annotations)
+    return secret(user, key_secret.secret, kept, annotations)
 
 
-def _written(held: Held) -> dict[str, Any]:
+def _written(held: StoredKey) -> dict[str, Any]:
     return {name: getattr(held, name) for name in ("name", "id", "entry", "ends", "made", "declared_end", "former")}
 
 

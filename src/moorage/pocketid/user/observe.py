@@ -16,16 +16,16 @@ from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.binding import bind_instance
-from moorage.pocketid.lifecycle.client_factory import data_text, keeper_of, lists_of
+from moorage.pocketid.lifecycle.client_factory import data_text, protected_secret_error, server_cache
 from moorage.pocketid.lifecycle.observe import (
-    Noun,
+    ExternalKind,
     Search,
+    check_ownership,
+    failure_of,
     find,
-    look_again,
-    recognised,
-    remembered,
-    trouble_of,
-    unfinished,
+    observe_deletion,
+    refetch,
+    with_recorded_id,
 )
 from moorage.pocketid.rest.client import STATIC_KEY_OWNER, PocketID, PocketIDError, User
 from moorage.pocketid.settings import settings
@@ -33,13 +33,13 @@ from moorage.pocketid.types.user import DATA_SUFFIX, KIND, PocketIDUser, Value
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Finalized
 
-from .authorization import is_made_here, overreach
+from .authorization import denial_reason, was_created_here
 from .decide import decide
-from .keys import RECORD, Shelf, ids_of, place, shelf_of, supplies_tokens, with_inherited_keys
+from .keys import RECORD, KeySecret, ids_of, parse_key_secret, supplies_tokens, token_location, with_inherited_keys
 from .state import UserState, Values
 
 KEYS_BY_USER: Final = "pocketid-key-secret-by-user"
-NOUN: Final = Noun(KIND, "user", "User", "userID", lambda lists: lists.users, "username")
+EXTERNAL_KIND: Final = ExternalKind(KIND, "user", "User", "userID", lambda lists: lists.users, "username")
 _WIRE: Final = ("username", "firstName", "lastName", "email", "displayName")
 
 
@@ -55,24 +55,24 @@ async def observe(ctx: ReconcileContext, key: Key) -> UserState | None:
     if obj is None:
         metrics.forget(KIND.kind, key)
         return None
-    state = _in_the_cluster(ctx, obj)
-    if state.sought or state.stray_keys or state.due_keys:
-        state = _in_the_cluster(ctx, await _refreshed(ctx, state))
-    client = state.bond.client
-    if client is None or not state.bond.ready:
+    state = _observe_cluster(ctx, obj)
+    if state.pending_mark or state.stray_keys or state.due_keys:
+        state = _observe_cluster(ctx, await _refreshed(ctx, state))
+    client = state.binding.client
+    if client is None or not state.binding.ready:
         return state
     if state.resource.metadata.deletion_timestamp:
-        search = _search(ctx, client, lambda user: user.id == state.wanted_id)
-        return await unfinished(ctx, state, search, NOUN, is_made_here)
-    return state if state.values is None else await _asked(ctx, state, client)
+        search = _search(ctx, client, lambda user: user.id == state.desired_id)
+        return await observe_deletion(ctx, state, search, EXTERNAL_KIND, was_created_here)
+    return state if state.values is None else await _observe_server(ctx, state, client)
 
 
-def _in_the_cluster(ctx: ReconcileContext, obj: JsonObject) -> UserState:
+def _observe_cluster(ctx: ReconcileContext, obj: JsonObject) -> UserState:
     user = KIND.parse(obj)
     state = UserState(
-        user, bind_instance(ctx, user), settings().resync, now=ctx.now(), sought=user.status.pending_api_key_mark
+        user, bind_instance(ctx, user), settings().resync, now=ctx.now(), pending_mark=user.status.pending_api_key_mark
     )
-    return _with_secrets(ctx, remembered(state, user.status.user_id, NOUN))
+    return _with_secrets(ctx, with_recorded_id(state, user.status.user_id, EXTERNAL_KIND))
 
 
 async def _refreshed(ctx: ReconcileContext, state: UserState) -> JsonObject:
@@ -82,7 +82,7 @@ async def _refreshed(ctx: ReconcileContext, state: UserState) -> JsonObject:
         Conflict, NotFound: the resource was made anew, or is gone.
     """
     key = state.resource.key
-    for name in state.shelves:
+    for name in state.key_secrets:
         await ctx.refresh(SECRETS, Key(key.namespace, name))
     live = await ctx.client.get(KIND.resource, key)
     if live["metadata"]["uid"] != state.resource.metadata.uid:
@@ -90,23 +90,23 @@ async def _refreshed(ctx: ReconcileContext, state: UserState) -> JsonObject:
     return live
 
 
-def _search(ctx: ReconcileContext, client: PocketID, fits: Callable[[User], bool]) -> Search[User]:
-    return Search(lists_of(ctx, client.url).users, client.reader, client.list_users, client.get_user, fits)
+def _search(ctx: ReconcileContext, client: PocketID, matches: Callable[[User], bool]) -> Search[User]:
+    return Search(server_cache(ctx, client.url).users, client.reader, client.list_users, client.get_user, matches)
 
 
-async def _asked(ctx: ReconcileContext, state: UserState, client: PocketID) -> UserState:
-    search = _search(ctx, client, lambda user: _fits(state, user))
+async def _observe_server(ctx: ReconcileContext, state: UserState, client: PocketID) -> UserState:
+    search = _search(ctx, client, lambda user: _matches(state, user))
     state = await find(ctx, state, search)
-    if state.found is None and state.look is None:
-        state = await _by_address(ctx, state, search)
-    if not overreach(state):
-        state = recognised(ctx, state, NOUN)
+    if state.found is None and state.lookup_failure is None:
+        state = await _find_by_email(ctx, state, search)
+    if not denial_reason(state):
+        state = check_ownership(ctx, state, EXTERNAL_KIND)
     if isinstance(decide(state), Outcome | Finalized):
         return state
-    return await look_again(state, search)
+    return await refetch(state, search)
 
 
-def _fits(state: UserState, user: User) -> bool:
+def _matches(state: UserState, user: User) -> bool:
     """A declared id says it all; else the name does, letter case aside."""
     if state.resource.spec.user_id is not None:
         return user.id == state.resource.spec.user_id
@@ -114,15 +114,15 @@ def _fits(state: UserState, user: User) -> bool:
     return user.id != STATIC_KEY_OWNER and user.username.casefold() == state.values.username.casefold()
 
 
-async def _by_address(ctx: ReconcileContext, state: UserState, search: Search[User]) -> UserState:
+async def _find_by_email(ctx: ReconcileContext, state: UserState, search: Search[User]) -> UserState:
     """The user with the declared address, when nobody has the name."""
     email = state.values.email if state.values else None
     if email is None or state.resource.spec.user_id is not None:
         return state
     try:
-        users = await search.listing.get(search.reader, search.every, ctx.now(), state.resync)
+        users = await search.listing.get(search.reader, search.list_all, ctx.now(), state.resync)
     except PocketIDError as error:
-        return replace(state, look=trouble_of(error))
+        return replace(state, lookup_failure=failure_of(error))
     desired = email.casefold()
     return replace(
         state, found=next((user for user in users.values() if (user.email or "").casefold() == desired), None)
@@ -137,35 +137,37 @@ def _with_secrets(ctx: ReconcileContext, state: UserState) -> UserState:
     values = _values(ctx, user)
     state = replace(state, values=values) if isinstance(values, Values) else replace(state, fault=values)
     data = ctx.cache.get(SECRETS, Key(user.key.namespace, f"{user.metadata.name}{DATA_SUFFIX}"))
-    shelves = {item["metadata"]["name"]: shelf_of(item, foreign=False) for item in _held(ctx, user)}
+    key_secrets = {
+        item["metadata"]["name"]: parse_key_secret(item, foreign=False) for item in _owned_key_secrets(ctx, user)
+    }
     supplied = set()
     for key in user.spec.api_keys or ():
-        name = place(user, key)[0]
-        if name not in shelves:
+        name = token_location(user, key)[0]
+        if name not in key_secrets:
             live = ctx.cache.get(SECRETS, Key(user.key.namespace, name))
             if live is None:
-                shelves[name] = Shelf(name)
+                key_secrets[name] = KeySecret(name)
             elif supplies_tokens(user, live):
-                shelves[name] = Shelf(name)  # empty, so that no rule writes or deletes the Secret
+                key_secrets[name] = KeySecret(name)  # empty, so that no rule writes or deletes the Secret
                 supplied.add(name)
             else:
-                shelves[name] = with_inherited_keys(
-                    user, shelf_of(live, foreign=not controlled_by(live, user.metadata.uid))
+                key_secrets[name] = with_inherited_keys(
+                    user, parse_key_secret(live, foreign=not controlled_by(live, user.metadata.uid))
                 )
-    foreign = [name for name, shelf in sorted(shelves.items()) if shelf.foreign]
+    foreign = [name for name, key_secret in sorted(key_secrets.items()) if key_secret.foreign]
     if data is not None and not controlled_by(data, user.metadata.uid):
         foreign.append(data["metadata"]["name"])
     return replace(
         state,
         data=data,
-        shelves=shelves,
+        key_secrets=key_secrets,
         foreign=tuple(foreign),
         supplied=frozenset(supplied),
-        key_ids=ids_of(user, shelves.values()),
+        key_ids=ids_of(user, key_secrets.values()),
     )
 
 
-def _held(ctx: ReconcileContext, user: PocketIDUser) -> list[JsonObject]:
+def _owned_key_secrets(ctx: ReconcileContext, user: PocketIDUser) -> list[JsonObject]:
     found = ctx.cache.list(SECRETS, user.metadata.namespace, index=KEYS_BY_USER, value=user.metadata.uid)
     return [item for item in found if not is_terminating(item)]
 
@@ -177,17 +179,17 @@ def _values(ctx: ReconcileContext, user: PocketIDUser) -> Values | str:
         info = ctx.cache.get(SECRETS, Key(user.key.namespace, spec.user_info_secret_ref.name))
         if info is None:
             return f"spec.userInfoSecretRef: Secret {spec.user_info_secret_ref.name} does not exist"
-        if why := keeper_of(ctx, info):
-            return f"spec.userInfoSecretRef: {why}"
+        if reason := protected_secret_error(ctx, info):
+            return f"spec.userInfoSecretRef: {reason}"
     found: dict[str, str | None] = {}
     given = (spec.username, spec.first_name, spec.last_name, spec.email, spec.display_name)
     for name, value in zip(_WIRE, given, strict=True):
         if value is None:
             found[name] = (data_text(info, name) or None) if info is not None else None
             continue
-        found[name], why = _value(ctx, user, value)
-        if why:
-            return f"spec.{name}: {why}"
+        found[name], reason = _value(ctx, user, value)
+        if reason:
+            return f"spec.{name}: {reason}"
     username, first, last, email, display = (found[name] for name in _WIRE)
     return Values(username or user.metadata.name, first, last, email, display)
 
@@ -198,8 +200,8 @@ def _value(ctx: ReconcileContext, user: PocketIDUser, value: Value) -> tuple[str
         return value.value, "" if value.value else "the value is missing or empty"
     ref = value.value_from.secret_key_ref
     secret = ctx.cache.get(SECRETS, Key(user.key.namespace, ref.name))
-    if secret is not None and (why := keeper_of(ctx, secret)):
-        return None, why
+    if secret is not None and (reason := protected_secret_error(ctx, secret)):
+        return None, reason
     text = data_text(secret, ref.key) if secret is not None else ""
     missing = f"key {ref.key} of Secret {ref.name} is missing, empty or no UTF-8 text"
     return text or None, "" if text or ref.optional else missing

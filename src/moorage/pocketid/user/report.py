@@ -9,12 +9,12 @@ from datetime import datetime
 from typing import Any, Final
 
 from moorage.core.outcome import Outcome
-from moorage.pocketid.lifecycle.report import SHARED_EVENTS, SHARED_REASONS, moment, said
+from moorage.pocketid.lifecycle.report import SHARED_EVENTS, SHARED_REASONS, build_report, optional_timestamp
 from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Event, Report
 
-from .authorization import overreach
-from .keys import place
+from .authorization import denial_reason
+from .keys import token_location
 from .state import UserState
 
 REASONS: Final = {
@@ -30,22 +30,22 @@ EVENTS: Final = (
 
 def report(state: UserState, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    done = said(state, outcome, _status(state))
-    if state.had is None or not state.had.disabled or not state.stray_keys:
+    done = build_report(state, outcome, _status(state))
+    if state.owned is None or not state.owned.disabled or not state.stray_keys:
         return done
-    told = f"API keys {', '.join(sorted(state.stray_keys))} of the disabled user open nothing; they can only be deleted, and will be, once it is enabled"
-    return Report(done.conditions, done.status, (*done.events, Event("Warning", "LeftBehind", told)))
+    message = f"API keys {', '.join(sorted(state.stray_keys))} of the disabled user open nothing; they can only be deleted, and will be, once it is enabled"
+    return Report(done.conditions, done.status, (*done.events, Event("Warning", "LeftBehind", message)))
 
 
 def _status(state: UserState) -> dict[str, Any]:
     """What it is; of one that may not be had, what is left of the keys that were made for it before."""
-    user, end = state.had, state.link_until
+    user, end = state.owned, state.link_until
     if user is None:
         return {}
-    if overreach(state):
+    if denial_reason(state):
         return _key_status(state)
     claims = sorted(user.claims, key=lambda item: item.key)
-    owed = end is not None and user.id == state.wanted_id
+    owed = end is not None and user.id == state.desired_id
     return {
         "userID": user.id,
         "username": user.username,
@@ -56,7 +56,7 @@ def _status(state: UserState) -> dict[str, Any]:
         "ldapID": user.ldap_id or None,
         "customClaims": [{"key": item.key, "value": item.value} for item in claims] or None,
         "userInfoSecretName": state.data["metadata"]["name"] if state.data is not None and not state.foreign else None,
-        "oneTimeLoginExpiresAt": moment(end) if owed else None,
+        "oneTimeLoginExpiresAt": optional_timestamp(end) if owed else None,
         **_key_status(state),
     }
 
@@ -64,18 +64,18 @@ def _status(state: UserState) -> dict[str, Any]:
 def _key_status(state: UserState) -> dict[str, Any]:
     """The mark goes with the very write that has the ids of all keys that bear it."""
     status = {"apiKeys": _keys(state) or None, "managedAPIKeyIDs": sorted(state.live_keys) or None}
-    return status if state.sought or state.key_trouble else {**status, "pendingAPIKeyMark": None}
+    return status if state.pending_mark or state.key_failure else {**status, "pendingAPIKeyMark": None}
 
 
 def _keys(state: UserState) -> list[dict[str, Any]]:
     found: list[dict[str, Any]] = []
     for key in state.resource.spec.api_keys or ():
-        secret, entry = place(state.resource, key)
-        held = state.shelves[secret].get(key.name)
+        secret, entry = token_location(state.resource, key)
+        held = state.key_secrets[secret].get(key.name)
         if secret in state.supplied:
             found.append({"name": key.name, "secretName": secret, "secretKey": entry})
         elif held is not None:
             times = {"createdAt": held.made, "expiresAt": held.ends}
-            shown = {name: moment(datetime.fromisoformat(text)) for name, text in times.items() if text}
+            shown = {name: optional_timestamp(datetime.fromisoformat(text)) for name, text in times.items() if text}
             found.append({"name": key.name, "id": held.id, **shown, "secretName": secret, "secretKey": entry})
     return found

@@ -15,12 +15,12 @@ from typing import Any, Final, TypeAlias
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.core.timestamps import format_timestamp
-from moorage.pocketid.lifecycle.state import ExternalResourceState, SharedPlan, Trouble
+from moorage.pocketid.lifecycle.state import ExternalResourceState, RequestFailure, SharedPlan
 from moorage.pocketid.rest.models import Claim, MadeApiKey, User, nfc
-from moorage.pocketid.tenancy.authorization import birthmark, first_name
+from moorage.pocketid.tenancy.authorization import initial_name, ownership_marker
 from moorage.pocketid.types.user import DATA_SUFFIX, DELETE, ApiKey, PocketIDUser
 
-from .keys import Held, Shelf, encoded, is_due, place, secret
+from .keys import KeySecret, StoredKey, encoded, is_due, secret, token_location
 
 PLACEHOLDER: Final = "placeholder.local"
 _BEGINNING: Final = datetime.min.replace(tzinfo=UTC)
@@ -64,7 +64,7 @@ class SetClaims:
 
 
 @dataclass(frozen=True, slots=True)
-class MakeLink:
+class CreateLink:
     """Have a login code made that is good until then."""
 
     id: str
@@ -79,7 +79,7 @@ class WriteData:
 
 
 @dataclass(frozen=True, slots=True)
-class MakeKey:
+class CreateKey:
     """Have an API key made."""
 
     id: str
@@ -103,7 +103,7 @@ class FindKeys:
 
 
 @dataclass(frozen=True, slots=True)
-class DropKey:
+class DeleteKey:
     """Delete an API key at the server."""
 
     user: str
@@ -111,7 +111,7 @@ class DropKey:
 
 
 Plan: TypeAlias = (
-    SharedPlan | Create | Update | SetClaims | MakeLink | WriteData | MakeKey | WriteKeys | FindKeys | DropKey
+    SharedPlan | Create | Update | SetClaims | CreateLink | WriteData | CreateKey | WriteKeys | FindKeys | DeleteKey
 )
 
 
@@ -135,12 +135,12 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
     fault: str = ""
     data: JsonObject | None = field(default=None, repr=False)
     foreign: tuple[str, ...] = ()
-    shelves: Mapping[str, Shelf] = field(default_factory=dict)
+    key_secrets: Mapping[str, KeySecret] = field(default_factory=dict)
     link: SecretText | None = None
     made: Mapping[str, MadeApiKey] = field(default_factory=dict)
     dropped: frozenset[str] = frozenset()
     key_ids: frozenset[str] = frozenset()
-    sought: str | None = None
+    pending_mark: str | None = None
     supplied: frozenset[str] = frozenset()
 
     @property
@@ -163,25 +163,25 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
     def due_keys(self) -> list[ApiKey]:
         """Declared keys that are to be made; a disabled user cannot have any made."""
         declared = () if self.resource.spec.disabled else self.resource.spec.api_keys or ()
-        managed = (key for key in declared if place(self.resource, key)[0] not in self.supplied)
+        managed = (key for key in declared if token_location(self.resource, key)[0] not in self.supplied)
         return [key for key in managed if is_due(key, self.held(key), self.now)]
 
     @property
-    def key_trouble(self) -> Trouble | None:
+    def key_failure(self) -> RequestFailure | None:
         """The first thing that went wrong with keys in this pass."""
         return next(
-            (item for plan, item in self.failed if isinstance(plan, MakeKey | WriteKeys | FindKeys | DropKey)), None
+            (item for plan, item in self.failed if isinstance(plan, CreateKey | WriteKeys | FindKeys | DeleteKey)), None
         )
 
-    def held(self, key: ApiKey) -> Held | None:
+    def held(self, key: ApiKey) -> StoredKey | None:
         """The key of this user whose token stands where it is declared."""
-        name, entry = place(self.resource, key)
-        shelf = self.shelves[name]
-        held = shelf.get(key.name) if shelf.user == self.known else None
+        name, entry = token_location(self.resource, key)
+        key_secret = self.key_secrets[name]
+        held = key_secret.get(key.name) if key_secret.user == self.known_id else None
         return held if held is not None and held.entry == entry else None
 
     @cached_property
-    def wanted_id(self) -> str:
+    def desired_id(self) -> str:
         """The id that a user which we create gets."""
         return self.resource.spec.user_id or str(uuid.uuid5(_IDS, self.resource.metadata.uid))
 
@@ -202,18 +202,18 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
             "displayName": values.display_name or _joined(values), "locale": spec.locale,
         }  # fmt: skip
         kept = {name: nfc(value) for name, value in declared.items() if value is not None}
-        if self.found is not None and self.found.display_name == birthmark(self):
+        if self.found is not None and self.found.display_name == ownership_marker(self):
             kept.setdefault("displayName", kept["username"])
         return {**kept, "isAdmin": spec.admin, "disabled": spec.disabled}
 
     @cached_property
-    def fresh_body(self) -> dict[str, Any]:
+    def create_body(self) -> dict[str, Any]:
         """The write that creates the user."""
         name = self.managed["username"]
         blank = {"firstName": "", "lastName": "", "displayName": name, "email": f"{name}@{PLACEHOLDER}"}
-        body = {**blank, "emailVerified": False, **self.managed, "id": self.wanted_id}
+        body = {**blank, "emailVerified": False, **self.managed, "id": self.desired_id}
         declared = self.resource.spec.user_id is not None
-        return body | ({"displayName": first_name(self, body["displayName"])} if declared else {})
+        return body | ({"displayName": initial_name(self, body["displayName"])} if declared else {})
 
     @property
     def link_until(self) -> datetime | None:
@@ -227,7 +227,7 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
         """The end of the link that the Secret holds, base64 as on the wire; "" for none."""
         return str(((self.data or {}).get("data") or {}).get("oneTimeLoginExpiresAt", ""))
 
-    def wanted_data(self) -> JsonObject:
+    def desired_data(self) -> JsonObject:
         """The Secret with what the user is; a link that is good yet stays in it, or comes into it."""
         user, end = self.found, self.link_until
         assert user is not None
@@ -239,7 +239,7 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
         data = encoded(plain)
         if until and self.link is not None:
             code = self.link.reveal()
-            url = f"{self.bond.issuer}/lc/{code}"
+            url = f"{self.binding.issuer}/lc/{code}"
             data |= encoded([("oneTimeLoginToken", code), ("oneTimeLoginURL", url), ("oneTimeLoginExpiresAt", until)])
         elif until and self.stored_link in encoded([("x", until)]).values():
             stored = (self.data or {}).get("data") or {}

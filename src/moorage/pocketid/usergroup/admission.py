@@ -12,7 +12,16 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.pocketid.types.usergroup import KIND, PocketIDUserGroup
-from moorage.pocketid.validation import Check, Finding, admission, beside, claims, limit, one_line, selector
+from moorage.pocketid.validation import (
+    Check,
+    Finding,
+    admission,
+    claims,
+    limit,
+    one_line,
+    same_instance_siblings,
+    selector,
+)
 from moorage.schema.fielderror import duplicate
 from moorage.schema.review import Review
 
@@ -41,12 +50,12 @@ def siblings(group: PocketIDUserGroup, review: Review) -> Iterator[Finding]:
     """Two resources never claim one group; the later one is told."""
     desired = _name(review.object)
     path = "spec.name" if group.spec.name else "metadata.name"
-    for other in beside(review):
+    for other in same_instance_siblings(review):
         if _name(other) == desired:
             yield duplicate(path, desired, f"is claimed by PocketIDUserGroup {other['metadata']['name']} already")
 
 
-def meets(obj: JsonObject) -> Iterator[str]:
+def conflict_keys(obj: JsonObject) -> Iterator[str]:
     """The name."""
     yield _name(obj)
 
@@ -57,4 +66,4 @@ def _name(obj: JsonObject) -> str:
 
 
 CHECKS: Final[tuple[Check[PocketIDUserGroup], ...]] = (server_limits, selector, siblings)
-ADMISSION: Final = admission(KIND, CHECKS, meets)
+ADMISSION: Final = admission(KIND, CHECKS, conflict_keys)

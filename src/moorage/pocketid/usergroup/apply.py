@@ -8,42 +8,46 @@ from __future__ import annotations
 from dataclasses import replace
 from functools import partial
 
-from moorage.pocketid.lifecycle.apply import created, deleted, perform, updated
-from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.lifecycle.apply import create_object, delete_object, perform, record_update
+from moorage.pocketid.lifecycle.client_factory import server_cache
 from moorage.pocketid.lifecycle.state import Delete
 from moorage.pocketid.rest.client import AlreadyExists, Group, PocketID
 from moorage.runtime.context import ReconcileContext
 
-from .observe import NOUN
+from .observe import EXTERNAL_KIND
 from .state import Create, GroupState, Plan, Rename, SetClaims, SetMembers
 
 
 async def apply(ctx: ReconcileContext, state: GroupState, plan: Plan) -> GroupState:
     """Perform one plan; a refusal becomes a trouble of it."""
-    return await perform(ctx, NOUN, state, plan, _act)
+    return await perform(ctx, EXTERNAL_KIND, state, plan, _apply_plan)
 
 
-async def _act(ctx: ReconcileContext, state: GroupState, plan: Plan) -> GroupState:
-    client = state.bond.client
+async def _apply_plan(ctx: ReconcileContext, state: GroupState, plan: Plan) -> GroupState:
+    client = state.binding.client
     assert client is not None, "decide plans nothing without a client"
-    groups = lists_of(ctx, client.url).groups
+    groups = server_cache(ctx, client.url).groups
     match plan:
         case Create():
-            return await created(ctx, NOUN, state, partial(_create, client, plan))
+            return await create_object(ctx, EXTERNAL_KIND, state, partial(_create, client, plan))
         case Rename(id, name, friendly_name):
-            made = await client.update_user_group(id, name, friendly_name)
-            return updated(NOUN, state, groups, made, f"named group {name!r}")
+            result = await client.update_user_group(id, name, friendly_name)
+            return record_update(EXTERNAL_KIND, state, groups, result, f"named group {name!r}")
         case SetClaims(id, claims):
-            answered = await client.update_user_group_custom_claims(id, claims)
+            response = await client.update_user_group_custom_claims(id, claims)
             assert state.found is not None
-            return updated(
-                NOUN, state, groups, replace(state.found, claims=answered), f"set claims of group {state.name!r}"
+            return record_update(
+                EXTERNAL_KIND,
+                state,
+                groups,
+                replace(state.found, claims=response),
+                f"set claims of group {state.name!r}",
             )
         case SetMembers(id, users):
-            made = await client.update_user_group_users(id, users)
-            return updated(NOUN, state, groups, made, f"set members of group {state.name!r}")
+            result = await client.update_user_group_users(id, users)
+            return record_update(EXTERNAL_KIND, state, groups, result, f"set members of group {state.name!r}")
         case Delete(id):
-            return await deleted(ctx, NOUN, state, id, client.delete_user_group)
+            return await delete_object(ctx, EXTERNAL_KIND, state, id, client.delete_user_group)
     raise AssertionError(f"no such plan: {plan!r}")
 
 

@@ -13,15 +13,15 @@ from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.outcome import Outcome
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
-from moorage.pocketid.lifecycle.report import counted
+from moorage.pocketid.lifecycle.report import with_ready_metric
 from moorage.pocketid.lifecycle.watches import (
     client_refs,
     group_refs,
-    heirs_watch,
     instance_watch,
-    named_keys,
-    names_index,
     own_key,
+    reference_index,
+    referenced_keys,
+    successor_watch,
 )
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
 from moorage.pocketid.types.user import KIND as USER
@@ -39,19 +39,19 @@ def _users_of(group: JsonObject) -> Iterable[JsonObject]:
     return (group["spec"].get("users") or {}).get("userRefs") or ()
 
 
-def _people_of(group: JsonObject) -> Iterable[str]:
+def _member_names(group: JsonObject) -> Iterable[str]:
     """Members that are declared as the server calls them."""
     users = group["spec"].get("users") or {}
     return [item.casefold() for field in ("usernames", "userIDs") for item in users.get(field) or ()]
 
 
-_NAMING: Final = names_index(CLIENT.resource, BY_NAMED_GROUP, group_refs)
-_LISTING: Final = names_index(KIND.resource, "pocketid-group-by-listed-client", client_refs)
-_HAVING: Final = names_index(KIND.resource, "pocketid-group-by-user", _users_of)
-_CALLING: Final = Index(KIND.resource, "pocketid-group-by-person", _people_of, declared=True)
-_HAD_BY: Final = by_index(KIND.resource, _HAVING.name, own_key)
+_NAMING: Final = reference_index(CLIENT.resource, BY_NAMED_GROUP, group_refs)
+_LISTING: Final = reference_index(KIND.resource, "pocketid-group-by-listed-client", client_refs)
+_USER_REFS: Final = reference_index(KIND.resource, "pocketid-group-by-user", _users_of)
+_MEMBER_NAMES: Final = Index(KIND.resource, "pocketid-group-by-person", _member_names, declared=True)
+_GROUPS_BY_USER: Final = by_index(KIND.resource, _USER_REFS.name, own_key)
 _LISTED_BY: Final = by_index(KIND.resource, _LISTING.name, own_key)
-_NAMED_BY: Final = named_keys(_NAMING)
+_NAMED_BY: Final = referenced_keys(_NAMING)
 
 
 def _of_client(client: JsonObject, caches: Caches) -> Iterable[Key]:
@@ -61,18 +61,18 @@ def _of_client(client: JsonObject, caches: Caches) -> Iterable[Key]:
 
 def _of_user(user: JsonObject, caches: Caches) -> Iterable[Key]:
     """Groups that name the resource, or its user by name or id."""
-    yield from _HAD_BY(user, caches)
+    yield from _GROUPS_BY_USER(user, caches)
     for field in ("username", "userID"):
         if called := (user.get("status") or {}).get(field):
-            yield from map(key_of, caches.list(KIND.resource, index=_CALLING.name, value=called.casefold()))
+            yield from map(key_of, caches.list(KIND.resource, index=_MEMBER_NAMES.name, value=called.casefold()))
 
 
-def _reported(state: GroupState, outcome: Outcome) -> Report:
+def _report_with_metrics(state: GroupState, outcome: Outcome) -> Report:
     """The report, and its members in numbers."""
-    said = report(state, outcome)
-    if (count := said.status.get("totalUserCount")) is not None:
+    result = report(state, outcome)
+    if (count := result.status.get("totalUserCount")) is not None:
         metrics.members(state.resource.key, count)
-    return said
+    return result
 
 
 CONTROLLER: Final[ControllerSpec[GroupState, Plan]] = ControllerSpec(
@@ -82,13 +82,13 @@ CONTROLLER: Final[ControllerSpec[GroupState, Plan]] = ControllerSpec(
     observe=observe,
     decide=decide,
     apply=apply,
-    report=counted(KIND, _reported),
+    report=with_ready_metric(KIND, _report_with_metrics),
     watches=(
         instance_watch(KIND),
-        heirs_watch(KIND),
+        successor_watch(KIND),
         Watch(CLIENT.resource, _of_client),
         Watch(USER.resource, _of_user),
         Watch(SECRETS, no_keys),
     ),
-    indices=(_NAMING, _LISTING, _HAVING, _CALLING),
+    indices=(_NAMING, _LISTING, _USER_REFS, _MEMBER_NAMES),
 )

@@ -15,40 +15,40 @@ from moorage.pocketid.lifecycle.deletion import (
     delete_external,
 )
 from moorage.pocketid.lifecycle.rules import (
-    BEFORE,
-    Answer,
+    PRECONDITIONS,
+    Decision,
     Rule,
     authorized,
-    bound_first,
-    first_answer,
-    it_is_taken,
-    marked,
+    next_decision,
+    record_binding,
+    record_ownership,
+    sync_finalizer,
     within_limits,
 )
-from moorage.pocketid.lifecycle.state import REFUSED_POLL, Record
-from moorage.pocketid.tenancy.authorization import Birth, first_name
+from moorage.pocketid.lifecycle.state import REFUSED_POLL, PatchStatus
+from moorage.pocketid.tenancy.authorization import OwnershipProof, initial_name
 from moorage.pocketid.types.usergroup import CLIENT_FINALIZER
 from moorage.runtime.spec import Event, Finalized
 
 from .admission import limits
 from .state import Create, GroupState, Plan, Rename, SetClaims, SetMembers
 
-BIRTH: Final = Birth("group", "groupID", attrgetter("friendly_name"))
+OWNERSHIP: Final = OwnershipProof("group", "groupID", attrgetter("friendly_name"))
 
 
 def decide(state: GroupState) -> Plan | Outcome | Finalized:
     """The next plan, or what the pass came to."""
     rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
-    answer: Plan | Outcome | Finalized = first_answer(rules, state)
-    return answer
+    result: Plan | Outcome | Finalized = next_decision(rules, state)
+    return result
 
 
-def group_exists(state: GroupState) -> Answer:
+def group_exists(state: GroupState) -> Decision:
     """Created when no group has its name; one that has it is adopted."""
-    return Create(state.name, first_name(state, state.friendly_name)) if state.found is None else None
+    return Create(state.name, initial_name(state, state.friendly_name)) if state.found is None else None
 
 
-def directory_agrees(state: GroupState) -> Answer:
+def directory_agrees(state: GroupState) -> Decision:
     """A group of the directory takes claims only; what else is declared must be so there already."""
     group = state.found
     if group is None or not group.ldap_id:
@@ -72,7 +72,7 @@ def directory_agrees(state: GroupState) -> Answer:
     return Waiting("ManagedByDirectory", message, after=REFUSED_POLL)
 
 
-def names_are_current(state: GroupState) -> Answer:
+def names_are_current(state: GroupState) -> Decision:
     """Both names, compared as the server keeps them."""
     group = state.found
     if group is None or group.ldap_id or (group.name, group.friendly_name) == (state.name, state.friendly_name):
@@ -80,7 +80,7 @@ def names_are_current(state: GroupState) -> Answer:
     return Rename(group.id, state.name, state.friendly_name)
 
 
-def claims_are_exact(state: GroupState) -> Answer:
+def claims_are_exact(state: GroupState) -> Decision:
     """Exactly the declared claims; their order means nothing."""
     group = state.found
     if group is None or tuple(sorted(group.claims, key=lambda item: item.key)) == state.claims:
@@ -88,58 +88,58 @@ def claims_are_exact(state: GroupState) -> Answer:
     return SetClaims(group.id, state.claims)
 
 
-def members_are_written_down(state: GroupState) -> Answer:
+def record_new_members(state: GroupState) -> Decision:
     """Whom we are about to add is recorded first: only those are ever taken out again, also by the next life of this process."""
     group = state.found
     if group is None or group.users is None or group.ldap_id:
         return None
-    new = state.members - group.users - state.ours
+    new = state.members - group.users - state.managed_members
     if not new:
         return None
-    return Record((("managedUserIDs", sorted(state.ours | new)),), "members that are added next")
+    return PatchStatus((("managedUserIDs", sorted(state.managed_members | new)),), "members that are added next")
 
 
-def members_are_there(state: GroupState) -> Answer:
+def members_are_current(state: GroupState) -> Decision:
     """The union of the members of others and ours."""
     group = state.found
-    if group is None or group.users is None or group.ldap_id or _wanted(state) == group.users:
+    if group is None or group.users is None or group.ldap_id or _desired_members(state) == group.users:
         return None
-    return SetMembers(group.id, _wanted(state))
+    return SetMembers(group.id, _desired_members(state))
 
 
-def users_are_found(state: GroupState) -> Answer:
+def users_are_found(state: GroupState) -> Decision:
     """Everybody else is a member by now; who stays only for want of certainty is told."""
     if not state.missing:
         return None
     message = f"spec.users: {'; '.join(state.missing)}"
-    if staying := (state.ours - state.members) & _wanted(state):
+    if staying := (state.managed_members - state.members) & _desired_members(state):
         message += f"; until each of userRefs is found or removed, nobody is taken out ({len(staying)} would be)"
     return Waiting("UserNotFound", message, after=state.resync)
 
 
-def _wanted(state: GroupState) -> frozenset[str]:
+def _desired_members(state: GroupState) -> frozenset[str]:
     """Nobody that others added is taken out."""
     present = (state.found.users if state.found else None) or frozenset()
-    return (present - (frozenset() if state.unsure else state.ours - state.members)) | state.members
+    return (present - (frozenset() if state.unresolved_refs else state.managed_members - state.members)) | state.members
 
 
 RULES: Final[tuple[Rule, ...]] = (
-    *BEFORE, authorized(BIRTH.denial_reason), within_limits(limits), bound_first("groupID", "managedUserIDs"), marked(CLIENT_FINALIZER), group_exists, it_is_taken, names_are_current, claims_are_exact,
-    members_are_written_down, members_are_there, directory_agrees, users_are_found,
+    *PRECONDITIONS, authorized(OWNERSHIP.denial_reason), within_limits(limits), record_binding("groupID", "managedUserIDs"), sync_finalizer(CLIENT_FINALIZER), group_exists, record_ownership, names_are_current, claims_are_exact,
+    record_new_members, members_are_current, directory_agrees, users_are_found,
 )  # fmt: skip
 
 
 # --- deletion
 
 
-def directory_keeps_it(state: GroupState) -> Answer:
+def retain_ldap_group(state: GroupState) -> Decision:
     """A group of the directory goes there, not here."""
-    refused = any(trouble.refused_by_directory for _, trouble in state.failed)
+    refused = any(failure.refused_by_directory for _, failure in state.failed)
     if not refused and not state.resource.status.ldap_id:
         return None
     return Finalized(
-        (Event("Normal", "Retained", f"the directory (LDAP) manages {state.known}; it stays in Pocket-ID"),)
+        (Event("Normal", "Retained", f"the directory (LDAP) manages {state.known_id}; it stays in Pocket-ID"),)
     )
 
 
-DELETION: Final[tuple[Rule, ...]] = (*before_deletion(CLIENT_FINALIZER), directory_keeps_it, delete_external)
+DELETION: Final[tuple[Rule, ...]] = (*before_deletion(CLIENT_FINALIZER), retain_ldap_group, delete_external)

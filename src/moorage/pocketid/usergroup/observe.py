@@ -14,19 +14,19 @@ from moorage.core.meta import Key
 from moorage.core.outcome import Outcome
 from moorage.pocketid import metrics
 from moorage.pocketid.lifecycle.binding import bind_instance
-from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.lifecycle.client_factory import server_cache
 from moorage.pocketid.lifecycle.observe import (
-    Noun,
+    ExternalKind,
     Search,
-    clients_naming,
+    check_ownership,
+    failure_of,
     find,
-    look_again,
-    recognised,
-    remembered,
-    trouble_of,
-    unfinished,
+    observe_deletion,
+    referring_clients,
+    refetch,
+    with_recorded_id,
 )
-from moorage.pocketid.lifecycle.state import Record, key_in
+from moorage.pocketid.lifecycle.state import PatchStatus, key_in
 from moorage.pocketid.rest.client import Group, NotFound, PocketID, PocketIDError, User, nfc
 from moorage.pocketid.settings import settings
 from moorage.pocketid.types.oidcclient import KIND as CLIENT
@@ -35,11 +35,11 @@ from moorage.pocketid.types.usergroup import KIND
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Finalized
 
-from .decide import BIRTH, decide
+from .decide import OWNERSHIP, decide
 from .state import GroupState
 
 BY_NAMED_GROUP: Final = "pocketid-client-by-named-group"
-NOUN: Final = Noun(KIND, "group", "Group", "groupID", lambda lists: lists.groups)
+EXTERNAL_KIND: Final = ExternalKind(KIND, "group", "Group", "groupID", lambda lists: lists.groups)
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> GroupState | None:
@@ -49,21 +49,23 @@ async def observe(ctx: ReconcileContext, key: Key) -> GroupState | None:
         metrics.forget(KIND.kind, key)
         return None
     group = KIND.parse(obj)
-    bond = bind_instance(ctx, group)
-    state = GroupState(group, bond, settings().resync, referring=clients_naming(ctx, bond, BY_NAMED_GROUP, key))
-    state = remembered(state, group.status.group_id, NOUN)
-    if bond.client is None or not bond.ready:
+    binding = bind_instance(ctx, group)
+    state = GroupState(
+        group, binding, settings().resync, referring=referring_clients(ctx, binding, BY_NAMED_GROUP, key)
+    )
+    state = with_recorded_id(state, group.status.group_id, EXTERNAL_KIND)
+    if binding.client is None or not binding.ready:
         return state
-    search = _search(ctx, state, bond.client)
+    search = _search(ctx, state, binding.client)
     if group.metadata.deletion_timestamp:
-        return await unfinished(ctx, state, search, NOUN, BIRTH.is_marked)
-    return await _asked(ctx, _with_clients(ctx, state), bond.client, search)
+        return await observe_deletion(ctx, state, search, EXTERNAL_KIND, OWNERSHIP.is_marked)
+    return await _observe_server(ctx, _with_clients(ctx, state), binding.client, search)
 
 
 def _search(ctx: ReconcileContext, state: GroupState, client: PocketID) -> Search[Group]:
-    lists = lists_of(ctx, client.url)
+    cache = server_cache(ctx, client.url)
     return Search(
-        lists.groups,
+        cache.groups,
         client.reader,
         client.list_user_groups,
         client.get_user_group,
@@ -71,51 +73,56 @@ def _search(ctx: ReconcileContext, state: GroupState, client: PocketID) -> Searc
     )
 
 
-async def _asked(ctx: ReconcileContext, state: GroupState, client: PocketID, search: Search[Group]) -> GroupState:
+async def _observe_server(
+    ctx: ReconcileContext, state: GroupState, client: PocketID, search: Search[Group]
+) -> GroupState:
     state = await find(ctx, state, search)
-    if BIRTH.denial_reason(state):
+    if OWNERSHIP.denial_reason(state):
         return state
-    state = recognised(ctx, state, NOUN)
-    if state.look is None and state.resource.spec.users is not None:
+    state = check_ownership(ctx, state, EXTERNAL_KIND)
+    if state.lookup_failure is None and state.resource.spec.users is not None:
         state = _with_inherited(ctx, await _with_members(ctx, state, client))
-    if _needs_more(state):
-        state = await look_again(state, search)
+    if _needs_refetch(state):
+        state = await refetch(state, search)
     return state
 
 
 def _with_inherited(ctx: ReconcileContext, state: GroupState) -> GroupState:
     """Else a member who is declared no more would stay for ever, once the resource of a group has got another name."""
-    if state.found is None or state.had is not None:
+    if state.found is None or state.owned is not None:
         return state
-    told = (item.get("status") or {} for item in ctx.cache.list(KIND.resource))
+    recorded = (item.get("status") or {} for item in ctx.cache.list(KIND.resource))
     added = {
-        id for status in told if status.get("groupID") == state.found.id for id in status.get("managedUserIDs", ())
+        id for status in recorded if status.get("groupID") == state.found.id for id in status.get("managedUserIDs", ())
     }
     return replace(state, inherited=state.members & added)
 
 
-def _needs_more(state: GroupState) -> bool:
+def _needs_refetch(state: GroupState) -> bool:
     """A look at the one group: it is to be written, or its members matter, or it is not known as ours yet."""
-    if state.members or state.missing or state.ours or state.known is None:
+    if state.members or state.missing or state.managed_members or state.known_id is None:
         return True
-    answer = decide(state)
-    return not isinstance(answer, Outcome | Finalized | Record)
+    result = decide(state)
+    return not isinstance(result, Outcome | Finalized | PatchStatus)
 
 
 def _with_clients(ctx: ReconcileContext, state: GroupState) -> GroupState:
     """Client IDs of what the group lists; those that are not there yet are no fault of the group."""
-    ids, absent, barred = [], [], []
+    ids, absent, disallowed = [], [], []
     for ref in state.resource.spec.allowed_oidc_clients or ():
         key = key_in(ref, state.resource.metadata.namespace)
         obj = ctx.cache.get(CLIENT.resource, key)
-        if key.namespace != state.resource.metadata.namespace and not state.bond.trusted:
-            barred.append(str(key))
+        if key.namespace != state.resource.metadata.namespace and not state.binding.trusted:
+            disallowed.append(str(key))
         elif obj is None:
             absent.append(str(key))
         elif id := (obj.get("status") or {}).get("clientID"):
             ids.append(id)
     return replace(
-        state, clients=tuple(sorted(set(ids))), no_clients=tuple(sorted(absent)), barred=tuple(sorted(barred))
+        state,
+        clients=tuple(sorted(set(ids))),
+        missing_clients=tuple(sorted(absent)),
+        disallowed=tuple(sorted(disallowed)),
     )
 
 
@@ -129,7 +136,7 @@ async def _with_members(ctx: ReconcileContext, state: GroupState, client: Pocket
     found: set[str] = set()
     missing: list[str] = []
     try:
-        users = await lists_of(ctx, client.url).users.get(client.reader, client.list_users, ctx.now(), state.resync)
+        users = await server_cache(ctx, client.url).users.get(client.reader, client.list_users, ctx.now(), state.resync)
         by_name = {user.username.casefold(): user for user in users.values()}
         for name in declared.usernames or ():
             user = by_name.get(name.casefold()) or await _named(ctx, client, name)
@@ -145,14 +152,14 @@ async def _with_members(ctx: ReconcileContext, state: GroupState, client: Pocket
             else:
                 missing.append(f"Pocket-ID has no user with id {id}")
     except PocketIDError as error:
-        return replace(state, look=trouble_of(error))
-    return replace(state, members=frozenset(found), missing=tuple(missing), unsure=bool(without))
+        return replace(state, lookup_failure=failure_of(error))
+    return replace(state, members=frozenset(found), missing=tuple(missing), unresolved_refs=bool(without))
 
 
 async def _named(ctx: ReconcileContext, client: PocketID, name: str) -> User | None:
     user = await client.find_user_named(name)
     if user is not None:
-        lists_of(ctx, client.url).users.note(user)
+        server_cache(ctx, client.url).users.note(user)
     return user
 
 
@@ -160,7 +167,7 @@ async def _exists(ctx: ReconcileContext, client: PocketID, users: Mapping[str, U
     if id in users:
         return True
     try:
-        lists_of(ctx, client.url).users.note(await client.get_user(id))
+        server_cache(ctx, client.url).users.note(await client.get_user(id))
     except NotFound:
         return False
     return True
@@ -168,7 +175,7 @@ async def _exists(ctx: ReconcileContext, client: PocketID, users: Mapping[str, U
 
 def _referred(ctx: ReconcileContext, state: GroupState) -> tuple[list[str], list[str]]:
     """Ids of the PocketIDUsers that are named, and what is wrong with the others."""
-    ids, wrong, bond = [], [], state.bond.instance
+    ids, wrong, binding = [], [], state.binding.instance
     declared = state.resource.spec.users
     for ref in (declared.user_refs if declared else None) or ():
         key = key_in(ref, state.resource.metadata.namespace)
@@ -179,7 +186,7 @@ def _referred(ctx: ReconcileContext, state: GroupState) -> tuple[list[str], list
             wrong.append(f"PocketIDUser {key} does not exist")
         elif not status.get("userID"):
             wrong.append(f"PocketIDUser {key} is not in Pocket-ID yet")
-        elif bond is not None and (where.get("namespace"), where.get("name")) != (bond.namespace, bond.name):
+        elif binding is not None and (where.get("namespace"), where.get("name")) != (binding.namespace, binding.name):
             wrong.append(f"PocketIDUser {key} belongs to another PocketIDInstance")
         else:
             ids.append(status["userID"])

@@ -8,8 +8,14 @@ from __future__ import annotations
 from typing import Any, Final
 
 from moorage.core.outcome import Done, Outcome
-from moorage.pocketid.lifecycle.report import SHARED_EVENTS, SHARED_REASONS, awaited, moment, said
-from moorage.pocketid.tenancy.authorization import not_trusted
+from moorage.pocketid.lifecycle.report import (
+    SHARED_EVENTS,
+    SHARED_REASONS,
+    build_report,
+    optional_timestamp,
+    successor_status,
+)
+from moorage.pocketid.tenancy.authorization import deny_if_untrusted
 from moorage.pocketid.types.references import READY
 from moorage.runtime.spec import Event, Report
 
@@ -26,23 +32,29 @@ EVENTS: Final = (
 
 def report(state: GroupState, outcome: Outcome) -> Report:
     """The condition, status fields and events of one pass."""
-    done = said(state, outcome, awaited(state) | ({} if state.had is None else _status(state, outcome)))
+    done = build_report(
+        state, outcome, successor_status(state) | ({} if state.owned is None else _status(state, outcome))
+    )
     absent = [
         Event("Warning", "ClientNotFound", f"spec.allowedOIDCClients: PocketIDOIDCClient {name} does not exist")
-        for name in state.no_clients
+        for name in state.missing_clients
     ]
-    barred = [
-        Event("Warning", "NotPermitted", not_trusted(state, f"spec.allowedOIDCClients: {name} is of another namespace"))
-        for name in state.barred
+    disallowed = [
+        Event(
+            "Warning",
+            "NotPermitted",
+            deny_if_untrusted(state, f"spec.allowedOIDCClients: {name} is of another namespace"),
+        )
+        for name in state.disallowed
     ]
-    return Report(done.conditions, done.status, (*done.events, *absent, *barred))
+    return Report(done.conditions, done.status, (*done.events, *absent, *disallowed))
 
 
 def _status(state: GroupState, outcome: Outcome) -> dict[str, Any]:
     group, stored = state.found, state.resource.status
     assert group is not None
-    narrowed = isinstance(outcome, Done) or (outcome.reason == "UserNotFound" and not state.unsure)
-    settled = state.ours & state.members if narrowed else state.ours
+    narrowed = isinstance(outcome, Done) or (outcome.reason == "UserNotFound" and not state.unresolved_refs)
+    settled = state.managed_members & state.members if narrowed else state.managed_members
     count = len(group.users) if group.users is not None else group.user_count
     claims = sorted(group.claims, key=lambda item: item.key)
     return {
@@ -51,7 +63,7 @@ def _status(state: GroupState, outcome: Outcome) -> dict[str, Any]:
         "friendlyName": group.friendly_name,
         "createdAt": stored.created_at
         if stored.group_id == group.id and stored.created_at
-        else moment(group.created_at),
+        else optional_timestamp(group.created_at),
         "ldapID": group.ldap_id or None,
         "totalUserCount": count,
         "managedUserIDs": sorted(settled) or None,

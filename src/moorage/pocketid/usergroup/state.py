@@ -68,10 +68,10 @@ class GroupState(ExternalResourceState[PocketIDUserGroup, Group]):
     members: frozenset[str] = frozenset()
     inherited: frozenset[str] = frozenset()
     missing: tuple[str, ...] = ()
-    unsure: bool = False
+    unresolved_refs: bool = False
     clients: tuple[str, ...] = ()
-    no_clients: tuple[str, ...] = ()
-    barred: tuple[str, ...] = ()
+    missing_clients: tuple[str, ...] = ()
+    disallowed: tuple[str, ...] = ()
 
     @cached_property
     def name(self) -> str:
@@ -90,6 +90,6 @@ class GroupState(ExternalResourceState[PocketIDUserGroup, Group]):
         return tuple(sorted((Claim(item.key, item.value) for item in declared), key=lambda item: item.key))
 
     @property
-    def ours(self) -> frozenset[str]:
+    def managed_members(self) -> frozenset[str]:
         """Members that this resource added, as the status has them, and those that it inherits."""
         return frozenset(self.resource.status.managed_user_ids or ()) | self.inherited

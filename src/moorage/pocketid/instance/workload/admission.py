@@ -17,13 +17,13 @@ from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
 from moorage.pocketid.types.instance import SETTINGS_BLOCKS, PocketIDInstance, Spec
 from moorage.pocketid.types.instance_deployment import Persistence
-from moorage.pocketid.validation import Finding, twice
+from moorage.pocketid.validation import Finding, duplicates
 from moorage.schema.fielderror import FieldError, forbidden, invalid, not_supported, required
 from moorage.schema.review import Review
 
 from . import ldap, merging
 from .children import selector
-from .environment import OURS
+from .environment import RESERVED_VARIABLES
 from .pods import CONTAINER, desired_env
 
 _MODES: Final = ("ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod")
@@ -40,7 +40,7 @@ def children(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
     yield from _variables(spec)
     yield from _volume(spec.volume)
     yield from _templates(instance)
-    yield from _unheard(spec)
+    yield from _ignored_settings(spec)
     yield from (ldap.ADVICE[name] for name in ldap.missing_identifiers(desired_env(instance)))
     yield from _changed(spec, review)
 
@@ -50,23 +50,23 @@ def _labels(spec: Spec) -> Iterator[Finding]:
     labelled = {"spec.labels": spec.labels, "spec.route.labels": spec.route.labels if spec.route else None}
     for path, found in labelled.items():
         for key, value in (found or {}).items():
-            yield from (invalid(path, key, why) for why in names.qualified_name(key))
-            yield from (invalid(f"{path}[{key}]", value, why) for why in names.label_value(value))
+            yield from (invalid(path, key, reason) for reason in names.qualified_name(key))
+            yield from (invalid(f"{path}[{key}]", value, reason) for reason in names.label_value(value))
     noted = {
         "spec.annotations": spec.annotations,
         "spec.route.annotations": spec.route.annotations if spec.route else None,
     }
     for path, found in noted.items():
         for key in found or {}:
-            yield from (invalid(path, key, why) for why in names.qualified_name(key.lower()))
+            yield from (invalid(path, key, reason) for reason in names.qualified_name(key.lower()))
 
 
 def _variables(spec: Spec) -> Iterator[Finding]:
     """Variables that the operator works with, twice the same one, and passkey settings that are no names."""
     named = [(at, item["name"]) for at, item in enumerate(spec.env or ()) if isinstance(item.get("name"), str)]
-    yield from twice("spec.env", ((f"[{at}].name", name) for at, name in named), "is set at")
+    yield from duplicates("spec.env", ((f"[{at}].name", name) for at, name in named), "is set at")
     for index, name in named:
-        if name in OURS:
+        if name in RESERVED_VARIABLES:
             yield forbidden(f"spec.env[{index}].name", f"{name} is set by the operator; leave it out")
         elif name and not _VARIABLE.fullmatch(name):
             yield invalid(f"spec.env[{index}].name", name, "must be printable ASCII characters other than '='")
@@ -93,8 +93,8 @@ def _volume(desired: Persistence) -> Iterator[Finding]:
             yield not_supported(f"spec.persistence.accessModes[{index}]", mode, _MODES)
     if desired.existing_claim is not None:
         yield from (
-            invalid("spec.persistence.existingClaim", desired.existing_claim, why)
-            for why in names.dns1123_subdomain(desired.existing_claim)
+            invalid("spec.persistence.existingClaim", desired.existing_claim, reason)
+            for reason in names.dns1123_subdomain(desired.existing_claim)
         )
         given = {
             "storageClass": desired.storage_class is not None,
@@ -118,34 +118,34 @@ def _templates(instance: PocketIDInstance) -> Iterator[Finding]:
     for path, template, form in given:
         try:
             merging.merged({}, template, form)
-        except merging.TemplateFault as error:
+        except merging.TemplateError as error:
             yield invalid(path, "{...}", str(error))  # its variables may hold secrets
-    for key, value in _chosen(spec.pod_template, "metadata", "labels"):
+    for key, value in _items_at(spec.pod_template, "metadata", "labels"):
         if key in selector("") and value != selector(instance.metadata.name)[key]:
             yield forbidden(f"spec.podTemplate.metadata.labels[{key}]", "pods are found by this label; leave it out")
     for name in _set_in_pod(spec.pod_template):
         yield forbidden("spec.podTemplate.spec.containers", f"{name} is set by the operator; leave it out")
-    if list(_chosen(spec.service_template, "spec", "selector")):
+    if list(_items_at(spec.service_template, "spec", "selector")):
         yield forbidden("spec.serviceTemplate.spec.selector", "the Service finds its pod by this; leave it out")
 
 
 def _set_in_pod(template: JsonObject | None) -> Iterator[str]:
     """Variables that the operator works with, where a template gives our container others."""
-    for key, containers in _chosen(template, "spec"):
+    for key, containers in _items_at(template, "spec"):
         for item in containers if key == "containers" and isinstance(containers, list) else ():
             if isinstance(item, dict) and item.get("name") == CONTAINER:
                 given = [one.get("name") for one in item.get("env") or () if isinstance(one, dict)]
-                yield from (str(name) for name in given if name in OURS)
+                yield from (str(name) for name in given if name in RESERVED_VARIABLES)
 
 
-def _chosen(template: JsonObject | None, *path: str) -> Iterator[tuple[str, Any]]:
+def _items_at(template: JsonObject | None, *path: str) -> Iterator[tuple[str, Any]]:
     node: Any = template
     for name in path:
         node = node.get(name) if isinstance(node, dict) else None
     yield from (node.items() if isinstance(node, dict) else ())
 
 
-def _unheard(spec: Spec) -> Iterator[Finding]:
+def _ignored_settings(spec: Spec) -> Iterator[Finding]:
     """Settings that the server does not listen to."""
     if spec.ui is not None and not spec.ui.config_disabled:
         for name in SETTINGS_BLOCKS:

@@ -38,7 +38,7 @@ def child(instance: PocketIDInstance, api_version: str, kind: str, suffix: str =
     return _child(instance, api_version, kind, suffix, [_owner(instance)])
 
 
-def kept_child(instance: PocketIDInstance, api_version: str, kind: str, suffix: str) -> JsonObject:
+def retained_child(instance: PocketIDInstance, api_version: str, kind: str, suffix: str) -> JsonObject:
     """A child that holds what cannot be made anew: it goes with the instance only where `deletionPolicy` says so."""
     follows = instance.spec.deletion_policy == "Delete"
     return _child(instance, api_version, kind, suffix, [{**_owner(instance), "controller": False}] if follows else [])
@@ -63,14 +63,14 @@ def _child(
     return {"apiVersion": api_version, "kind": kind, "metadata": meta}
 
 
-def is_kept_by(live: JsonObject, instance: PocketIDInstance) -> bool:
+def is_retained_by(live: JsonObject, instance: PocketIDInstance) -> bool:
     """Whether an object that no owner controls is the one that an instance of this name keeps."""
     found = live["metadata"].get("labels") or {}
     ours = {**selector(instance.metadata.name), MANAGED_BY: OPERATOR}
     return controller_of(live) is None and all(found.get(name) == value for name, value in ours.items())
 
 
-def follows_another(live: JsonObject, instance: PocketIDInstance) -> bool:
+def is_being_collected(live: JsonObject, instance: PocketIDInstance) -> bool:
     """Whether an object goes with an instance of this name that was there before, or is on its way out."""
     former = [item for item in owners_of(live) if item.get("kind") == KIND.kind]
     gone = any(item.get("uid") != instance.metadata.uid for item in former)

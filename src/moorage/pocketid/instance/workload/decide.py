@@ -14,7 +14,6 @@ from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.quantity import parse_quantity
 from moorage.core.secret import SecretText
 from moorage.pocketid.instance.state import (
-    Deployed,
     Ensure,
     InstanceState,
     MakeApiKey,
@@ -22,6 +21,7 @@ from moorage.pocketid.instance.state import (
     Plan,
     Remove,
     Step,
+    WorkloadState,
 )
 from moorage.pocketid.lifecycle.client_factory import data_text
 from moorage.pocketid.rest.version import OLDEST, TOO_NEW, Version
@@ -29,71 +29,71 @@ from moorage.pocketid.types.instance import DOWNGRADE, KEY_SUFFIX, KEY_TOKEN
 from moorage.runtime.projection import rolled_out
 
 from . import pods, render
-from .children import DATA, ENCRYPTION_KEY, SETTINGS, follows_another, is_kept_by, name_of
-from .environment import CERTIFICATE, PRIVATE_KEY, Reference, beside, references, secrets
-from .merging import TemplateFault
+from .children import DATA, ENCRYPTION_KEY, SETTINGS, is_being_collected, is_retained_by, name_of
+from .environment import CERTIFICATE, PRIVATE_KEY, Reference, env_secret_refs, references, secrets
+from .merging import TemplateError
 from .takeover import data_stays_mounted, inherited_settings_are_recorded, is_takeover, ldap_entries_survive
 
-LEAST: Final = 16
+MIN_KEY_LENGTH: Final = 16
 """Characters that the server wants of either key."""
-LOOK_AGAIN: Final = 60.0
+MISSING_INPUT_POLL: Final = 60.0
 """Seconds until another look at what a person has to bring; a watch is quicker where there is one."""
-SOON: Final = 10.0
+ROLLOUT_POLL: Final = 10.0
 """Seconds until another look at what Kubernetes is about to finish."""
-Answer: TypeAlias = Plan | Outcome | None
-Rule: TypeAlias = Callable[[InstanceState, Deployed], Answer]
+Decision: TypeAlias = Plan | Outcome | None
+Rule: TypeAlias = Callable[[InstanceState, WorkloadState], Decision]
 
 
-def nothing_new_is_made(state: InstanceState, here: Deployed) -> Answer:
+def stop_if_deleting(state: InstanceState, deployed: WorkloadState) -> Decision:
     """Of an instance that goes, garbage collection takes the children."""
-    return Done() if state.instance.metadata.deletion_timestamp or here.namespace_ends else None
+    return Done() if state.instance.metadata.deletion_timestamp or deployed.namespace_ends else None
 
 
-def nothing_was_refused(_seen: InstanceState, here: Deployed) -> Answer:
+def stop_if_refused(_state: InstanceState, deployed: WorkloadState) -> Decision:
     """A refused write ends the pass; it is tried again with back-off."""
-    return Failed(here.refusal.reason, here.refusal.message) if here.refusal is not None else None
+    return Failed(deployed.refusal.reason, deployed.refusal.message) if deployed.refusal is not None else None
 
 
 # --- keys
 
 
-def encryption_key_is_held(state: InstanceState, here: Deployed) -> Answer:
+def ensure_encryption_key(state: InstanceState, deployed: WorkloadState) -> Decision:
     """The key stands in a Secret of ours, made once. What is held counts; that the declaration says another is told at the end."""
     name = name_of(state.instance, ENCRYPTION_KEY)
-    live = here.child("Secret", name)
+    live = deployed.child("Secret", name)
     if live is None:
-        return _first_key(state, here)
+        return _first_key(state, deployed)
     if fault := _not_ours(state, live):
         return fault
-    if len(text_of(live, KEY_TOKEN)) < LEAST:
+    if len(text_of(live, KEY_TOKEN)) < MIN_KEY_LENGTH:
         return Stalled(
             "EncryptionKeyInvalid",
-            f'Secret "{name}", key "{KEY_TOKEN}": the encryption key must have at least {LEAST} characters; restore the Secret from a backup',
+            f'Secret "{name}", key "{KEY_TOKEN}": the encryption key must have at least {MIN_KEY_LENGTH} characters; restore the Secret from a backup',
         )
     held = data_text(live, KEY_TOKEN, whole=True)
-    return _once(here, "EncryptionKey", lambda: render.encryption_key(state.instance, SecretText(held)))
+    return _ensure_once(deployed, "EncryptionKey", lambda: render.encryption_key(state.instance, SecretText(held)))
 
 
-def _first_key(state: InstanceState, here: Deployed) -> Answer:
+def _first_key(state: InstanceState, deployed: WorkloadState) -> Decision:
     """From the declaration. A generated key that is gone while there is data is never replaced: the data could not be read again."""
-    declared = declared_key(state, here)
+    declared = declared_key(state, deployed)
     if isinstance(declared, str):
-        return Waiting("SecretNotFound", declared, after=LOOK_AGAIN)
+        return Waiting("SecretNotFound", declared, after=MISSING_INPUT_POLL)
     if declared is None:
-        volume = here.child("PersistentVolumeClaim", name_of(state.instance, DATA))
+        volume = deployed.child("PersistentVolumeClaim", name_of(state.instance, DATA))
         before = state.instance.status.encryption_key_secret_name is not None
-        if before or (volume is not None and is_kept_by(volume, state.instance)):
+        if before or (volume is not None and is_retained_by(volume, state.instance)):
             return Stalled("EncryptionKeyLost", _lost(state))
-    elif len(declared.reveal()) < LEAST:
+    elif len(declared.reveal()) < MIN_KEY_LENGTH:
         return Stalled(
             "EncryptionKeyInvalid",
-            f"spec.encryptionKey: the key must have at least {LEAST} characters; give a longer one",
+            f"spec.encryptionKey: the key must have at least {MIN_KEY_LENGTH} characters; give a longer one",
         )
     source = state.instance.spec.encryption_key.value_from if state.instance.spec.encryption_key else None
-    if source is not None and is_takeover(state, here):
+    if source is not None and is_takeover(state, deployed):
         # The existing pod read the Secret directly, so a trailing newline is part of the key that encrypted the data.
         ref = source.secret_key_ref
-        declared = SecretText(data_text(here.sources[ref.name], ref.key, whole=True))
+        declared = SecretText(data_text(deployed.sources[ref.name], ref.key, whole=True))
     return MakeEncryptionKey(declared)
 
 
@@ -105,7 +105,7 @@ def _lost(state: InstanceState) -> str:
     )
 
 
-def declared_key(state: InstanceState, here: Deployed) -> SecretText | str | None:
+def declared_key(state: InstanceState, deployed: WorkloadState) -> SecretText | str | None:
     """The key that the declaration gives, None for one to be made; a str says what of it is missing."""
     desired = state.instance.spec.encryption_key
     assert desired is not None
@@ -114,80 +114,80 @@ def declared_key(state: InstanceState, here: Deployed) -> SecretText | str | Non
     if desired.value_from is None:
         return None
     ref = desired.value_from.secret_key_ref
-    text = text_of(here.sources.get(ref.name), ref.key)
+    text = text_of(deployed.sources.get(ref.name), ref.key)
     if text:
         return SecretText(text)
-    return _missing(here, Reference("spec.encryptionKey.valueFrom", ref.name, ref.key))
+    return _missing(deployed, Reference("spec.encryptionKey.valueFrom", ref.name, ref.key))
 
 
-def _missing(here: Deployed, item: Reference) -> str:
-    if item.secret not in here.sources:
+def _missing(deployed: WorkloadState, item: Reference) -> str:
+    if item.secret not in deployed.sources:
         return f'{item.path}: Secret "{item.secret}" does not exist; create it with key "{item.key}"'
     return f'{item.path}: Secret "{item.secret}" has no text under key "{item.key}"; add it'
 
 
-def api_key_is_held(state: InstanceState, here: Deployed) -> Answer:
+def ensure_api_key(state: InstanceState, deployed: WorkloadState) -> Decision:
     """Made by us; one that nobody could use is replaced, and the pod starts anew with it."""
-    live = here.child("Secret", name_of(state.instance, KEY_SUFFIX))
+    live = deployed.child("Secret", name_of(state.instance, KEY_SUFFIX))
     if live is None:
         return MakeApiKey()
     if not state.owns(live):
         return _foreign("Secret", live)
     token = text_of(live, KEY_TOKEN)
-    if len(token) < LEAST or not token.isascii() or not token.isprintable():
+    if len(token) < MIN_KEY_LENGTH or not token.isascii() or not token.isprintable():
         return MakeApiKey(live)
-    return _once(here, "APIKey", lambda: render.api_key(state.instance, SecretText(token)))
+    return _ensure_once(deployed, "APIKey", lambda: render.api_key(state.instance, SecretText(token)))
 
 
 # --- what a person brings
 
 
-def secrets_are_there(state: InstanceState, here: Deployed) -> Answer:
+def referenced_secrets_exist(state: InstanceState, deployed: WorkloadState) -> Decision:
     """All that are missing in one message."""
     found = [
-        _missing(here, item)
+        _missing(deployed, item)
         for item in references(state.instance.spec)
-        if not item.optional and not text_of(here.sources.get(item.secret), item.key)
+        if not item.optional and not text_of(deployed.sources.get(item.secret), item.key)
     ]
-    return Waiting("SecretNotFound", "; ".join(found), after=LOOK_AGAIN) if found else None
+    return Waiting("SecretNotFound", "; ".join(found), after=MISSING_INPUT_POLL) if found else None
 
 
-def settings_are_kept(state: InstanceState, here: Deployed) -> Answer:
+def ensure_settings(state: InstanceState, deployed: WorkloadState) -> Decision:
     """Secret variables reach the pod by a Secret of ours: a change of one restarts the pod once, with all of them; without any it goes."""
-    desired = render.settings(state.instance, _secrets(state, here))
-    live = here.child("Secret", name_of(state.instance, SETTINGS))
+    desired = render.settings(state.instance, _secrets(state, deployed))
+    live = deployed.child("Secret", name_of(state.instance, SETTINGS))
     if desired is not None:
-        return _once(here, "Settings", lambda: desired)
+        return _ensure_once(deployed, "Settings", lambda: desired)
     return Remove("Settings", live) if live is not None and state.owns(live) and not is_terminating(live) else None
 
 
-def _secrets(state: InstanceState, here: Deployed) -> dict[str, str]:
-    return secrets(state.instance.spec, lambda secret, key: text_of(here.sources.get(secret), key))
+def _secrets(state: InstanceState, deployed: WorkloadState) -> dict[str, str]:
+    return secrets(state.instance.spec, lambda secret, key: text_of(deployed.sources.get(secret), key))
 
 
 # --- storage
 
 
-def volume_is_there(state: InstanceState, here: Deployed) -> Answer:
+def ensure_volume(state: InstanceState, deployed: WorkloadState) -> Decision:
     """Ours is made and grows; one that a person brings is only looked for. None is ever deleted here."""
     desired, claim = render.volume_claim(state.instance), state.instance.spec.volume.existing_claim
     if desired is None:
         if not state.instance.spec.volume.enabled or claim is None:
             return None
-        if here.child("PersistentVolumeClaim", claim) is not None:
+        if deployed.child("PersistentVolumeClaim", claim) is not None:
             return None
-        said = f'spec.persistence.existingClaim: PersistentVolumeClaim "{claim}" does not exist; create it'
-        return Waiting("VolumeClaimNotFound", said, after=LOOK_AGAIN)
-    live = here.child("PersistentVolumeClaim", desired["metadata"]["name"])
+        message = f'spec.persistence.existingClaim: PersistentVolumeClaim "{claim}" does not exist; create it'
+        return Waiting("VolumeClaimNotFound", message, after=MISSING_INPUT_POLL)
+    live = deployed.child("PersistentVolumeClaim", desired["metadata"]["name"])
     if live is not None:
         if fault := _not_ours(state, live):
             return fault
-        if fixed := next(_fixed(desired, live), ""):
+        if fixed := next(_immutable_changes(desired, live), ""):
             return Stalled("VolumeFixed", fixed)
-    return _once(here, "Volume", lambda: desired)
+    return _ensure_once(deployed, "Volume", lambda: desired)
 
 
-def _fixed(desired: JsonObject, live: JsonObject) -> Iterator[str]:
+def _immutable_changes(desired: JsonObject, live: JsonObject) -> Iterator[str]:
     """What of a volume cannot be changed, with what it is."""
     name, want, have = live["metadata"]["name"], desired["spec"], live["spec"]
     way = f'PersistentVolumeClaim "{name}" cannot be changed so; set it back, or copy the data to a claim of your own and name that in existingClaim'
@@ -204,21 +204,21 @@ def _fixed(desired: JsonObject, live: JsonObject) -> Iterator[str]:
 # --- Service and workload
 
 
-def service_is_there(state: InstanceState, here: Deployed) -> Answer:
+def ensure_service(state: InstanceState, deployed: WorkloadState) -> Decision:
     """The name by which everybody finds the server."""
-    return _once(here, "Service", lambda: render.service(state.instance))
+    return _ensure_once(deployed, "Service", lambda: render.service(state.instance))
 
 
-def image_fits(state: InstanceState, here: Deployed) -> Answer:
+def image_is_supported(state: InstanceState, deployed: WorkloadState) -> Decision:
     """An image whose tag says a version that we cannot speak to, or that is older than the data, is not rolled out."""
-    if not here.image:
-        said = "spec.image is not set, and the operator has no image of its own: set spec.image, or POCKET_ID_IMAGE for the operator"
-        return Stalled("ImageNotSet", said)
-    desired = Version.of(_tag(here.image))
+    if not deployed.image:
+        message = "spec.image is not set, and the operator has no image of its own: set spec.image, or POCKET_ID_IMAGE for the operator"
+        return Stalled("ImageNotSet", message)
+    desired = Version.of(_tag(deployed.image))
     if not desired.is_supported:
         oldest, too_new = (".".join(map(str, number)) for number in (OLDEST, TOO_NEW))
-        said = f"spec.image: Pocket-ID {desired.text} is not supported: versions from {oldest} and before {too_new} are; set another tag"
-        return Stalled("UnsupportedVersion", said)
+        message = f"spec.image: Pocket-ID {desired.text} is not supported: versions from {oldest} and before {too_new} are; set another tag"
+        return Stalled("UnsupportedVersion", message)
     return _not_older(state, desired)
 
 
@@ -228,7 +228,7 @@ def _tag(image: str) -> str:
     return tag if head and "/" not in tag else ""
 
 
-def _not_older(state: InstanceState, desired: Version) -> Answer:
+def _not_older(state: InstanceState, desired: Version) -> Decision:
     """A patch version back is no downgrade: the data has one form for all of them. A tag such as `v2` names no minor version."""
     text = state.instance.status.version
     running = Version.of(text) if text else None
@@ -236,33 +236,35 @@ def _not_older(state: InstanceState, desired: Version) -> Answer:
         return None
     if state.instance.metadata.annotations.get(DOWNGRADE) == "true":
         return None
-    said = (
+    message = (
         f"spec.image: Pocket-ID {desired.text} is older than {running.text}, which has brought its data to a newer form: set the tag back; to go"
         f' back with a backup of the older data in place, set annotation {DOWNGRADE}: "true"'
     )
-    return Stalled("DowngradeRefused", said)
+    return Stalled("DowngradeRefused", message)
 
 
-def workload_is_there(state: InstanceState, here: Deployed) -> Answer:
+def ensure_workload(state: InstanceState, deployed: WorkloadState) -> Decision:
     """One pod of the wanted form; whatever else was changed on it is put right."""
-    return _once(here, "Workload", lambda: render.workload(state.instance, here.image, _keys(state, here)))
+    return _ensure_once(
+        deployed, "Workload", lambda: render.workload(state.instance, deployed.image, _keys(state, deployed))
+    )
 
 
-def _keys(state: InstanceState, here: Deployed) -> pods.Keys:
+def _keys(state: InstanceState, deployed: WorkloadState) -> pods.Keys:
     instance, tls = state.instance, state.instance.spec.tls
-    encryption = text_of(here.child("Secret", name_of(instance, ENCRYPTION_KEY)), KEY_TOKEN)
-    api = text_of(here.child("Secret", name_of(instance, KEY_SUFFIX)), KEY_TOKEN)
+    encryption = text_of(deployed.child("Secret", name_of(instance, ENCRYPTION_KEY)), KEY_TOKEN)
+    api = text_of(deployed.child("Secret", name_of(instance, KEY_SUFFIX)), KEY_TOKEN)
     names = (CERTIFICATE, PRIVATE_KEY) if tls is not None else ()
-    held = here.sources.get(tls.secret_ref.name) if tls is not None else None
+    held = deployed.sources.get(tls.secret_ref.name) if tls is not None else None
     pair = tuple(text_of(held, name) for name in names)
-    named = tuple(text_of(here.sources.get(secret), key) for secret, key in beside(instance.spec))
-    return pods.Keys(SecretText(encryption), SecretText(api), _secrets(state, here), pair, named)
+    named = tuple(text_of(deployed.sources.get(secret), key) for secret, key in env_secret_refs(instance.spec))
+    return pods.Keys(SecretText(encryption), SecretText(api), _secrets(state, deployed), pair, named)
 
 
-def workload_runs(state: InstanceState, here: Deployed) -> Answer:
+def workload_runs(state: InstanceState, deployed: WorkloadState) -> Decision:
     """The new pod is ready and the old one gone."""
     kind = state.instance.spec.deployment_type
-    live = here.child(kind, state.instance.metadata.name)
+    live = deployed.child(kind, state.instance.metadata.name)
     if rolled_out(live):
         return None
     text = f"{kind} {state.instance.metadata.name} has not rolled out yet"
@@ -270,12 +272,12 @@ def workload_runs(state: InstanceState, here: Deployed) -> Answer:
         stuck = item["type"] == "Progressing" and item["status"] == "False"
         if stuck or (item["type"] == "ReplicaFailure" and item["status"] == "True"):
             text += f"; {item.get('message') or item.get('reason')}"
-    return Waiting("Progressing", f"{text}; {here.trouble}" if here.trouble else text, after=SOON)
+    return Waiting("Progressing", f"{text}; {deployed.failure}" if deployed.failure else text, after=ROLLOUT_POLL)
 
 
-def server_was_asked(state: InstanceState, _here: Deployed) -> Answer:
+def server_was_probed(state: InstanceState, _deployed: WorkloadState) -> Decision:
     """A pod that became ready while this pass was under way is asked by the next one."""
-    if state.look is not None or state.fault:
+    if state.probe is not None or state.fault:
         return None
     return Waiting("Progressing", "the pod runs; the server is about to be asked", after=1.0)
 
@@ -283,26 +285,26 @@ def server_was_asked(state: InstanceState, _here: Deployed) -> Answer:
 # --- beside the server
 
 
-def route_is_there(state: InstanceState, here: Deployed) -> Answer:
+def ensure_route(state: InstanceState, deployed: WorkloadState) -> Decision:
     """The HTTPRoute, and the removal of one that has another name or is not wanted any more."""
     desired, before = render.route_name(state.instance), state.instance.status.route_name
-    former = here.child("HTTPRoute", before) if before and before != desired else None
+    former = deployed.child("HTTPRoute", before) if before and before != desired else None
     if former is not None and state.owns(former) and not is_terminating(former):
         return Remove("Route", former)
-    return _once(here, "Route", lambda: render.route(state.instance, desired)) if desired else None
+    return _ensure_once(deployed, "Route", lambda: render.route(state.instance, desired)) if desired else None
 
 
-def encryption_key_is_the_declared_one(state: InstanceState, here: Deployed) -> Answer:
+def encryption_key_is_unchanged(state: InstanceState, deployed: WorkloadState) -> Decision:
     """Another key in the declaration changes nothing: the server could not read its data with it. A person must settle it."""
     name = name_of(state.instance, ENCRYPTION_KEY)
-    held, declared = text_of(here.child("Secret", name), KEY_TOKEN), declared_key(state, here)
+    held, declared = text_of(deployed.child("Secret", name), KEY_TOKEN), declared_key(state, deployed)
     if not isinstance(declared, SecretText) or SecretText(declared.reveal().rstrip("\r\n")) == SecretText(held):
         return None
-    said = (
+    message = (
         f'spec.encryptionKey is not the key that the data is encrypted with, which Secret "{name}" holds; the server runs on with that one: set the'
         f" former key again; if the data was encrypted anew with Pocket-ID's own tool, delete that Secret"
     )
-    return Stalled("EncryptionKeyChanged", said)
+    return Stalled("EncryptionKeyChanged", message)
 
 
 # --- what rules share
@@ -313,25 +315,27 @@ def text_of(secret: JsonObject | None, key: str) -> str:
     return data_text(secret, key) if secret is not None else ""
 
 
-def _once(here: Deployed, step: Step, make: Callable[[], JsonObject]) -> Answer:
+def _ensure_once(deployed: WorkloadState, step: Step, make: Callable[[], JsonObject]) -> Decision:
     """Apply what is wanted, once a pass; a template that does not fit is told."""
-    if step in here.done:
+    if step in deployed.done:
         return None
     try:
         return Ensure(step, make())
-    except TemplateFault as error:
-        said = f"a template of the spec does not fit: {error}; mend podTemplate, serviceTemplate or route.template"
-        return Stalled("TemplateInvalid", said)
+    except TemplateError as error:
+        message = f"a template of the spec does not fit: {error}; mend podTemplate, serviceTemplate or route.template"
+        return Stalled("TemplateInvalid", message)
 
 
 def _not_ours(state: InstanceState, live: JsonObject) -> Outcome | None:
     """Of what outlives instances: whether it is another's, or still goes with a former instance of this name."""
     kind, name = live["kind"], live["metadata"]["name"]
-    if not is_kept_by(live, state.instance):
+    if not is_retained_by(live, state.instance):
         return _foreign(kind, live)
-    if follows_another(live, state.instance):
-        said = f'{kind} "{name}" goes with a PocketIDInstance of this name that was deleted; waiting until it is gone'
-        return Waiting("Progressing", said, after=SOON)
+    if is_being_collected(live, state.instance):
+        message = (
+            f'{kind} "{name}" goes with a PocketIDInstance of this name that was deleted; waiting until it is gone'
+        )
+        return Waiting("Progressing", message, after=ROLLOUT_POLL)
     return None
 
 
@@ -342,9 +346,9 @@ def _foreign(kind: str, live: JsonObject) -> Outcome:
     )
 
 
-SERVER: Final[tuple[Rule, ...]] = (
-    nothing_new_is_made, nothing_was_refused, inherited_settings_are_recorded, data_stays_mounted, ldap_entries_survive,
-    encryption_key_is_held, api_key_is_held, secrets_are_there, settings_are_kept,
-    volume_is_there, service_is_there, image_fits, workload_is_there, workload_runs, server_was_asked,
+STARTUP_RULES: Final[tuple[Rule, ...]] = (
+    stop_if_deleting, stop_if_refused, inherited_settings_are_recorded, data_stays_mounted, ldap_entries_survive,
+    ensure_encryption_key, ensure_api_key, referenced_secrets_exist, ensure_settings,
+    ensure_volume, ensure_service, image_is_supported, ensure_workload, workload_runs, server_was_probed,
 )  # fmt: skip
-BESIDE: Final[tuple[Rule, ...]] = (route_is_there, encryption_key_is_the_declared_one)
+POST_START_RULES: Final[tuple[Rule, ...]] = (ensure_route, encryption_key_is_unchanged)

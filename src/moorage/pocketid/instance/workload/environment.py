@@ -27,9 +27,11 @@ CERTIFICATE: Final = "tls.crt"
 PRIVATE_KEY: Final = "tls.key"
 DATA: Final = "/app/data"
 """Where the server looks for its data unless it is told otherwise."""
-OURS: Final = frozenset({"ENCRYPTION_KEY", "ENCRYPTION_KEY_FILE", "STATIC_API_KEY", "STATIC_API_KEY_FILE", "PORT"})
+RESERVED_VARIABLES: Final = frozenset(
+    {"ENCRYPTION_KEY", "ENCRYPTION_KEY_FILE", "STATIC_API_KEY", "STATIC_API_KEY_FILE", "PORT"}
+)
 """Variables that the operator works with; nobody else sets them."""
-_HUMP: Final = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
+_CAMEL_BOUNDARY: Final = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
 
 Value: TypeAlias = "str | Sensitive"
 
@@ -55,10 +57,10 @@ class Reference:
 
 def variables(spec: Spec) -> list[Variable]:
     """All that the declaration says, in its order."""
-    return [*_walk("spec", spec), *_settings(spec), *_observed(spec), *_passkeys(spec), *_places(spec)]
+    return [*_annotated_variables("spec", spec), *_settings(spec), *_telemetry(spec), *_passkeys(spec), *_paths(spec)]
 
 
-def _walk(path: str, node: Model) -> Iterator[Variable]:
+def _annotated_variables(path: str, node: Model) -> Iterator[Variable]:
     """A variable for each marked field that has a value."""
     for name, info in type(node).model_fields.items():
         value, below = getattr(node, name), f"{path}.{info.alias}"
@@ -68,7 +70,7 @@ def _walk(path: str, node: Model) -> Iterator[Variable]:
         if mark is not None:
             yield Variable(mark.name, below, value if isinstance(value, Sensitive) else text_of(value))
         elif isinstance(value, Model):
-            yield from _walk(below, value)
+            yield from _annotated_variables(below, value)
 
 
 def text_of(value: Any) -> str:
@@ -86,7 +88,7 @@ def _settings(spec: Spec) -> Iterator[Variable]:
         yield Variable("FILE_BACKEND", "spec.fileBackend", "s3")
 
 
-def _observed(spec: Spec) -> Iterator[Variable]:
+def _telemetry(spec: Spec) -> Iterator[Variable]:
     """Metrics at an address of the pod, traces to a collector."""
     if spec.metrics is not None and spec.metrics.enabled:
         yield Variable("METRICS_ENABLED", "spec.metrics.enabled", "true")
@@ -99,10 +101,10 @@ def _observed(spec: Spec) -> Iterator[Variable]:
 def _passkeys(spec: Spec) -> Iterator[Variable]:
     """`userVerification` becomes WEBAUTHN_USER_VERIFICATION."""
     for key, value in (spec.webauthn or {}).items():
-        yield Variable(f"WEBAUTHN_{_HUMP.sub('_', key).upper()}", f"spec.webauthn[{key}]", value)
+        yield Variable(f"WEBAUTHN_{_CAMEL_BOUNDARY.sub('_', key).upper()}", f"spec.webauthn[{key}]", value)
 
 
-def _places(spec: Spec) -> Iterator[Variable]:
+def _paths(spec: Spec) -> Iterator[Variable]:
     """Files, where the volume or a Secret is mounted."""
     path = spec.volume.path.rstrip("/")
     if path != DATA:
@@ -129,7 +131,7 @@ def references(spec: Spec) -> list[Reference]:
     return found
 
 
-def beside(spec: Spec) -> list[tuple[str, str]]:
+def env_secret_refs(spec: Spec) -> list[tuple[str, str]]:
     """Secrets and their keys that `spec.env` names: the pod takes them by itself, and restarts when they change."""
     refs = [(item.get("valueFrom") or {}).get("secretKeyRef") or {} for item in spec.env or ()]
     return [(str(ref["name"]), str(ref["key"])) for ref in refs if ref.get("name") and ref.get("key")]

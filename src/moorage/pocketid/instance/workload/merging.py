@@ -20,7 +20,7 @@ PLAIN: Final = ""
 """Of a kind that is no built-in: maps merge, lists are replaced."""
 
 
-class TemplateFault(ValueError):
+class TemplateError(ValueError):
     """Fields that cannot be laid over what we make; the text says why."""
 
 
@@ -36,12 +36,12 @@ def merged(base: JsonObject, patch: JsonObject | None, form: str) -> JsonObject:
     try:
         return strategic_merge(base, patch, known.get(form, {}), known)
     except PatchError as error:
-        raise TemplateFault(_why(error.message)) from None
+        raise TemplateError(_safe_message(error.message)) from None
 
 
-def _why(said: str) -> str:
+def _safe_message(message: str) -> str:
     """The refusal without what the template holds, which may be secret."""
-    _, found, key = said.rpartition("declared merge key: ")
+    _, found, key = message.rpartition("declared merge key: ")
     return f"an item of a list lacks {key}, by which such items are told apart" if found else "it has an unknown $patch"
 
 

@@ -10,11 +10,11 @@ from collections.abc import Iterator
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, ResourceType
+from moorage.core.remote_errors import redact
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import DEPLOYMENTS, PODS, PVCS, SECRETS, SERVICES, STATEFUL_SETS
-from moorage.pocketid.instance.state import Deployed
+from moorage.pocketid.instance.state import WorkloadState
 from moorage.pocketid.lifecycle.client_factory import data_text
-from moorage.pocketid.rest.errors import clean
 from moorage.pocketid.settings import settings
 from moorage.pocketid.types.instance import KEY_SUFFIX, PocketIDInstance
 from moorage.runtime.context import ReconcileContext
@@ -23,7 +23,7 @@ from moorage.runtime.projection import rolled_out
 
 from .children import DATA, ENCRYPTION_KEY, SETTINGS, name_of, selector
 from .claims import controlled_claims
-from .environment import beside, references
+from .environment import env_secret_refs, references
 from .render import route_name
 
 HTTP_ROUTES: Final = ResourceType("gateway.networking.k8s.io", "v1", "HTTPRoute", "httproutes")
@@ -31,29 +31,31 @@ KINDS: Final = {rt.kind: rt for rt in (SECRETS, PVCS, SERVICES, DEPLOYMENTS, STA
 """The kinds of children."""
 WATCHED: Final = (SECRETS, PVCS, SERVICES, DEPLOYMENTS)
 
-_TELLING: Final = 4
+_MIN_REDACTED_LENGTH: Final = 4
 """Characters below which a value is no secret, and blotting it out would make any sentence unreadable."""
 
 
-async def children(ctx: ReconcileContext, instance: PocketIDInstance) -> Deployed:
+async def children(ctx: ReconcileContext, instance: PocketIDInstance) -> WorkloadState:
     """All that is there now."""
     namespace, live = instance.metadata.namespace, dict[tuple[str, str], JsonObject]()
     for rt, name in _names(instance):
         found = await _found(ctx, rt, Key(namespace, name))
         if found is not None:
             live[rt.kind, name] = {**found, "apiVersion": rt.api_version, "kind": rt.kind}
-    read = {name: ctx.cache.get(SECRETS, Key(namespace, name)) for name in brought(instance)}
+    read = {name: ctx.cache.get(SECRETS, Key(namespace, name)) for name in referenced_secrets(instance)}
     sources = {name: secret for name, secret in read.items() if secret is not None}
     workload = live.get((instance.spec.deployment_type, instance.metadata.name))
-    struggles = workload is not None and not rolled_out(workload)
+    rolling_out = workload is not None and not rolled_out(workload)
     image = instance.spec.image or settings().image
     claims = controlled_claims(ctx, namespace, instance.metadata.uid)
-    return Deployed(image, live, sources, await _trouble(ctx, instance) if struggles else "", controlled_claims=claims)
+    return WorkloadState(
+        image, live, sources, await _pod_failure(ctx, instance) if rolling_out else "", controlled_claims=claims
+    )
 
 
 def _names(instance: PocketIDInstance) -> Iterator[tuple[ResourceType, str]]:
     """Everything that carries the name of a child."""
-    yield from ((SECRETS, name) for name in made(instance))
+    yield from ((SECRETS, name) for name in generated_secrets(instance))
     yield PVCS, claim(instance)
     yield SERVICES, instance.metadata.name
     yield KINDS[instance.spec.deployment_type], instance.metadata.name
@@ -61,7 +63,7 @@ def _names(instance: PocketIDInstance) -> Iterator[tuple[ResourceType, str]]:
     yield from ((HTTP_ROUTES, name) for name in sorted(map(str, desired)))
 
 
-def made(instance: PocketIDInstance) -> tuple[str, ...]:
+def generated_secrets(instance: PocketIDInstance) -> tuple[str, ...]:
     """Names of our Secrets."""
     return tuple(name_of(instance, suffix) for suffix in (ENCRYPTION_KEY, KEY_SUFFIX, SETTINGS))
 
@@ -71,9 +73,9 @@ def claim(instance: PocketIDInstance) -> str:
     return instance.spec.volume.existing_claim or name_of(instance, DATA)
 
 
-def brought(instance: PocketIDInstance) -> set[str]:
+def referenced_secrets(instance: PocketIDInstance) -> set[str]:
     """Names of the Secrets that a person brings."""
-    found = {item.secret for item in references(instance.spec)} | {name for name, _ in beside(instance.spec)}
+    found = {item.secret for item in references(instance.spec)} | {name for name, _ in env_secret_refs(instance.spec)}
     key = instance.spec.encryption_key
     return found | {key.value_from.secret_key_ref.name} if key is not None and key.value_from is not None else found
 
@@ -87,16 +89,16 @@ async def _found(ctx: ReconcileContext, rt: ResourceType, key: Key) -> JsonObjec
         return None
 
 
-async def _trouble(ctx: ReconcileContext, instance: PocketIDInstance) -> str:
+async def _pod_failure(ctx: ReconcileContext, instance: PocketIDInstance) -> str:
     """What a pod says that does not work. Its last words may be anything, so the keys of the instance are blotted out."""
     chosen = ",".join(f"{name}={value}" for name, value in selector(instance.metadata.name).items())
     found = await ctx.client.list(PODS, instance.metadata.namespace, labels=chosen)
-    return troubles(found.items, lambda text: clean(text, _hidden(ctx, instance))).get(SERVING, "")
+    return troubles(found.items, lambda text: redact(text, _secret_values(ctx, instance))).get(SERVING, "")
 
 
-def _hidden(ctx: ReconcileContext, instance: PocketIDInstance) -> Iterator[str]:
-    for name in {*made(instance), *brought(instance)}:
+def _secret_values(ctx: ReconcileContext, instance: PocketIDInstance) -> Iterator[str]:
+    for name in {*generated_secrets(instance), *referenced_secrets(instance)}:
         secret = ctx.cache.get(SECRETS, Key(instance.metadata.namespace, name))
         if secret is not None:
             found = [data_text(secret, key) for key in secret.get("data") or ()]
-            yield from (text for text in found if len(text) >= _TELLING)
+            yield from (text for text in found if len(text) >= _MIN_REDACTED_LENGTH)

@@ -57,7 +57,7 @@ class Keys:
     api: SecretText
     settings: Mapping[str, str] = field(default_factory=dict, repr=False)
     pair: tuple[str, ...] = field(default=(), repr=False)
-    beside: tuple[str, ...] = field(default=(), repr=False)
+    env_secrets: tuple[str, ...] = field(default=(), repr=False)
 
 
 def template(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject:
@@ -78,11 +78,11 @@ def template(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject:
     if not spec.host_users:
         pod["hostUsers"] = False
     ours = {"metadata": {"labels": labels(instance), "annotations": dict(spec.annotations or {})}, "spec": pod}
-    made = merging.merged(ours, spec.pod_template, merging.POD_TEMPLATE)
-    meta = made.get("metadata") or {}
+    result = merging.merged(ours, spec.pod_template, merging.POD_TEMPLATE)
+    meta = result.get("metadata") or {}
     chosen = {**(meta.get("labels") or {}), **selector(name)}
     noted = {**(meta.get("annotations") or {}), **_hashes(keys)}
-    return {**made, "metadata": {**meta, "labels": chosen, "annotations": noted}}
+    return {**result, "metadata": {**meta, "labels": chosen, "annotations": noted}}
 
 
 def server_container(pod_template: JsonObject) -> JsonObject:
@@ -107,15 +107,15 @@ def desired_env(instance: PocketIDInstance) -> dict[str, str]:
     try:
         merged = merging.merged(base, instance.spec.pod_template, merging.POD_TEMPLATE)
         return {} if server_container(merged).get("envFrom") else server_env(merged)
-    except (merging.TemplateFault, AttributeError, KeyError, TypeError):  # podTemplate has no schema
+    except (merging.TemplateError, AttributeError, KeyError, TypeError):  # podTemplate has no schema
         return {}
 
 
 def _hashes(keys: Keys) -> dict[str, str]:
     api = keys.api.reveal()
     found = {KEY_HASH: concealed_digest(api, keys.encryption.reveal().encode())}
-    if keys.settings or keys.pair or keys.beside:
-        parts = [dict(keys.settings), keys.pair, *([keys.beside] if keys.beside else [])]
+    if keys.settings or keys.pair or keys.env_secrets:
+        parts = [dict(keys.settings), keys.pair, *([keys.env_secrets] if keys.env_secrets else [])]
         text = json.dumps(parts, sort_keys=True)
         found[SETTINGS_HASH] = concealed_digest(text, api.encode())
     return found
@@ -126,7 +126,7 @@ def _container(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject
     ports: list[JsonObject] = [{"name": PUBLIC, "containerPort": PORT, "protocol": "TCP"}]
     if spec.metrics is not None and spec.metrics.enabled:
         ports.append({"name": METRICS, "containerPort": spec.metrics.port, "protocol": "TCP"})
-    made: JsonObject = {
+    result: JsonObject = {
         "name": CONTAINER,
         "image": image,
         "env": env(instance, keys.settings),
@@ -137,17 +137,17 @@ def _container(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject
         **_probes(instance),
     }
     if spec.resources:
-        made["resources"] = spec.resources
-    return made
+        result["resources"] = spec.resources
+    return result
 
 
 def _probes(instance: PocketIDInstance) -> JsonObject:
     """A start may migrate a large database, so it gets ten minutes before liveness counts."""
     spec = instance.spec
-    look: JsonObject = {"path": "/healthz", "port": PUBLIC}
+    lookup: JsonObject = {"path": "/healthz", "port": PUBLIC}
     if spec.tls is not None:
-        look["scheme"] = "HTTPS"
-    asked = {"httpGet": look, "timeoutSeconds": 5}
+        lookup["scheme"] = "HTTPS"
+    asked = {"httpGet": lookup, "timeoutSeconds": 5}
     return {
         "startupProbe": {**asked, "periodSeconds": 2, "failureThreshold": 300},
         "readinessProbe": spec.readiness_probe or {**asked, "periodSeconds": 5, "failureThreshold": 3},

@@ -15,7 +15,7 @@ from moorage.core.secret import SecretText
 from moorage.pocketid.types.instance import KEY_SUFFIX, KEY_TOKEN, PORT, PocketIDInstance
 
 from . import merging, pods
-from .children import DATA, ENCRYPTION_KEY, SETTINGS, child, kept_child, name_of, selector
+from .children import DATA, ENCRYPTION_KEY, SETTINGS, child, name_of, retained_child, selector
 from .environment import host_of
 
 GATEWAY: Final = "gateway.networking.k8s.io/v1"
@@ -35,7 +35,7 @@ def encryption_key(instance: PocketIDInstance, key: SecretText) -> JsonObject:
     """The Secret that holds the key for as long as there is data. It is immutable: nothing but a person who deletes it takes it away."""
     data = _data({KEY_TOKEN: key.reveal()})
     return {
-        **kept_child(instance, "v1", "Secret", ENCRYPTION_KEY),
+        **retained_child(instance, "v1", "Secret", ENCRYPTION_KEY),
         "type": "Opaque",
         "immutable": True,
         "data": data,
@@ -65,7 +65,7 @@ def volume_claim(instance: PocketIDInstance) -> JsonObject | None:
     }
     if desired.storage_class is not None:
         spec["storageClassName"] = desired.storage_class
-    return {**kept_child(instance, "v1", "PersistentVolumeClaim", DATA), "spec": spec}
+    return {**retained_child(instance, "v1", "PersistentVolumeClaim", DATA), "spec": spec}
 
 
 def service(instance: PocketIDInstance) -> JsonObject:
@@ -80,8 +80,8 @@ def service(instance: PocketIDInstance) -> JsonObject:
         ports.append({"name": pods.METRICS, "port": metrics.port, "targetPort": pods.METRICS, "protocol": "TCP"})
     base = child(instance, "v1", "Service")
     spec = {"type": "ClusterIP", "selector": selector(instance.metadata.name), "ports": ports}
-    made = merging.merged({**base, "spec": spec}, instance.spec.service_template, merging.SERVICE)
-    return _as_ours(base, made)
+    result = merging.merged({**base, "spec": spec}, instance.spec.service_template, merging.SERVICE)
+    return _restore_identity(base, result)
 
 
 def workload(instance: PocketIDInstance, image: str, keys: pods.Keys) -> JsonObject:
@@ -129,12 +129,12 @@ def route(instance: PocketIDInstance, name: str) -> JsonObject:
     if hostnames := list(desired.hostnames or ([host] if host else ())):
         spec["hostnames"] = hostnames
     base = {**base, "metadata": meta}
-    return _as_ours(base, merging.merged({**base, "spec": spec}, desired.template, merging.PLAIN))
+    return _restore_identity(base, merging.merged({**base, "spec": spec}, desired.template, merging.PLAIN))
 
 
-def _as_ours(base: JsonObject, made: JsonObject) -> JsonObject:
+def _restore_identity(base: JsonObject, result: JsonObject) -> JsonObject:
     """With the name, owner and labels by which we find it again, whatever a template says; kind and version, too."""
-    ours, found = base["metadata"], made["metadata"]
+    ours, found = base["metadata"], result["metadata"]
     meta = {**found, "labels": {**(found.get("labels") or {}), **ours["labels"]}}
     meta |= {name: ours[name] for name in ("name", "namespace", "ownerReferences")}
-    return {**made, "apiVersion": base["apiVersion"], "kind": base["kind"], "metadata": meta}
+    return {**result, "apiVersion": base["apiVersion"], "kind": base["kind"], "metadata": meta}

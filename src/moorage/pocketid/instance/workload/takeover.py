@@ -4,37 +4,37 @@ from __future__ import annotations
 
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Outcome, Stalled, Waiting
-from moorage.pocketid.instance.state import Deployed, InstanceState, RetainClaim
+from moorage.pocketid.instance.state import InstanceState, RetainClaim, WorkloadState
 from moorage.runtime.drift import APPLIED
 
 from . import ldap, pods
 from .children import DATA, name_of
 
 
-def _workload(state: InstanceState, here: Deployed) -> JsonObject | None:
-    live = here.child(state.instance.spec.deployment_type, state.instance.metadata.name)
+def _workload(state: InstanceState, deployed: WorkloadState) -> JsonObject | None:
+    live = deployed.child(state.instance.spec.deployment_type, state.instance.metadata.name)
     return live if live is not None and state.owns(live) else None
 
 
-def _running_env(state: InstanceState, here: Deployed) -> dict[str, str]:
-    live = _workload(state, here)
+def _running_env(state: InstanceState, deployed: WorkloadState) -> dict[str, str]:
+    live = _workload(state, deployed)
     return {} if live is None else pods.server_env(live["spec"]["template"])
 
 
-def is_takeover(state: InstanceState, here: Deployed) -> bool:
+def is_takeover(state: InstanceState, deployed: WorkloadState) -> bool:
     """Whether another operator was the last to deploy this instance."""
-    live, status = _workload(state, here), state.instance.status
+    live, status = _workload(state, deployed), state.instance.status
     if live is not None:
         return APPLIED not in (live["metadata"].get("annotations") or {})
     return bool(status.version or status.static_api_key_secret_name) and not status.encryption_key_secret_name
 
 
-def inherited_settings(state: InstanceState, here: Deployed) -> tuple[str, ...]:
+def inherited_settings(state: InstanceState, deployed: WorkloadState) -> tuple[str, ...]:
     """Return the server defaults that were in effect at takeover and that the stored spec would turn off."""
     spec, recorded = state.instance.spec, state.instance.status.inherited_settings or ()
-    if recorded or not is_takeover(state, here):
+    if recorded or not is_takeover(state, deployed):
         return recorded
-    env = _running_env(state, here)
+    env = _running_env(state, deployed)
     if not spec.declares_settings and env.get("UI_CONFIG_DISABLED") != "true":
         return ("AdminPage",)
     if spec.ldap is not None and not spec.ldap.soft_delete_users and env.get("LDAP_SOFT_DELETE_USERS") != "false":
@@ -42,24 +42,24 @@ def inherited_settings(state: InstanceState, here: Deployed) -> tuple[str, ...]:
     return ()
 
 
-def claims_are_retained(state: InstanceState, here: Deployed) -> RetainClaim | None:
+def claims_are_retained(state: InstanceState, deployed: WorkloadState) -> RetainClaim | None:
     """Detach claims that garbage collection would delete with the instance regardless of `deletionPolicy`."""
     if state.instance.metadata.deletion_timestamp and state.instance.spec.deletion_policy == "Delete":
         return None
-    return RetainClaim(here.controlled_claims[0]) if here.controlled_claims else None
+    return RetainClaim(deployed.controlled_claims[0]) if deployed.controlled_claims else None
 
 
-def inherited_settings_are_recorded(state: InstanceState, here: Deployed) -> Outcome | None:
+def inherited_settings_are_recorded(state: InstanceState, deployed: WorkloadState) -> Outcome | None:
     """Write the status first, because updating the workload erases the evidence."""
-    if inherited_settings(state, here) and not state.instance.status.inherited_settings:
+    if inherited_settings(state, deployed) and not state.instance.status.inherited_settings:
         return Waiting("Progressing", "recording the settings of the existing server", after=0.0)
     return None
 
 
-def data_stays_mounted(state: InstanceState, here: Deployed) -> Outcome | None:
+def data_stays_mounted(state: InstanceState, deployed: WorkloadState) -> Outcome | None:
     """Do not restart another operator's server on an empty volume."""
-    live, spec = _workload(state, here), state.instance.spec
-    if live is None or not is_takeover(state, here):
+    live, spec = _workload(state, deployed), state.instance.spec
+    if live is None or not is_takeover(state, deployed):
         return None
     workload = f'{live["kind"]} "{name_of(state.instance)}"'
     volume = _data_volume(live, spec.volume.path)
@@ -71,7 +71,7 @@ def data_stays_mounted(state: InstanceState, here: Deployed) -> Outcome | None:
             f'spec.persistence.existingClaim: {workload} keeps its data in PersistentVolumeClaim "{claim}", which'
             " must stay mounted; set this field to that name and enable persistence",
         )
-    if (not volume or "emptyDir" in volume) and "DB_CONNECTION_STRING" not in _running_env(state, here):
+    if (not volume or "emptyDir" in volume) and "DB_CONNECTION_STRING" not in _running_env(state, deployed):
         return Stalled(
             "TakeoverBlocked",
             f"spec.persistence: {workload} has no persistent volume, so a restart would erase its database; export"
@@ -89,9 +89,9 @@ def _data_volume(workload: JsonObject, path: str) -> JsonObject:
     return next((item for item in spec["template"]["spec"].get("volumes") or () if item["name"] == name), {})
 
 
-def ldap_entries_survive(state: InstanceState, here: Deployed) -> Outcome | None:
+def ldap_entries_survive(state: InstanceState, deployed: WorkloadState) -> Outcome | None:
     """Hold back a rollout whose LDAP sync would remove entries. A new server has none to lose."""
-    running = _running_env(state, here)
+    running = _running_env(state, deployed)
     if not running and not state.instance.status.version:
         return None
     lost = [

@@ -11,18 +11,19 @@ from dataclasses import replace
 from typing import TypeAlias
 
 from moorage.core.meta import JsonObject, Key
+from moorage.core.timestamps import format_timestamp
 from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.lifecycle.client_factory import Lists, lists_of
+from moorage.pocketid.lifecycle.client_factory import ServerCache, server_cache
 from moorage.pocketid.oidcclient import metrics
 from moorage.pocketid.oidcclient.plans import (
     AcceptRequest,
     ChangeSecrets,
     DeleteSecret,
-    HoldForGroups,
-    MarkInstance,
+    LockRotation,
+    RecordRotation,
     RemoveAnnotation,
-    TakeTurn,
+    SetGroupFinalizer,
     WriteSecret,
 )
 from moorage.pocketid.oidcclient.state import Absent, ClientState
@@ -32,11 +33,10 @@ from moorage.pocketid.types.oidcclient import GROUP_FINALIZER, KIND, REFRESH, RE
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
-from .facts import an_older_one_is_due, rotation_of
+from .facts import older_secret_is_due, rotation_of
 from .observe import clients_of, confirm_stored, last_rotation
 from .render import mark_of, stored
-from .rotation import stamp
-from .secrets import Delete, Discard, Made, Mint, Push, Trigger
+from .secrets import Delete, Discard, Mint, NewSecret, Push, Trigger
 from .state import Secrets
 
 SecretPlan: TypeAlias = (
@@ -44,10 +44,10 @@ SecretPlan: TypeAlias = (
     | WriteSecret
     | DeleteSecret
     | AcceptRequest
-    | TakeTurn
-    | MarkInstance
+    | LockRotation
+    | RecordRotation
     | RemoveAnnotation
-    | HoldForGroups
+    | SetGroupFinalizer
 )
 
 
@@ -67,27 +67,27 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: SecretPlan) -
         case AcceptRequest(text):
             await _annotate(ctx, state, REGENERATE, text)
             return state.after(annotations={**state.annotations, REGENERATE: text})
-        case TakeTurn():
-            return await _in_turn(ctx, state)
-        case MarkInstance():
+        case LockRotation():
+            return await _lock_rotation(ctx, state)
+        case RecordRotation():
             assert state.instance is not None
-            body = {"status": {"lastRotatedClientSecret": stamp(plan.at)}}
+            body = {"status": {"lastRotatedClientSecret": format_timestamp(plan.at)}}
             await ctx.patch(INSTANCE.resource, state.instance.key, body, subresource="status")
             return state.after(instance_rotated=plan.at)
         case RemoveAnnotation():
             return await _without_request(ctx, state, plan)
-        case HoldForGroups():
-            return await _held(ctx, state, held=plan.held)
+        case SetGroupFinalizer():
+            return await _set_group_finalizer(ctx, state, held=plan.held)
 
 
-async def _in_turn(ctx: ReconcileContext, state: ClientState) -> ClientState:
+async def _lock_rotation(ctx: ReconcileContext, state: ClientState) -> ClientState:
     assert state.instance is not None
     assert state.secrets is not None
     instance, secrets = state.instance, state.secrets
     await ctx.turns.take((INSTANCE.resource, instance.key))
     state = state.after(now=ctx.now())  # the window may have closed meanwhile
     last = last_rotation(ctx, instance.key, state.now)
-    rotation = rotation_of(state, state.history, last, behind=an_older_one_is_due(state, clients_of(ctx, instance.key)))
+    rotation = rotation_of(state, state.history, last, behind=older_secret_is_due(state, clients_of(ctx, instance.key)))
     return state.after(secrets=secrets.after(rotation=rotation))
 
 
@@ -99,28 +99,28 @@ async def _change(ctx: ReconcileContext, state: ClientState, plan: ChangeSecrets
     assert state.found is not None
     assert state.secrets is not None
     remote, id = state.remote, state.found.id
-    lists = lists_of(ctx, remote.url)
+    cache = server_cache(ctx, remote.url)
     if isinstance(plan.step, Delete | Discard):
         await confirm_stored(ctx, state)
     try:
         state = await _step(state, remote, id, plan)
-        _remembered(lists, state, plan)
+        _cache_push(cache, state, plan)
     except NotFound:
-        lists.clients.forget(id)
-        return state.after(look=Absent(lost=True), secrets=None)
+        cache.clients.forget(id)
+        return state.after(lookup=Absent(lost=True), secrets=None)
     assert state.secrets is not None
     assert state.found is not None
-    secrets = state.secrets.after(server_now=lists.clock(remote, state.now))
+    secrets = state.secrets.after(server_now=cache.clock(remote, state.now))
     client = replace(state.found, secrets=secrets.held)
-    lists.clients.note(client)
+    cache.clients.note(client)
     return state.with_client(client, dirty=True).after(secrets=secrets)
 
 
-def _remembered(lists: Lists, state: ClientState, plan: ChangeSecrets) -> None:
+def _cache_push(cache: ServerCache, state: ClientState, plan: ChangeSecrets) -> None:
     """What was pushed, for as long as this process lives: where nothing is stored, nothing else tells that a value is that of before."""
-    made = state.secrets.made if state.secrets is not None else None
-    if isinstance(plan.step, Push) and made is not None:
-        lists.pushed[state.client.metadata.uid] = mark_of(made.id, made.value)
+    created = state.secrets.made if state.secrets is not None else None
+    if isinstance(plan.step, Push) and created is not None:
+        cache.pushed[state.client.metadata.uid] = mark_of(created.id, created.value)
 
 
 async def _step(state: ClientState, remote: PocketID, id: str, plan: ChangeSecrets) -> ClientState:
@@ -128,25 +128,25 @@ async def _step(state: ClientState, remote: PocketID, id: str, plan: ChangeSecre
     assert secrets is not None
     match plan.step:
         case Mint(trigger):
-            made = await remote.create_oidc_client_secret(id)
-            return state.after(secrets=secrets.minted(Made(made, trigger)))
+            created = await remote.create_oidc_client_secret(id)
+            return state.after(secrets=secrets.minted(NewSecret(created, trigger)))
         case Push(value):
-            made = await remote.create_oidc_client_secret(id, value)
+            created = await remote.create_oidc_client_secret(id, value)
             version = state.declared.version if state.declared else ""
-            state = state.after(secrets=secrets.minted(Made(made, Trigger.DECLARED)), pushed_version=version)
-            return state.tells(Event("Normal", "SecretPushed", "sent the declared client secret to Pocket-ID"))
+            state = state.after(secrets=secrets.minted(NewSecret(created, Trigger.DECLARED)), pushed_version=version)
+            return state.with_events(Event("Normal", "SecretPushed", "sent the declared client secret to Pocket-ID"))
         case Discard(secret):
-            await _gone(remote, id, secret)
+            await _delete_secret(remote, id, secret)
             return state.after(secrets=secrets.without([secret]))
         case Delete(ids, reason):
             for secret in ids:
-                await _gone(remote, id, secret)
+                await _delete_secret(remote, id, secret)
                 metrics.retired(state.key, reason)
-            told = f"deleted {len(ids)} client secrets ({reason})"
-            return state.after(secrets=secrets.without(ids)).tells(Event("Normal", "SecretRetired", told))
+            message = f"deleted {len(ids)} client secrets ({reason})"
+            return state.after(secrets=secrets.without(ids)).with_events(Event("Normal", "SecretRetired", message))
 
 
-async def _gone(remote: PocketID, id: str, secret: str) -> None:
+async def _delete_secret(remote: PocketID, id: str, secret: str) -> None:
     """A secret that is gone already is done; so is one whose client is gone, which the readback tells."""
     with contextlib.suppress(NotFound):
         await remote.delete_oidc_client_secret(id, secret)
@@ -160,46 +160,46 @@ async def _write(ctx: ReconcileContext, state: ClientState, manifest: JsonObject
     key = Key(state.key.namespace, manifest["metadata"]["name"])
     ctx.cache.writing.add((SECRETS, key))  # it does not wake this pass again, whether event or answer comes first
     try:
-        if state.kept.live is None:
-            answer = await ctx.create(SECRETS, manifest)
+        if state.credentials.live is None:
+            result = await ctx.create(SECRETS, manifest)
         else:
-            answer = await ctx.replace(SECRETS, manifest)
+            result = await ctx.replace(SECRETS, manifest)
     except Conflict:
         await ctx.refresh(SECRETS, key)
         raise
     finally:
         ctx.cache.writing.discard((SECRETS, key))
     now = ctx.cache.get(SECRETS, key)
-    if now is None or now["metadata"]["resourceVersion"] != answer["metadata"]["resourceVersion"]:
+    if now is None or now["metadata"]["resourceVersion"] != result["metadata"]["resourceVersion"]:
         ctx.wake(KIND.resource, state.key)  # somebody else wrote or deleted it meanwhile
     before = state.secrets
-    made = before.fresh if before is not None else None
-    state = state.after(kept=replace(state.kept, live=answer))
+    created = before.fresh if before is not None else None
+    state = state.after(credentials=replace(state.credentials, live=result))
     if before is None:
         return state
-    found = stored(state.client, answer)
+    found = stored(state.client, result)
     state = state.after(secrets=before.after(stored=found.value, altered=False), history=found.history)
-    return _told(state, before, made)
+    return _record_rotation(state, before, created)
 
 
-def _told(state: ClientState, before: Secrets, made: Made | None) -> ClientState:
+def _record_rotation(state: ClientState, before: Secrets, created: NewSecret | None) -> ClientState:
     """That a new secret is stored; the stored one is the moment of rotation."""
-    if made is None or made.value == before.stored or made.trigger is Trigger.DECLARED:
+    if created is None or created.value == before.stored or created.trigger is Trigger.DECLARED:
         return state
-    metrics.rotated(state.key, made.trigger, "success")
-    reason = "SecretCreated" if made.trigger is Trigger.INITIAL else "SecretRotated"
-    return state.tells(Event("Normal", reason, f"stored a new client secret ({made.trigger})"))
+    metrics.rotated(state.key, created.trigger, "success")
+    reason = "SecretCreated" if created.trigger is Trigger.INITIAL else "SecretRotated"
+    return state.with_events(Event("Normal", reason, f"stored a new client secret ({created.trigger})"))
 
 
 async def _remove(ctx: ReconcileContext, state: ClientState, name: str) -> ClientState:
-    kept = state.kept
+    kept = state.credentials
     for secret in (kept.live, kept.former):
         if secret is not None and secret["metadata"]["name"] == name:
             await ctx.delete(SECRETS, secret)
     live = None if kept.live is not None and kept.live["metadata"]["name"] == name else kept.live
     former = None if kept.former is not None and kept.former["metadata"]["name"] == name else kept.former
-    told = Event("Normal", "SecretDeleted", f"deleted credentials Secret {name}, which is not wanted any more")
-    return state.after(kept=replace(kept, live=live, former=former)).tells(told)
+    message = Event("Normal", "SecretDeleted", f"deleted credentials Secret {name}, which is not wanted any more")
+    return state.after(credentials=replace(kept, live=live, former=former)).with_events(message)
 
 
 # --- our own object
@@ -221,16 +221,16 @@ async def _without_request(ctx: ReconcileContext, state: ClientState, plan: Remo
         state = state.after(secrets=state.secrets.after(asked=False))
     if not plan.why:
         return state
-    return state.tells(Event("Warning", "RequestIgnored", f"annotation {plan.name} has no effect: {plan.why}"))
+    return state.with_events(Event("Warning", "RequestIgnored", f"annotation {plan.name} has no effect: {plan.why}"))
 
 
-async def _held(ctx: ReconcileContext, state: ClientState, *, held: bool) -> ClientState:
+async def _set_group_finalizer(ctx: ReconcileContext, state: ClientState, *, held: bool) -> ClientState:
     """The list is guarded by the resourceVersion, so that finalizers of others are neither lost nor brought back."""
     stored_object = ctx.cache.get(KIND.resource, state.key)
     meta = (stored_object or {"metadata": {}})["metadata"]
     others = [item for item in meta.get("finalizers") or () if item != GROUP_FINALIZER]
     desired = [*others, GROUP_FINALIZER] if held else others
     body = {"metadata": {"resourceVersion": meta.get("resourceVersion"), "finalizers": desired}}
-    answer = await ctx.patch(KIND.resource, state.key, body)
-    found = state.client.metadata.model_copy(update={"finalizers": tuple(answer["metadata"].get("finalizers") or ())})
+    result = await ctx.patch(KIND.resource, state.key, body)
+    found = state.client.metadata.model_copy(update={"finalizers": tuple(result["metadata"].get("finalizers") or ())})
     return state.after(client=state.client.model_copy(update={"metadata": found}))

@@ -15,7 +15,7 @@ from moorage.core import conditions
 from moorage.core.cron import EPOCH, moment
 from moorage.core.meta import JsonObject, is_terminating, key_of
 from moorage.core.secret import SecretText
-from moorage.pocketid.oidcclient.registration.desired import is_newborn, own_id
+from moorage.pocketid.oidcclient.registration.desired import has_ownership_marker, own_id
 from moorage.pocketid.oidcclient.state import ClientState
 from moorage.pocketid.rest.models import Client, ClientSecret
 from moorage.pocketid.types.client_status import ClientSecretMark
@@ -23,26 +23,26 @@ from moorage.pocketid.types.oidcclient import KIND
 
 from . import regeneration
 from .render import DIGEST, History, mark_of, stored
-from .rotation import NEVER, Rotate, Spacing, Verdict, anchor_of, due, spacing_of, span_of
-from .secrets import Made, alive, newest, prefix, present
+from .rotation import ZERO, Rotate, Spacing, Verdict, anchor_of, due, spacing_of, span_of
+from .secrets import NewSecret, alive, newest, prefix, present
 from .state import Mode, Secrets, mode_of, stores
 
-DRAWN_LENGTH: Final = 32
+GENERATED_LENGTH: Final = 32
 """Characters of a secret that Pocket-ID draws."""
 
 
 def with_secrets(state: ClientState, client: Client, server_now: datetime) -> ClientState:
     """The snapshot with what is known of the secrets, once the client is known."""
     resource, declared, mode = state.client, state.declared, mode_of(state.client)
-    found = stored(resource, state.kept.live, state.kept.former)
+    found = stored(resource, state.credentials.live, state.credentials.former)
     spec, status, instance = resource.spec, resource.status, state.instance
     version = declared.version if declared is not None else ""
-    strange = found.value is not None and not present(found.value, client.secrets, server_now)
-    pending = _is_pending(state, client, settled=found.value is not None and not strange)
-    gone = strange and mode is not Mode.DECLARED and (pending or bool(state.places))
+    unrecognized = found.value is not None and not present(found.value, client.secrets, server_now)
+    pending = _is_pending(state, client, settled=found.value is not None and not unrecognized)
+    gone = unrecognized and mode is not Mode.DECLARED and (pending or bool(state.registrations))
     value = None if gone else found.value
-    told = status.client_secret or ClientSecretMark(id="")
-    marks = (found.history.mark, _mark(told))
+    recorded = status.client_secret or ClientSecretMark(id="")
+    marks = (found.history.mark, _mark(recorded))
     foreign = found.value if gone and not state.moved else None
     secrets = Secrets(
         mode=mode,
@@ -50,17 +50,19 @@ def with_secrets(state: ClientState, client: Client, server_now: datetime) -> Cl
         server_now=server_now,
         stored=value,
         stores=stores(resource),
-        overlap=NEVER if pending else span_of(spec.client_secret_overlap),
+        overlap=ZERO if pending else span_of(spec.client_secret_overlap),
         declared=declared.value if declared is not None and not declared.fault else None,
-        again=_is_again(state, told, found.value, client),
-        first=told.first or "",
-        overwritten=mode is Mode.KEPT and foreign is not None and _mark(told) == mark_of(told.id, foreign),
-        changed=version not in (told.source or status.client_secret_source_version, state.pushed_version),
+        again=_is_repeated_push(state, recorded, found.value, client),
+        first=recorded.first or "",
+        overwritten=mode is Mode.KEPT and foreign is not None and _mark(recorded) == mark_of(recorded.id, foreign),
+        changed=version not in (recorded.source or status.client_secret_source_version, state.pushed_version),
         asked=regeneration.is_open(state.annotations, found.history),
         pending=pending,
         altered=mode is Mode.OWN and _is_altered(value, marks, client, server_now),
-        marked=told.id,
-        known=told.id if _is_certain(told, mode, version, held=_is_held(value, told.id, marks, client)) else "",
+        marked=recorded.id,
+        known=recorded.id
+        if _is_certain(recorded, mode, version, held=_value_matches(value, recorded.id, marks, client))
+        else "",
         rotation=rotation_of(state, found.history, instance.last_rotated if instance else None),
     )
     return state.after(secrets=secrets, history=found.history)
@@ -69,7 +71,7 @@ def with_secrets(state: ClientState, client: Client, server_now: datetime) -> Cl
 def rotation_of(state: ClientState, history: History, last: str | None, *, behind: bool = False) -> Verdict:
     """Whether the secret is rotated now; `last` is the latest scheduled rotation of any client of the instance, `behind` as in Spacing."""
     anchor = anchor_of(history.rotated_at, state.client.metadata.creation_timestamp or "", state.now)
-    spacing = spacing_of(last, state.instance.least_spacing if state.instance else None, state.now)
+    spacing = spacing_of(last, state.instance.min_spacing if state.instance else None, state.now)
     return due(
         state.now,
         anchor,
@@ -88,15 +90,15 @@ def _is_pending(state: ClientState, client: Client, *, settled: bool) -> bool:
     if state.client.status.initial_secret_pending:
         return True
     new = state.known_id is None and client.id == own_id(state) and not (state.moving and settled)
-    newborn = is_newborn(state, client) and not settled
-    return (state.created or new or newborn) and mode_of(state.client) in (Mode.KEPT, Mode.OWN)
+    has_marker = has_ownership_marker(state, client) and not settled
+    return (state.created or new or has_marker) and mode_of(state.client) in (Mode.KEPT, Mode.OWN)
 
 
-def _mark(told: ClientSecretMark) -> str:
-    return f"{told.id} {told.digest}" if told.digest else ""
+def _mark(recorded: ClientSecretMark) -> str:
+    return f"{recorded.id} {recorded.digest}" if recorded.digest else ""
 
 
-def _is_again(state: ClientState, told: ClientSecretMark, value: SecretText | None, client: Client) -> bool:
+def _is_repeated_push(state: ClientState, told: ClientSecretMark, value: SecretText | None, client: Client) -> bool:
     """Whether the secret that we pushed last is proven to hold what is declared now, so that a push of it replaces nothing.
 
     This process pushed it; or its revision was recorded, which is done once the value is stored, and the stored one is the declared one. A crash
@@ -133,17 +135,17 @@ def _is_altered(value: SecretText | None, marks: Iterable[str], client: Client, 
     )
 
 
-def _is_certain(told: ClientSecretMark, mode: Mode, version: str, *, held: bool) -> bool:
+def _is_certain(recorded: ClientSecretMark, mode: Mode, version: str, *, held: bool) -> bool:
     """Whether the secret that the status tells of holds the valid value.
 
     A declared value of this very revision was pushed under it; one whose declaration was taken away stays in the Secret until it is replaced.
     """
     if mode is Mode.DECLARED:
-        return told.source == version
-    return mode in (Mode.OWN, Mode.KEPT) and told.source is not None and held
+        return recorded.source == version
+    return mode in (Mode.OWN, Mode.KEPT) and recorded.source is not None and held
 
 
-def _is_held(value: SecretText | None, id: str, marks: Iterable[str], client: Client) -> bool:
+def _value_matches(value: SecretText | None, id: str, marks: Iterable[str], client: Client) -> bool:
     """Whether the stored value is that of a secret: by its digest, or by its first characters where none was taken, as of a declared one."""
     if value is None:
         return False
@@ -156,7 +158,7 @@ def _is_held(value: SecretText | None, id: str, marks: Iterable[str], client: Cl
 # --- what the status is to remember
 
 
-def remembered(state: ClientState) -> ClientSecretMark | None:
+def status_mark(state: ClientState) -> ClientSecretMark | None:
     """`status.clientSecret` after this pass; None when there is nothing to remember.
 
     A declared secret counts as soon as it was pushed, one that we made once it is stored: what is not stored is taken back.
@@ -167,27 +169,29 @@ def remembered(state: ClientState) -> ClientSecretMark | None:
     match secrets:
         case Secrets(mode=Mode.NONE):
             return None
-        case Secrets(mode=Mode.DECLARED, fresh=Made() as made):
+        case Secrets(mode=Mode.DECLARED, fresh=NewSecret() as created):
             first, version = secrets.beginning, state.declared.version if state.declared else None
-            return ClientSecretMark(id=made.id, source=version, first=first.id if first is not None else None)
+            return ClientSecretMark(id=created.id, source=version, first=first.id if first is not None else None)
         case Secrets(mode=Mode.OWN, stored=SecretText() as value, current=ClientSecret() as current) if (
             value == secrets.valid
         ):
             source = before.source if before is not None and before.id == current.id else None
             return ClientSecretMark(id=current.id, source=source, digest=_digest(current.id, value))
-        case Secrets(mode=Mode.KEPT, overwritten=True, fresh=Made()):
+        case Secrets(mode=Mode.KEPT, overwritten=True, fresh=NewSecret()):
             return None  # what is older here may be a person's, and ends with none of ours
-        case Secrets(mode=Mode.KEPT, stored=SecretText() as value, fresh=Made() as made) if made.value == value:
-            return ClientSecretMark(id=made.id, digest=_digest(made.id, value))
+        case Secrets(mode=Mode.KEPT, stored=SecretText() as value, fresh=NewSecret() as created) if (
+            created.value == value
+        ):
+            return ClientSecretMark(id=created.id, digest=_digest(created.id, value))
     return before
 
 
 def _digest(id: str, value: SecretText) -> str | None:
     """A digest of what the server draws, or is as long, can be guessed by nobody; a shorter value may be a person's."""
-    return mark_of(id, value).partition(" ")[2] if len(value.reveal()) >= DRAWN_LENGTH else None
+    return mark_of(id, value).partition(" ")[2] if len(value.reveal()) >= GENERATED_LENGTH else None
 
 
-def an_older_one_is_due(state: ClientState, clients: Sequence[JsonObject]) -> bool:
+def older_secret_is_due(state: ClientState, clients: Sequence[JsonObject]) -> bool:
     """Whether another client of the instance could rotate now, and has gone longer without. Else the same ones would fill every short window."""
     own = next((_renewed(obj) for obj in clients if key_of(obj) == state.key), EPOCH)
     return any(

@@ -13,7 +13,7 @@ from moorage.core.cron import EPOCH
 from moorage.core.meta import JsonObject, Key, controlled_by
 from moorage.kube.errors import Conflict
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.lifecycle.client_factory import facts_of
+from moorage.pocketid.lifecycle.client_factory import instance_info
 from moorage.pocketid.oidcclient.state import ClientState
 from moorage.pocketid.tenancy.selection import bound_key
 from moorage.pocketid.types.instance import KIND as INSTANCE
@@ -21,7 +21,7 @@ from moorage.pocketid.types.oidcclient import KIND
 from moorage.runtime.context import ReconcileContext
 
 from .render import SCHEDULED_AT, stored
-from .rotation import happened
+from .rotation import past_time
 
 
 async def confirm_stored(ctx: ReconcileContext, state: ClientState) -> None:
@@ -32,19 +32,19 @@ async def confirm_stored(ctx: ReconcileContext, state: ClientState) -> None:
     """
     key = Key(state.key.namespace, state.client.secret_name)
     live = await ctx.refresh(SECRETS, key)
-    if stored(state.client, live).value != stored(state.client, state.kept.live).value:
+    if stored(state.client, live).value != stored(state.client, state.credentials.live).value:
         raise Conflict(409, "Conflict", f"Secret {key} changed while the client was looked at")
 
 
 def last_rotation(ctx: ReconcileContext, instance: Key, now: datetime) -> str | None:
     """The latest scheduled rotation of any client of an instance, as a status holds it; None when there was none."""
-    return max(_rotations(ctx, instance), key=lambda text: happened(text, now) or EPOCH, default=None)
+    return max(_rotations(ctx, instance), key=lambda text: past_time(text, now) or EPOCH, default=None)
 
 
 def _rotations(ctx: ReconcileContext, instance: Key) -> Iterator[str | None]:
     """By the instance, and by the Secrets themselves: a pass may have ended between its Secret and its word to the instance."""
     if (obj := ctx.cache.get(INSTANCE.resource, instance)) is not None:
-        yield facts_of(obj).last_rotated
+        yield instance_info(obj).last_rotated
     for client in clients_of(ctx, instance):
         if recorded := client["status"].get("credentials"):
             secret = ctx.cache.get(SECRETS, Key(client["metadata"]["namespace"], recorded["secretName"]))

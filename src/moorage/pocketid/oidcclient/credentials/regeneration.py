@@ -21,7 +21,7 @@ def is_new(annotations: Mapping[str, str]) -> bool:
     return annotations.get(REGENERATE) == "true"
 
 
-def stands(annotations: Mapping[str, str]) -> bool:
+def is_present(annotations: Mapping[str, str]) -> bool:
     """Whether there is one, followed or not."""
     return is_new(annotations) or annotations.get(REGENERATE, "").startswith(REPLACING)
 
@@ -33,4 +33,4 @@ def accepted(history: History) -> str:
 
 def is_open(annotations: Mapping[str, str], history: History) -> bool:
     """Whether a secret is still to be made for it; every one that we store has a mark."""
-    return stands(annotations) and (not history.mark or annotations[REGENERATE] in ("true", accepted(history)))
+    return is_present(annotations) and (not history.mark or annotations[REGENERATE] in ("true", accepted(history)))

@@ -19,12 +19,12 @@ from moorage.core.digest import concealed_digest
 from moorage.core.meta import JsonObject, Key, Ref, controlled_by, owner_reference, owners_of
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import decode_value
+from moorage.core.timestamps import format_timestamp
 from moorage.pocketid.types.client_access import ApiAccess
 from moorage.pocketid.types.client_status import Credentials
 from moorage.pocketid.types.oidcclient import KIND, PocketIDOIDCClient
 from moorage.pocketid.types.references import GROUP, MANAGED_BY, OPERATOR
 
-from .rotation import stamp
 from .secrets import Trigger
 
 ROTATED_AT: Final = f"{GROUP}/last-rotated-at"
@@ -36,7 +36,7 @@ LABELS: Final = f"{GROUP}/additional-labels"
 MARK: Final = f"{GROUP}/client-secret-mark"
 """Which secret of the server the value is, and by what that is known: four characters do not tell it, and a value may be cut or changed later."""
 DIGEST: Final = "digest:"
-_OURS: Final = frozenset({ROTATED_AT, SCHEDULED_AT, VALUE_KEY, LABELS, MARK})
+_RESERVED_ANNOTATIONS: Final = frozenset({ROTATED_AT, SCHEDULED_AT, VALUE_KEY, LABELS, MARK})
 _LONGEST_KEY: Final = 253
 _ENDPOINTS: Final = {
     "issuer_url": "",
@@ -61,7 +61,9 @@ class History:
         """A declared value is no rotation: the anchor stays where it was."""
         if trigger is Trigger.DECLARED:
             return self
-        return History(stamp(now), stamp(now) if trigger is Trigger.SCHEDULED else self.scheduled_at)
+        return History(
+            format_timestamp(now), format_timestamp(now) if trigger is Trigger.SCHEDULED else self.scheduled_at
+        )
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +75,7 @@ class Stored:
 
 
 @dataclass(frozen=True, slots=True)
-class Facts:
+class RenderInputs:
     """What the pass found out. `value`: what is presented. `audiences`: the audience of each PocketIDAPI that could be read. `mark`: of the value."""
 
     client_id: str
@@ -172,17 +174,17 @@ def _decoded(text: str | None) -> SecretText | None:
 # --- what is wanted
 
 
-def render(client: PocketIDOIDCClient, facts: Facts, live: JsonObject | None) -> JsonObject | Refused:
+def render(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | None) -> JsonObject | Refused:
     """The Secret that takes the place of `live`, or is created."""
     if live is not None and not owned(live, client):
         return Refused("ForeignSecret", foreign(client))
-    data = _contents(client, facts, live)
+    data = _contents(client, inputs, live)
     if isinstance(data, Refused):
         return data
     return {
         "apiVersion": "v1",
         "kind": "Secret",
-        "metadata": _metadata(client, facts, live),
+        "metadata": _metadata(client, inputs, live),
         "type": "Opaque",
         "data": {key: base64.b64encode(data[key].encode()).decode() for key in sorted(data)},
     }
@@ -199,12 +201,12 @@ def differs(live: JsonObject | None, desired: JsonObject) -> bool:
     )
 
 
-def recorded(client: PocketIDOIDCClient, facts: Facts) -> Credentials:
+def recorded(client: PocketIDOIDCClient, inputs: RenderInputs) -> Credentials:
     """`status.credentials` once the Secret is written."""
     desired = client.spec.credentials
     return Credentials(
         secret_name=client.secret_name,
-        client_secret_key=desired.key_names.client_secret if facts.value else None,
+        client_secret_key=desired.key_names.client_secret if inputs.value else None,
         labels=tuple(sorted(desired.additional_labels or {})),
     )
 
@@ -217,7 +219,7 @@ def foreign(client: PocketIDOIDCClient) -> str:
     )
 
 
-def _metadata(client: PocketIDOIDCClient, facts: Facts, live: JsonObject | None) -> JsonObject:
+def _metadata(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | None) -> JsonObject:
     meta = client.metadata
     before = live["metadata"] if live else {}
     owner = owner_reference(Ref(KIND.resource.api_version, KIND.kind, Key(meta.namespace, meta.name), meta.uid))
@@ -228,7 +230,7 @@ def _metadata(client: PocketIDOIDCClient, facts: Facts, live: JsonObject | None)
         "namespace": meta.namespace,
         **kept,
         "labels": _labels(client, before),
-        "annotations": _wanted_annotations(client, facts),
+        "annotations": _desired_annotations(client, inputs),
         "ownerReferences": [*others, owner],
     }
 
@@ -242,54 +244,58 @@ def _labels(client: PocketIDOIDCClient, before: JsonObject) -> dict[str, str]:
     return {**kept, **(client.spec.credentials.additional_labels or {}), MANAGED_BY: OPERATOR}
 
 
-def _wanted_annotations(client: PocketIDOIDCClient, facts: Facts) -> dict[str, str]:
+def _desired_annotations(client: PocketIDOIDCClient, inputs: RenderInputs) -> dict[str, str]:
     desired = client.spec.credentials
     own = {
-        ROTATED_AT: facts.history.rotated_at,
-        SCHEDULED_AT: facts.history.scheduled_at,
-        VALUE_KEY: desired.key_names.client_secret if facts.value else None,
+        ROTATED_AT: inputs.history.rotated_at,
+        SCHEDULED_AT: inputs.history.scheduled_at,
+        VALUE_KEY: desired.key_names.client_secret if inputs.value else None,
         LABELS: ",".join(sorted(desired.additional_labels or {})),
-        MARK: facts.mark,
+        MARK: inputs.mark,
     }
-    declared = {name: text for name, text in (desired.additional_annotations or {}).items() if name not in _OURS}
+    declared = {
+        name: text for name, text in (desired.additional_annotations or {}).items() if name not in _RESERVED_ANNOTATIONS
+    }
     return {**declared, **{name: text for name, text in own.items() if text}}
 
 
-def _contents(client: PocketIDOIDCClient, facts: Facts, live: JsonObject | None) -> dict[str, str] | Refused:
+def _contents(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | None) -> dict[str, str] | Refused:
     """The data; two values of one key, or a key that is too long, are an error and never a silent choice."""
     found: dict[str, str] = {}
-    for key, value in (*_plain(client, facts), *_apis(client, facts, live)):
+    for key, value in (*_base_entries(client, inputs), *_apis(client, inputs, live)):
         if key in found or len(key) > _LONGEST_KEY:
-            why = "would hold two values" if key in found else f"has more than {_LONGEST_KEY} characters"
-            text = f"key {key} of the credentials Secret {why}; change spec.secret.keys or the names in spec.apiAccess"
+            reason = "would hold two values" if key in found else f"has more than {_LONGEST_KEY} characters"
+            text = (
+                f"key {key} of the credentials Secret {reason}; change spec.secret.keys or the names in spec.apiAccess"
+            )
             return Refused("SecretReconcileError", text)
         found[key] = value
     return found
 
 
-def _plain(client: PocketIDOIDCClient, facts: Facts) -> Iterator[tuple[str, str]]:
+def _base_entries(client: PocketIDOIDCClient, inputs: RenderInputs) -> Iterator[tuple[str, str]]:
     spec, keys = client.spec, client.spec.credentials.key_names
-    yield keys.client_id, facts.client_id
-    if facts.value:
-        yield keys.client_secret, facts.value.reveal()
+    yield keys.client_id, inputs.client_id
+    if inputs.value:
+        yield keys.client_secret, inputs.value.reveal()
     if spec.callback_urls is not None:
         yield keys.callback_urls, _array(spec.callback_urls)
     if spec.logout_callback_urls is not None:
         yield keys.logout_callback_urls, _array(spec.logout_callback_urls)
     for name, path in _ENDPOINTS.items():
-        yield getattr(keys, name), facts.issuer.rstrip("/") + path
+        yield getattr(keys, name), inputs.issuer.rstrip("/") + path
 
 
 def _array(items: tuple[str, ...]) -> str:
     return wire.dumps(items).decode()
 
 
-def _apis(client: PocketIDOIDCClient, facts: Facts, live: JsonObject | None) -> Iterator[tuple[str, str]]:
+def _apis(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | None) -> Iterator[tuple[str, str]]:
     """A pair for each API; the pair without a suffix only while there is one audience to mean."""
     keys = client.spec.credentials.key_names
-    granted = [entry for entry in client.spec.api_access or () if entry.delegates or entry.acts_alone]
+    granted = [entry for entry in client.spec.api_access or () if entry.delegates or entry.uses_client_credentials]
     scopes = _scopes(granted, client.metadata.namespace)
-    audiences = {key: _audience(key, client, facts, live) for key in scopes}
+    audiences = {key: _audience(key, client, inputs, live) for key in scopes}
     for key, desired in scopes.items():
         yield from _pair(f"{keys.resource}_{key.name}", audiences[key], f"{keys.scopes}_{key.name}", desired)
     if len(set(audiences.values())) == 1:
@@ -313,9 +319,9 @@ def _scopes(granted: list[ApiAccess], namespace: str) -> dict[Key, tuple[str, ..
     return {key: tuple(permissions) for key, permissions in found.items()}
 
 
-def _audience(key: Key, client: PocketIDOIDCClient, facts: Facts, live: JsonObject | None) -> str | None:
+def _audience(key: Key, client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | None) -> str | None:
     """The audience; while an API cannot be read, what the Secret said stays."""
-    if (known := facts.audiences.get(key)) is not None:
+    if (known := inputs.audiences.get(key)) is not None:
         return known
     name = f"{client.spec.credentials.key_names.resource}_{key.name}"
     kept = _decoded(((live or {}).get("data") or {}).get(name))

@@ -25,9 +25,9 @@ from moorage.core.durations import parse_duration
 from moorage.core.errors import InputError
 from moorage.pocketid.types.client_secret import Rotation, RotationWindow
 
-NEVER: Final = timedelta(0)
-_LONGEST: Final = timedelta(days=36525)
-_AHEAD: Final = timedelta(hours=1)
+ZERO: Final = timedelta(0)
+_MAX_DURATION: Final = timedelta(days=36525)
+_MAX_CLOCK_SKEW: Final = timedelta(hours=1)
 HEAD_START: Final = timedelta(minutes=1)
 """How long a turn is kept for an older secret at most: a client that never takes its turn holds up nobody for good."""
 
@@ -73,7 +73,7 @@ class Spacing:
     """
 
     last: datetime | None = None
-    least: timedelta = NEVER
+    least: timedelta = ZERO
     behind: bool = False
 
 
@@ -117,10 +117,10 @@ def due(now: datetime, anchor: datetime, rotation: Rotation | None, zone: tzinfo
         interval, window = _interval(rotation), window_of(rotation.window, zone, now)
     except InputError as error:
         return Deferred(Deferral.WINDOW_ERROR, None, f"clientSecretRotation: {error}")
-    return _judge(now.astimezone(UTC), anchor.astimezone(UTC), interval, window, spacing)
+    return _evaluate(now.astimezone(UTC), anchor.astimezone(UTC), interval, window, spacing)
 
 
-def _judge(
+def _evaluate(
     now: datetime, anchor: datetime, interval: timedelta | None, window: Window | None, spacing: Spacing
 ) -> Verdict:
     start = _trigger(anchor, interval, window)
@@ -132,7 +132,7 @@ def _judge(
         return _closed(now, window, missed=interval is None)
     if spacing.last is not None and now < (free := spacing.last + spacing.least):
         return Deferred(Deferral.MIN_SPACING, window.first(free) if window else free, _SPACED)
-    if spacing.behind and now < (kept := _kept_until(now, start, window, spacing)):
+    if spacing.behind and now < (kept := _reserved_until(now, start, window, spacing)):
         return Deferred(Deferral.MIN_SPACING, kept, _SPACED)
     return Rotate()
 
@@ -141,7 +141,7 @@ _SPACED: Final = "it is the turn of another client of the instance; OIDCClientRo
 """One text for the whole wait, so that it is one event."""
 
 
-def _kept_until(now: datetime, start: datetime, window: Window | None, spacing: Spacing) -> datetime:
+def _reserved_until(now: datetime, start: datetime, window: Window | None, spacing: Spacing) -> datetime:
     """The end of the head start. It begins when all gates are open, ends before the next turn, and leaves half of what remains of a window."""
     free = max(start, spacing.last + spacing.least) if spacing.last else start
     longest = min(HEAD_START, spacing.least)
@@ -174,11 +174,11 @@ def window_of(window: RotationWindow | None, zone: tzinfo, now: datetime) -> Win
     if window is None:
         return None
     found = Window(cron.read(window.opens, zone), duration("window.closesAfter", window.closes_after))
-    if found.length <= NEVER:
+    if found.length <= ZERO:
         raise InputError(f"window.closesAfter {window.closes_after}", "must be longer than zero")
     if found.length >= (gap := found.gap(now)):
-        why = f"must be shorter than the time between two openings, and the next two are {_span(gap)} apart"
-        raise InputError(f"window.closesAfter {window.closes_after}", why)
+        reason = f"must be shorter than the time between two openings, and the next two are {_span(gap)} apart"
+        raise InputError(f"window.closesAfter {window.closes_after}", reason)
     return found
 
 
@@ -206,7 +206,7 @@ def duration(field: str, text: str) -> timedelta:
         found = timedelta(seconds=parse_duration(text))
     except (ValueError, OverflowError) as error:
         raise InputError(f"{field} {text!r}", "is no duration such as 90m or 24h") from error
-    if abs(found) > _LONGEST:
+    if abs(found) > _MAX_DURATION:
         raise InputError(f"{field} {text!r}", "is longer than a hundred years")
     return found
 
@@ -214,40 +214,35 @@ def duration(field: str, text: str) -> timedelta:
 def span_of(text: str | None) -> timedelta:
     """An overlap or a spacing; absent, negative and unreadable count as none: an old secret must not linger, a rotation not wait for ever."""
     try:
-        return NEVER if text is None else max(duration("", text), NEVER)
+        return ZERO if text is None else max(duration("", text), ZERO)
     except InputError:
-        return NEVER
+        return ZERO
 
 
 def spacing_of(last: str | None, least: str | None, now: datetime) -> Spacing:
     """What an instance says, from its status and its `OIDCClientRotation.minSpacing`."""
-    return Spacing(happened(last, now), span_of(least))
+    return Spacing(past_time(last, now), span_of(least))
 
 
-def happened(text: str | None, now: datetime) -> datetime | None:
+def past_time(text: str | None, now: datetime) -> datetime | None:
     """A time at which something was done; one that lies further ahead than clocks differ cannot be that.
 
     Whoever may annotate one Secret could otherwise stop the rotations of all clients of its instance.
     """
     found = moment(text)
-    return None if found is None or found - now > _AHEAD else found
-
-
-def stamp(at: datetime) -> str:
-    """A time for annotations and status: RFC 3339, UTC, whole seconds."""
-    return f"{at.astimezone(UTC).replace(tzinfo=None).isoformat(timespec='seconds')}Z"
+    return None if found is None or found - now > _MAX_CLOCK_SKEW else found
 
 
 def anchor_of(rotated_at: str | None, created_at: str, now: datetime) -> datetime:
     """The last rotation; a client without one, or with a time that cannot be, counts from its creation."""
-    return happened(rotated_at, now) or moment(created_at) or cron.EPOCH
+    return past_time(rotated_at, now) or moment(created_at) or cron.EPOCH
 
 
-def forward(recorded: datetime | None, state: datetime | None) -> datetime | None:
+def forward(recorded: datetime | None, observed: datetime | None) -> datetime | None:
     """The time of the instance after one more scheduled rotation was seen; None when it stays as it is. It only moves forward."""
-    if state is None or (recorded is not None and state <= recorded):
+    if observed is None or (recorded is not None and observed <= recorded):
         return None
-    return state
+    return observed
 
 
 def _interval(rotation: Rotation) -> timedelta | None:

@@ -25,10 +25,10 @@ from moorage.core.secret import SecretText
 from moorage.pocketid.rest.models import SECRET_CAP, ClientSecret, MadeSecret
 
 PREFIX_LENGTH: Final = 4
-SHORTEST: Final = 16
+MIN_LENGTH: Final = 16
 """Fewest characters of a declared secret."""
 MINT_ATTEMPTS: Final = 3
-_NEVER: Final = timedelta(0)
+_ZERO: Final = timedelta(0)
 
 
 class Trigger(StrEnum):
@@ -93,7 +93,7 @@ class Impossible:
 
 
 @dataclass(frozen=True, slots=True)
-class Made:
+class NewSecret:
     """A secret made in this pass, or carried over because it could not be stored yet."""
 
     made: MadeSecret = field(repr=False)
@@ -110,7 +110,7 @@ class Made:
         return self.made.value
 
 
-Held = Sequence[ClientSecret]
+ServerSecrets = Sequence[ClientSecret]
 
 
 def prefix(value: SecretText) -> str:
@@ -126,15 +126,15 @@ def alive(secret: ClientSecret, now: datetime) -> bool:
 
 def could_hold(value: SecretText, secret: ClientSecret, now: datetime) -> bool:
     """Whether it may be this value: it lives, and what is known of it does not differ. No secret holds what the server would refuse."""
-    return alive(secret, now) and _possible(value) and secret.prefix in ("", prefix(value))
+    return alive(secret, now) and _is_printable_ascii(value) and secret.prefix in ("", prefix(value))
 
 
-def present(value: SecretText, held: Held, now: datetime) -> bool:
+def present(value: SecretText, held: ServerSecrets, now: datetime) -> bool:
     """Whether any secret may be this value; that it cannot be told which is no drift."""
     return any(could_hold(value, secret, now) for secret in held)
 
 
-def resolve(value: SecretText, held: Held, now: datetime) -> ClientSecret | None:
+def resolve(value: SecretText, held: ServerSecrets, now: datetime) -> ClientSecret | None:
     """The secret that holds the value; None when that cannot be told, and then nothing is deleted."""
     candidates = [secret for secret in held if could_hold(value, secret, now)]
     exact = [secret for secret in candidates if secret.prefix]
@@ -142,30 +142,35 @@ def resolve(value: SecretText, held: Held, now: datetime) -> ClientSecret | None
     return found[0] if len(found) == 1 else None
 
 
-def newest(held: Held, id: str) -> ClientSecret | None:
+def newest(held: ServerSecrets, id: str) -> ClientSecret | None:
     """The secret of that id, if none was made after it."""
     found = next((row for row in held if row.id == id), None)
     return found if found and all(row is found or row.created_at < found.created_at for row in held) else None
 
 
-def _possible(value: SecretText) -> bool:
+def _is_printable_ascii(value: SecretText) -> bool:
     text = value.reveal()
     return bool(text) and all(" " <= char <= "~" for char in text)
 
 
-def collides(made: ClientSecret, held: Held, now: datetime) -> bool:
+def collides(created: ClientSecret, held: ServerSecrets, now: datetime) -> bool:
     """Whether a living secret beside it has the same first characters."""
-    others = (secret for secret in held if secret.id != made.id and alive(secret, now))
-    return bool(made.prefix) and any(secret.prefix == made.prefix for secret in others)
+    others = (secret for secret in held if secret.id != created.id and alive(secret, now))
+    return bool(created.prefix) and any(secret.prefix == created.prefix for secret in others)
 
 
-def mint_plan(made: Made, held: Held, now: datetime) -> Discard | None:
+def mint_plan(created: NewSecret, held: ServerSecrets, now: datetime) -> Discard | None:
     """What becomes of a mint: kept, or discarded because it could not be told from another."""
-    return Discard(made.id) if collides(made.made.secret, held, now) else None
+    return Discard(created.id) if collides(created.made.secret, held, now) else None
 
 
 def cap_plan(
-    held: Held, stored: SecretText | None, now: datetime, *, declared: SecretText | None = None, known: str = ""
+    held: ServerSecrets,
+    stored: SecretText | None,
+    now: datetime,
+    *,
+    declared: SecretText | None = None,
+    known: str = "",
 ) -> Delete | Impossible | None:
     """Room for one more; expired secrets count.
 
@@ -182,7 +187,7 @@ def cap_plan(
     spare = [row.id for row in rows if row.id not in needed and declared and could_hold(declared, row, now)]
     free = [row.id for row in rows if row.id not in needed and row.id not in spare]
     if declared is not None:
-        first = [id for id in _between(rows, known, now) if id not in needed]
+        first = [id for id in _redundant(rows, known, now) if id not in needed]
         free = [*first, *(id for id in (*free, *spare, *needed) if id not in first)]
     if len(free) < excess:
         return Impossible(
@@ -192,7 +197,7 @@ def cap_plan(
     return Delete(tuple(free[:excess]), Retired.CAP)
 
 
-def _between(rows: Held, known: str, now: datetime) -> list[str]:
+def _redundant(rows: ServerSecrets, known: str, now: datetime) -> list[str]:
     """What goes before all others, the youngest first: what does not live, and what begins like the one before and the one after it.
 
     A value that was pushed again and again leaves such a row. The first of it tells since when the one before it is replaced, and the last is in
@@ -208,14 +213,14 @@ def _between(rows: Held, known: str, now: datetime) -> list[str]:
     return [*(row.id for row in rows if row not in living), *reversed(alike)]
 
 
-def retirement_plan(current: ClientSecret, held: Held, overlap: timedelta, now: datetime) -> Delete | None:
+def retirement_plan(current: ClientSecret, held: ServerSecrets, overlap: timedelta, now: datetime) -> Delete | None:
     """All but the current one, oldest first, each once its overlap has passed.
 
     Args:
         overlap: none retires at once, whatever the clocks say; so does what is younger than the current one.
         now: the server's time in whole seconds, since `created_at` is its own.
     """
-    times, at_once = retirements(current, held, overlap), overlap <= _NEVER
+    times, at_once = retirements(current, held, overlap), overlap <= _ZERO
     ids = tuple(
         secret.id
         for secret in oldest_first(held)
@@ -224,7 +229,7 @@ def retirement_plan(current: ClientSecret, held: Held, overlap: timedelta, now: 
     return Delete(ids, Retired.SUPERSEDED) if ids else None
 
 
-def retirements(current: ClientSecret, held: Held, overlap: timedelta) -> dict[str, datetime]:
+def retirements(current: ClientSecret, held: ServerSecrets, overlap: timedelta) -> dict[str, datetime]:
     """When each secret but the current one is deleted at the earliest, oldest first.
 
     Its overlap begins with its own replacement, which is the next secret that was made: measured from the current one, an overlap as long as the
@@ -232,17 +237,17 @@ def retirements(current: ClientSecret, held: Held, overlap: timedelta) -> dict[s
     """
     rows = oldest_first(held)
     at = next((index for index, secret in enumerate(rows) if secret.id == current.id), len(rows))
-    span = max(overlap, _NEVER)
+    span = max(overlap, _ZERO)
     before = {secret.id: successor.created_at + span for secret, successor in pairwise(rows[: at + 1])}
     return before | {secret.id: secret.created_at for secret in rows[at + 1 :]}
 
 
-def oldest_first(held: Held) -> list[ClientSecret]:
+def oldest_first(held: ServerSecrets) -> list[ClientSecret]:
     """By creation; those of one moment in the server's order."""
     return sorted(held, key=lambda secret: secret.created_at)
 
 
-def declared_fault(value: SecretText | None, source: str, secret_name: str, own_secret: str) -> str | None:
+def declared_secret_error(value: SecretText | None, source: str, secret_name: str, own_secret: str) -> str | None:
     """Why a declared value cannot be used, without a character of it.
 
     Args:
@@ -256,9 +261,9 @@ def declared_fault(value: SecretText | None, source: str, secret_name: str, own_
     if value is None:
         return f"clientSecretRef names {source}, which does not exist; create the Secret and the key"
     text = value.reveal()
-    if len(text) < SHORTEST:
-        return f"the value of {source} has fewer than {SHORTEST} characters; use a longer one"
-    if not _possible(value):
+    if len(text) < MIN_LENGTH:
+        return f"the value of {source} has fewer than {MIN_LENGTH} characters; use a longer one"
+    if not _is_printable_ascii(value):
         return f"the value of {source} holds something else than printable ASCII, such as a line end; write it without"
     return None
 

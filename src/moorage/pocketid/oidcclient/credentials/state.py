@@ -17,8 +17,8 @@ from moorage.core.snapshot import Snapshot
 from moorage.pocketid.rest.models import ClientSecret
 from moorage.pocketid.types.oidcclient import PocketIDOIDCClient
 
-from .rotation import NEVER, Deferred, NotDue, Verdict
-from .secrets import Made, Trigger, alive, resolve
+from .rotation import ZERO, Deferred, NotDue, Verdict
+from .secrets import NewSecret, Trigger, alive, resolve
 
 
 class Mode(Enum):
@@ -71,8 +71,8 @@ class Secrets(Snapshot):
     server_now: datetime
     stored: SecretText | None = None
     stores: bool = True
-    overlap: timedelta = NEVER
-    made: Made | None = None
+    overlap: timedelta = ZERO
+    made: NewSecret | None = None
     declared: SecretText | None = None
     changed: bool = False
     asked: bool = False
@@ -87,12 +87,12 @@ class Secrets(Snapshot):
     overwritten: bool = False
 
     @cached_property
-    def fresh(self) -> Made | None:
+    def fresh(self) -> NewSecret | None:
         """What was made, if the server still holds it and it is of the kind that this mode makes."""
-        made = self.made
-        if made is None or (made.trigger is Trigger.DECLARED) != (self.mode is Mode.DECLARED):
+        created = self.made
+        if created is None or (created.trigger is Trigger.DECLARED) != (self.mode is Mode.DECLARED):
             return None
-        return made if any(item.id == made.id and alive(item, self.server_now) for item in self.held) else None
+        return created if any(item.id == created.id and alive(item, self.server_now) for item in self.held) else None
 
     @cached_property
     def valid(self) -> SecretText | None:
@@ -132,10 +132,10 @@ class Secrets(Snapshot):
         """The secret of that id, if it authenticates."""
         return next((item for item in self.held if item.id == id and alive(item, self.server_now)), None)
 
-    def minted(self, made: Made) -> Secrets:
+    def minted(self, created: NewSecret) -> Secrets:
         """After a mint or a push."""
-        others = tuple(item for item in self.held if item.id != made.id)
-        return self.after(held=(*others, made.made.secret), made=made, known="")
+        others = tuple(item for item in self.held if item.id != created.id)
+        return self.after(held=(*others, created.made.secret), made=created, known="")
 
     def without(self, ids: Iterable[str]) -> Secrets:
         """After a delete; a discarded mint is counted."""

@@ -17,10 +17,11 @@ from datetime import datetime
 from typing import Final, TypeAlias
 
 from moorage.core.secret import SecretText
+from moorage.core.timestamps import format_timestamp
 from moorage.pocketid.types.client_status import SecretStatus
 from moorage.runtime.rules import first_result
 
-from .rotation import NEVER, Rotate, stamp
+from .rotation import ZERO, Rotate
 from .secrets import (
     MINT_ATTEMPTS,
     Delete,
@@ -45,11 +46,11 @@ from .state import Mode, Secrets
 Step: TypeAlias = Mint | Push | Discard | Delete | Store | Impossible
 
 
-Answer: TypeAlias = Step | None
-Rule: TypeAlias = Callable[[Secrets], Answer]
+Decision: TypeAlias = Step | None
+Rule: TypeAlias = Callable[[Secrets], Decision]
 
 
-def step(secrets: Secrets) -> Answer:
+def step(secrets: Secrets) -> Decision:
     """The next plan; None when nothing is left to do."""
     return first_result(RULES[secrets.mode], secrets)
 
@@ -57,50 +58,50 @@ def step(secrets: Secrets) -> Answer:
 # --- rules
 
 
-def a_collision_is_discarded(secrets: Secrets) -> Answer:
+def discard_collision(secrets: Secrets) -> Decision:
     """Never two secrets that cannot be told apart; once stored, it is the others that give way."""
-    made = secrets.fresh
-    if made is None or made.value == secrets.stored:
+    created = secrets.fresh
+    if created is None or created.value == secrets.stored:
         return None
-    return mint_plan(made, secrets.held, secrets.server_now)
+    return mint_plan(created, secrets.held, secrets.server_now)
 
 
-def a_fresh_value_is_stored(secrets: Secrets) -> Answer:
+def store_new_value(secrets: Secrets) -> Decision:
     """Before anything is retired."""
-    made = secrets.fresh
-    return Store(made.value, made.trigger) if made and made.value != secrets.stored else None
+    created = secrets.fresh
+    return Store(created.value, created.trigger) if created and created.value != secrets.stored else None
 
 
-def a_secret_is_made(secrets: Secrets) -> Answer:
+def generate_secret(secrets: Secrets) -> Decision:
     """When there is a reason, and nothing was made in this pass."""
-    if secrets.fresh is not None or (why := trigger(secrets)) is None:
+    if secrets.fresh is not None or (reason := trigger(secrets)) is None:
         return None
     if secrets.discarded >= MINT_ATTEMPTS:
         return Impossible(
             "Pocket-ID made three secrets in a row that begin like one the client has already; it is tried again"
         )
-    return _room(secrets) or Mint(why)
+    return _free_slot(secrets) or Mint(reason)
 
 
-def a_declared_value_is_pushed(secrets: Secrets) -> Answer:
+def push_declared_value(secrets: Secrets) -> Decision:
     """On a new revision, and when no secret of the server is known to hold it; what the server says it stored must be what was sent.
 
     A value that is pushed once more may stand in two secrets then: the new one is known to work, so all others end as if they had been replaced.
     """
     if secrets.declared is None:
         return None
-    if (made := secrets.fresh) is not None:
+    if (created := secrets.fresh) is not None:
         return (
             None
-            if made.value == secrets.declared
+            if created.value == secrets.declared
             else Impossible("Pocket-ID stored another value than clientSecretRef declares")
         )
     if secrets.current is not None and not secrets.changed:
         return None
-    return _room(secrets) or Push(secrets.declared)
+    return _free_slot(secrets) or Push(secrets.declared)
 
 
-def a_declared_value_is_stored(secrets: Secrets) -> Answer:
+def store_declared_value(secrets: Secrets) -> Decision:
     """Unless the Secret is switched off or is not to hold it."""
     desired = secrets.declared
     return (
@@ -110,35 +111,35 @@ def a_declared_value_is_stored(secrets: Secrets) -> Answer:
     )
 
 
-def superseded_ones_are_retired(secrets: Secrets) -> Answer:
+def retire_superseded(secrets: Secrets) -> Decision:
     """Only beside a current one that is known, and only when the Secret holds it."""
     if (current := secrets.current) is None:
         return None
     return retirement_plan(current, secrets.held, secrets.overlap, secrets.server_now)
 
 
-def what_holds_the_same_ends(secrets: Secrets) -> Answer:
+def retire_duplicates(secrets: Secrets) -> Decision:
     """A value that was pushed again replaced nothing. Its first secret stays while there is an older one, whose overlap began with it."""
-    begin, made = secrets.beginning, secrets.fresh
-    if begin is None or made is None:
+    begin, created = secrets.beginning, secrets.fresh
+    if begin is None or created is None:
         return None
     marks = any(row.created_at < begin.created_at for row in secrets.held)
-    same = {secrets.marked, begin.id} - {begin.id if marks else "", made.id}
+    same = {secrets.marked, begin.id} - {begin.id if marks else "", created.id}
     ids = tuple(row.id for row in oldest_first(secrets.held) if row.id in same)
     return Delete(ids, Retired.SUPERSEDED) if ids else None
 
 
-def what_others_manage_is_left_alone(secrets: Secrets) -> Answer:
+def retire_if_initial(secrets: Secrets) -> Decision:
     """A secret that is not stored is managed elsewhere; until the first one is stored, all are ours."""
-    return superseded_ones_are_retired(secrets) if secrets.pending else None
+    return retire_superseded(secrets) if secrets.pending else None
 
 
-def a_fault_retires_nothing_new(secrets: Secrets) -> Answer:
+def retire_if_declared(secrets: Secrets) -> Decision:
     """A declared value that cannot be used takes the place of none."""
-    return superseded_ones_are_retired(secrets) if secrets.declared is not None else None
+    return retire_superseded(secrets) if secrets.declared is not None else None
 
 
-def what_we_replaced_before_still_ends(secrets: Secrets) -> Answer:
+def finish_earlier_overlaps(secrets: Secrets) -> Decision:
     """An overlap that began ends, whoever manages the secret by now: what is older than the one that we made or pushed last.
 
     What is younger is of others, and what could be the stored value stays.
@@ -156,26 +157,26 @@ def what_we_replaced_before_still_ends(secrets: Secrets) -> Answer:
 
 RULES: Final[Mapping[Mode, tuple[Rule, ...]]] = {
     Mode.OWN: (
-        a_collision_is_discarded,
-        a_fresh_value_is_stored,
-        superseded_ones_are_retired,
-        a_secret_is_made,
+        discard_collision,
+        store_new_value,
+        retire_superseded,
+        generate_secret,
     ),
     Mode.KEPT: (
-        a_collision_is_discarded,
-        a_fresh_value_is_stored,
-        a_secret_is_made,
-        what_others_manage_is_left_alone,
-        what_we_replaced_before_still_ends,
+        discard_collision,
+        store_new_value,
+        generate_secret,
+        retire_if_initial,
+        finish_earlier_overlaps,
     ),
     Mode.DECLARED: (
-        a_declared_value_is_pushed,
-        a_declared_value_is_stored,
-        a_fault_retires_nothing_new,
-        what_holds_the_same_ends,
-        what_we_replaced_before_still_ends,
+        push_declared_value,
+        store_declared_value,
+        retire_if_declared,
+        retire_duplicates,
+        finish_earlier_overlaps,
     ),
-    Mode.OFF: (what_we_replaced_before_still_ends,),
+    Mode.OFF: (finish_earlier_overlaps,),
     Mode.NONE: (),
 }
 
@@ -185,7 +186,7 @@ RULES: Final[Mapping[Mode, tuple[Rule, ...]]] = {
 
 def trigger(secrets: Secrets) -> Trigger | None:
     """Why a secret is made now. Scheduled ones alone pass gates."""
-    return next((why for why, holds in TRIGGERS[secrets.mode] if holds(secrets)), None)
+    return next((reason for reason, holds in TRIGGERS[secrets.mode] if holds(secrets)), None)
 
 
 def _nothing_stored(secrets: Secrets) -> bool:
@@ -196,7 +197,7 @@ def _created_by_us(secrets: Secrets) -> bool:
     return (secrets.pending or secrets.overwritten) and not secrets.stored
 
 
-def _asked(secrets: Secrets) -> bool:
+def _requested(secrets: Secrets) -> bool:
     return secrets.asked
 
 
@@ -206,10 +207,10 @@ def _rotation_due(secrets: Secrets) -> bool:
 
 def _lost(secrets: Secrets) -> bool:
     stored = secrets.stored
-    return stored is not None and (secrets.altered or not _is_there(secrets, stored))
+    return stored is not None and (secrets.altered or not _exists(secrets, stored))
 
 
-def _is_there(secrets: Secrets, value: SecretText) -> bool:
+def _exists(secrets: Secrets, value: SecretText) -> bool:
     """Whether the server has it: the secret that it is known to be, else any that it could be."""
     return secrets.current is not None if secrets.known else present(value, secrets.held, secrets.server_now)
 
@@ -217,7 +218,7 @@ def _is_there(secrets: Secrets, value: SecretText) -> bool:
 TRIGGERS: Final[Mapping[Mode, tuple[tuple[Trigger, Callable[[Secrets], bool]], ...]]] = {
     Mode.OWN: (
         (Trigger.INITIAL, _nothing_stored),
-        (Trigger.MANUAL, _asked),
+        (Trigger.MANUAL, _requested),
         (Trigger.SCHEDULED, _rotation_due),
         (Trigger.DRIFT, _lost),
     ),
@@ -242,8 +243,8 @@ def summary(secrets: Secrets) -> tuple[SecretStatus, ...]:
     times = retirements(current, secrets.held, secrets.overlap) if current is not None else {}
     return tuple(
         SecretStatus(
-            created=stamp(item.created_at),
-            retires=stamp(times[item.id]) if item.id in times else None,
+            created=format_timestamp(item.created_at),
+            retires=format_timestamp(times[item.id]) if item.id in times else None,
             active=alive(item, secrets.server_now),
             current=current is not None and item.id == current.id,
         )
@@ -253,13 +254,13 @@ def summary(secrets: Secrets) -> tuple[SecretStatus, ...]:
 
 def next_retirement(secrets: Secrets) -> datetime | None:
     """When the next secret is retired whose overlap has not passed yet, by the server's clock; None when none waits for that."""
-    if secrets.current is None or secrets.overlap <= NEVER:
+    if secrets.current is None or secrets.overlap <= ZERO:
         return None
     times = retirements(secrets.current, secrets.held, secrets.overlap).values()
     return min((time for time in times if time > secrets.server_now), default=None)
 
 
-def _room(secrets: Secrets) -> Answer:
+def _free_slot(secrets: Secrets) -> Decision:
     if secrets.mode is not Mode.DECLARED or (declared := secrets.declared) is None:
         return cap_plan(secrets.held, secrets.stored, secrets.server_now)
     stored = None if secrets.again and secrets.stored == declared else secrets.stored  # the marked one holds it

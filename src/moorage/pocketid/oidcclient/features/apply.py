@@ -10,7 +10,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Final, TypeAlias
 
-from moorage.pocketid.lifecycle.client_factory import Narrowed, lists_of
+from moorage.pocketid.lifecycle.client_factory import NarrowedGrant, server_cache
 from moorage.pocketid.oidcclient.plans import (
     CreateScim,
     DeleteLogo,
@@ -46,23 +46,23 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: FeaturePlan) 
         case DeleteLogo(side):
             with contextlib.suppress(NotFound):
                 await remote.delete_oidc_client_logo(id, side)
-            return _logo(state, side, None).tells(
+            return _logo(state, side, None).with_events(
                 Event("Normal", "LogoDeleted", f"deleted the {side} logo that was put there by this resource")
             )
         case CreateScim(endpoint, token):
-            made = await remote.create_scim_service_provider(id, endpoint, token)
-            told = Event("Normal", "ScimProviderCreated", f"created the SCIM provider {made.id}")
-            return state.after(scim=replace(state.scim, provider=made)).tells(told)
+            result = await remote.create_scim_service_provider(id, endpoint, token)
+            event = Event("Normal", "ScimProviderCreated", f"created the SCIM provider {result.id}")
+            return state.after(scim=replace(state.scim, provider=result)).with_events(event)
         case UpdateScim(provider, endpoint, token):
-            made = await remote.update_scim_service_provider(provider, id, endpoint, token)
-            told = Event("Normal", "ScimProviderUpdated", f"wrote endpoint and token of the SCIM provider {made.id}")
-            return state.after(scim=replace(state.scim, provider=made)).tells(told)
+            result = await remote.update_scim_service_provider(provider, id, endpoint, token)
+            event = Event("Normal", "ScimProviderUpdated", f"wrote endpoint and token of the SCIM provider {result.id}")
+            return state.after(scim=replace(state.scim, provider=result)).with_events(event)
         case DeleteScim(provider):
             with contextlib.suppress(NotFound):
                 await remote.delete_scim_service_provider(provider)
             left = await remote.get_oidc_client_scim_service_provider(id)
-            told = Event("Normal", "ScimProviderDeleted", f"deleted the SCIM provider {provider}")
-            return state.after(scim=replace(state.scim, provider=left)).tells(told)
+            event = Event("Normal", "ScimProviderDeleted", f"deleted the SCIM provider {provider}")
+            return state.after(scim=replace(state.scim, provider=left)).with_events(event)
         case SetGrant() | RemoveGrant():
             return await _grant(ctx, state, remote, plan)
 
@@ -73,25 +73,29 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: FeaturePlan) 
 async def _push(ctx: ReconcileContext, state: ClientState, remote: PocketID, plan: PushLogo) -> ClientState:
     """A refusal is remembered for a day; everything else of the write is committed, so it fails nothing."""
     assert state.found is not None
-    lists = lists_of(ctx, remote.url)
+    cache = server_cache(ctx, remote.url)
     field = "logoUrl" if plan.side == "light" else "darkLogoUrl"
     try:
         client = await remote.update_oidc_client(state.found.id, state.found.body({field: plan.url}))
     except LogoRefused as error:
-        lists.refused[plan.url] = state.now + REFUSED_FOR
-        told = Event("Warning", "LogoRefused", f"the {plan.side} logo {plan.url} is not tried again for a day: {error}")
-        return state.after(refused_logos=state.refused_logos | {plan.url}).tells(told)
-    lists.clients.note(client)
+        cache.refused[plan.url] = state.now + REFUSED_FOR
+        event = Event(
+            "Warning", "LogoRefused", f"the {plan.side} logo {plan.url} is not tried again for a day: {error}"
+        )
+        return state.after(refused_logos=state.refused_logos | {plan.url}).with_events(event)
+    cache.clients.note(client)
     return _logo(state.with_client(client, dirty=True), plan.side, plan.url)
 
 
 def _logo(state: ClientState, side: str, url: str | None) -> ClientState:
     """What is applied now; the client as the server has it now is known by the readback."""
-    found = state.look
+    found = state.lookup
     assert isinstance(found, Found)
     flag = "has_logo" if side == "light" else "has_dark_logo"
     client = replace(found.client, **{flag: url is not None})  # type: ignore[arg-type]
-    return state.after(look=replace(found, client=client, dirty=True), applied_logos={**state.applied_logos, side: url})
+    return state.after(
+        lookup=replace(found, client=client, dirty=True), applied_logos={**state.applied_logos, side: url}
+    )
 
 
 # --- grants
@@ -99,7 +103,7 @@ def _logo(state: ClientState, side: str, url: str | None) -> ClientState:
 
 def _first_grant(state: ClientState, api_id: str) -> Grant:
     """A row that the server did not list: nothing is held, by whatever way."""
-    need = next(item for item in state.apis.needs if item.api_id == api_id)
+    need = next(item for item in state.apis.desired if item.api_id == api_id)
     return Grant(Api(api_id, need.name, need.audience), Access(), False)
 
 
@@ -110,19 +114,19 @@ async def _grant(
     grants, found = state.apis.grants, state.found
     assert isinstance(grants, tuple)
     assert found is not None
-    id, narrowed = found.id, lists_of(ctx, remote.url).narrowed
+    id, narrowed = found.id, server_cache(ctx, remote.url).narrowed
     narrowed.pop((id, plan.api_id), None)
     if isinstance(plan, RemoveGrant):
         with contextlib.suppress(NotFound):
             await remote.remove_api_client_grant(plan.api_id, id)
-        applied, told = Access(), Event("Normal", "AccessRevoked", f"revoked access to API {plan.api_id}")
+        applied, event = Access(), Event("Normal", "AccessRevoked", f"revoked access to API {plan.api_id}")
     else:
         applied = await remote.set_api_client_grant(plan.api_id, id, plan.access)
-        told = Event("Normal", "AccessGranted", f"granted access to API {plan.api_id}")
+        event = Event("Normal", "AccessGranted", f"granted access to API {plan.api_id}")
         if applied != plan.access:
-            narrowed[id, plan.api_id] = Narrowed(found.is_public, plan.access, applied, state.now + NARROWED_FOR)
+            narrowed[id, plan.api_id] = NarrowedGrant(found.is_public, plan.access, applied, state.now + NARROWED_FOR)
     known = {grant.api.id: grant for grant in grants}
     before = known.get(plan.api_id) or _first_grant(state, plan.api_id)
     known[plan.api_id] = replace(before, access=applied)
     kept: tuple[Grant, ...] | Unknown = tuple(known.values())
-    return state.after(apis=replace(state.apis, grants=kept)).tells(told)
+    return state.after(apis=replace(state.apis, grants=kept)).with_events(event)

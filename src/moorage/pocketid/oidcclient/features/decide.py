@@ -20,7 +20,7 @@ from moorage.pocketid.oidcclient.plans import (
     Side,
     UpdateScim,
 )
-from moorage.pocketid.oidcclient.rule import Answer, Rule, not_known, told, worked
+from moorage.pocketid.oidcclient.rule import Decision, Rule, fault_outcome, retry_failed_lookup, stop_on_failure
 from moorage.pocketid.oidcclient.state import ClientState
 from moorage.pocketid.rest.models import Access, Client, Grant
 from moorage.pocketid.types.client_access import Logo
@@ -28,14 +28,14 @@ from moorage.pocketid.types.client_access import Logo
 # --- SCIM
 
 
-def scim_is_known(state: ClientState) -> Answer:
+def scim_is_known(state: ClientState) -> Decision:
     """A token that cannot be read changes nothing, nor does a look that failed: that one is tried again soon."""
     if state.scim.fault:
         return Waiting(Part.SCIM.reason, state.scim.fault, after=state.settings.resync)
-    return not_known(Part.SCIM.reason, state.scim.look)
+    return retry_failed_lookup(Part.SCIM.reason, state.scim.lookup)
 
 
-def scim_is_as_declared(state: ClientState) -> Answer:
+def scim_is_as_declared(state: ClientState) -> Decision:
     """One provider with this endpoint and token, or none. What an earlier pass left untracked goes, too."""
     scim, desired = state.scim, state.client.spec.scim
     if state.found is None or not scim.asked:
@@ -52,18 +52,18 @@ def scim_is_as_declared(state: ClientState) -> Answer:
     return Waiting(Part.SCIM.reason, "Pocket-ID did not take over endpoint and token", after=state.settings.resync)
 
 
-SCIM_RULES: Final[tuple[Rule, ...]] = (worked(Part.SCIM), scim_is_known, scim_is_as_declared)
+SCIM_RULES: Final[tuple[Rule, ...]] = (stop_on_failure(Part.SCIM), scim_is_known, scim_is_as_declared)
 
 
 # --- API access
 
 
-def grants_are_known(state: ClientState) -> Answer:
+def grants_are_known(state: ClientState) -> Decision:
     """A look that failed is not a fact."""
-    return not_known(Part.ACCESS.reason, state.apis.grants)
+    return retry_failed_lookup(Part.ACCESS.reason, state.apis.grants)
 
 
-def grants_are_as_declared(state: ClientState) -> Answer:
+def grants_are_as_declared(state: ClientState) -> Decision:
     """Every declared grant; a grant beyond them goes, unless a reference leads nowhere now: then it may be the one that is meant.
 
     One on an API that does not admit the client any more goes in any case.
@@ -71,21 +71,21 @@ def grants_are_as_declared(state: ClientState) -> Answer:
     if not isinstance(state.apis.grants, tuple):
         return None
     held = {grant.api.id: grant.access for grant in state.apis.grants if grant.access.grants_anything}
-    desired = wanted_access(state)
+    desired = desired_access(state)
     for id, access in desired.items():
         plan = SetGrant(id, access)
         had = held.get(id, Access())
         if had != access and plan not in state.done and state.apis.narrowed.get(id) != (access, had):
             return plan
-    beyond = [id for id in held if id not in desired and (id in state.apis.barred or not state.apis.faults)]
+    beyond = [id for id in held if id not in desired and (id in state.apis.disallowed or not state.apis.faults)]
     undeclared = (id for id in beyond if RemoveGrant(id) not in state.done)
     return next((RemoveGrant(id) for id in undeclared if state.client.owns_access), None)
 
 
-def wanted_access(state: ClientState) -> dict[str, Access]:
+def desired_access(state: ClientState) -> dict[str, Access]:
     """What is declared, by API; several entries of one API are one grant."""
     found: dict[str, Access] = {}
-    for need in state.apis.needs:
+    for need in state.apis.desired:
         before = found.get(need.api_id, Access())
         found[need.api_id] = Access(
             before.user_delegated or need.access.user_delegated,
@@ -96,26 +96,26 @@ def wanted_access(state: ClientState) -> dict[str, Access]:
     return found
 
 
-def apis_are_resolved(state: ClientState) -> Answer:
+def apis_are_resolved(state: ClientState) -> Decision:
     """A reference that leads nowhere is told; the other entries are granted all the same."""
-    return told(state.apis.faults[0], state) if state.apis.faults else None
+    return fault_outcome(state.apis.faults[0], state) if state.apis.faults else None
 
 
-def nothing_is_narrowed(state: ClientState) -> Answer:
+def nothing_is_narrowed(state: ClientState) -> Decision:
     """The server takes less than it is sent without a word, such as client access of a client that is public."""
     if not isinstance(state.apis.grants, tuple):
         return None
     held: dict[str, Grant] = {grant.api.id: grant for grant in state.apis.grants}
-    for need in state.apis.needs:
+    for need in state.apis.desired:
         grant = held.get(need.api_id)
-        if grant is None or grant.access != wanted_access(state)[need.api_id]:
+        if grant is None or grant.access != desired_access(state)[need.api_id]:
             message = f"Pocket-ID granted less of PocketIDAPI {need.name} than is declared"
             return Waiting(Part.ACCESS.reason, message, after=state.settings.resync)
     return None
 
 
 ACCESS_RULES: Final[tuple[Rule, ...]] = (
-    worked(Part.ACCESS), grants_are_known, grants_are_as_declared, apis_are_resolved, nothing_is_narrowed,
+    stop_on_failure(Part.ACCESS), grants_are_known, grants_are_as_declared, apis_are_resolved, nothing_is_narrowed,
 )  # fmt: skip
 
 
@@ -123,10 +123,10 @@ SIDES: Final[tuple[Side, ...]] = ("light", "dark")
 
 _LOGO: Final = Logo()
 
-_PLACE: Final = "{{name}}"
+_NAME_PLACEHOLDER: Final = "{{name}}"
 
 
-def resolved(state: ClientState, side: Side) -> str:
+def logo_url(state: ClientState, side: Side) -> str:
     """The URL of a side: deprecated field as it is, own template, the operator's template; "" when there is none."""
     spec, logo = state.client.spec, state.client.spec.logo or _LOGO
     as_is, own, default = {
@@ -137,19 +137,19 @@ def resolved(state: ClientState, side: Side) -> str:
         return as_is
     generates = state.settings.autogenerate_logos if logo.auto_generate is None else logo.auto_generate
     template = own or (default if generates else "")
-    return template.replace(_PLACE, logo.name_override or state.client.metadata.name)
+    return template.replace(_NAME_PLACEHOLDER, logo.name_override or state.client.metadata.name)
 
 
-def logos_are_current(state: ClientState) -> Answer:
+def logos_are_current(state: ClientState) -> Decision:
     """The next side that is not as it should be."""
     client = state.found
     if client is None:
         return None
-    return next((plan for side in SIDES if (plan := _side(state, client, side)) is not None), None)
+    return next((plan for side in SIDES if (plan := _logo_plan(state, client, side)) is not None), None)
 
 
-def _side(state: ClientState, client: Client, side: Side) -> PushLogo | DeleteLogo | None:
-    url, applied = resolved(state, side), state.applied(side) or ""
+def _logo_plan(state: ClientState, client: Client, side: Side) -> PushLogo | DeleteLogo | None:
+    url, applied = logo_url(state, side), state.applied(side) or ""
     has = client.has_logo if side == "light" else client.has_dark_logo
     if not url or (url in state.refused_logos and applied != url):
         return DeleteLogo(side) if applied else None
@@ -159,4 +159,4 @@ def _side(state: ClientState, client: Client, side: Side) -> PushLogo | DeleteLo
     return None if plan in state.done else plan
 
 
-LOGO_RULES: Final[tuple[Rule, ...]] = (worked(Part.LOGOS), logos_are_current)
+LOGO_RULES: Final[tuple[Rule, ...]] = (stop_on_failure(Part.LOGOS), logos_are_current)

@@ -10,7 +10,7 @@ from moorage.pocketid.rest.models import Client
 from moorage.pocketid.types.oidcclient import Spec
 from moorage.pocketid.types.references import ALLOW_WEAKER
 
-from .desired import is_newborn, members, own_id
+from .desired import has_ownership_marker, managed_fields, own_id
 
 _PROTECTIONS: Final = ("pkceEnabled", "requiresReauthentication", "requiresPushedAuthorizationRequests")
 _DEFAULT_LIFETIMES: Final = {
@@ -26,14 +26,14 @@ def weakened_settings(state: ClientState) -> list[str]:
     first_adoption = state.adopted or state.client.status.instance is None
     if client is None or not first_adoption or state.annotations.get(ALLOW_WEAKER) == "true":
         return []
-    if state.created or is_newborn(state, client) or client.id == own_id(state):
+    if state.created or has_ownership_marker(state, client) or client.id == own_id(state):
         return []
     return list(_weakened(state, client))
 
 
 def _weakened(state: ClientState, client: Client) -> Iterator[str]:
     """The API server fills in defaults, so a field at its default value counts as omitted."""
-    desired, spec = members(state, client), state.client.spec
+    desired, spec = managed_fields(state, client), state.client.spec
     if client.is_group_restricted and state.groups.restricted is False and spec.allowed_user_groups is None:
         yield "spec.allowedUserGroups: the groups allowed now"
     for name in _PROTECTIONS:

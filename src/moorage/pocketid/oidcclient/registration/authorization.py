@@ -6,23 +6,28 @@ metadata document is everybody's who uses the application: whoever has it decide
 
 from __future__ import annotations
 
+from moorage.core.timestamps import format_timestamp
 from moorage.pocketid.oidcclient.credentials import render
-from moorage.pocketid.oidcclient.credentials.rotation import stamp
 from moorage.pocketid.oidcclient.credentials.secrets import prefix
-from moorage.pocketid.oidcclient.state import ClientState, Place
+from moorage.pocketid.oidcclient.state import ClientState, Registration
 from moorage.pocketid.rest.models import Client
-from moorage.pocketid.tenancy.authorization import is_birthmark, may_not, taken_back
+from moorage.pocketid.tenancy.authorization import adoption_remedies, denial_message, is_ownership_marker
 
-from .desired import is_newborn, own_id
+from .desired import has_ownership_marker, own_id
 
 
-def overreach(state: ClientState) -> str:
+def denial_reason(state: ClientState) -> str:
     """Why the namespace of this client may not have what was found; "" when it may."""
     found = state.found
-    if state.instance is None or state.bond.trusted or state.created or (found is not None and _is_ours(state, found)):
+    if (
+        state.instance is None
+        or state.binding.trusted
+        or state.created
+        or (found is not None and _is_ours(state, found))
+    ):
         return ""
     if state.is_document:
-        return may_not(
+        return denial_message(
             f"client {state.client.spec.client_id} would be managed for everybody who uses that application",
             state.key.namespace,
             state.instance.key,
@@ -30,16 +35,16 @@ def overreach(state: ClientState) -> str:
     if found is None:
         return ""
     asked = f"client {found.name!r} (id {found.id}) exists already, and would be taken over"
-    return may_not(asked, state.key.namespace, state.instance.key, taken_back("clientID"))
+    return denial_message(asked, state.key.namespace, state.instance.key, adoption_remedies("clientID"))
 
 
 def adopts(state: ClientState) -> bool:
     """Whether the client was found, not made, and is ours from this pass on."""
     found = state.found
-    return found is not None and state.adopted and not is_newborn(state, found) and not overreach(state)
+    return found is not None and state.adopted and not has_ownership_marker(state, found) and not denial_reason(state)
 
 
-def is_another(state: ClientState) -> bool:
+def was_replaced(state: ClientState) -> bool:
     """Whether the recorded client was deleted, and another one was made by hand under the same declared id: ids of secrets are drawn.
 
     It has secrets, none of which we know, or none at all, and is called otherwise or leads elsewhere than what the status saw. Either alone is no proof: people
@@ -49,9 +54,11 @@ def is_another(state: ClientState) -> bool:
     found, status = state.found, state.client.status
     if found is None or state.client.spec.client_id is None or is_proven(state, found, home=not state.moved):
         return False
-    if state.is_doubted:
-        return found.id == (state.way.client_id if state.moved and state.way is not None else state.known_id)
-    if found.id != state.known_id or not _had_secrets(state, found) or _begins_like_ours(state, found):
+    if state.is_unproven:
+        return found.id == (
+            state.move_record.client_id if state.moved and state.move_record is not None else state.known_id
+        )
+    if found.id != state.known_id or not _had_secrets(state, found) or _has_known_prefix(state, found):
         return False
     there = found.raw
     saw = (status.name, status.callback_urls or (), status.logout_callback_urls or ())
@@ -65,13 +72,15 @@ def is_proven(state: ClientState, client: Client, *, home: bool) -> bool:
         home: it is looked at where the resource is at home, of which the status tells the times.
     """
     status, mark = state.client.status, state.client.status.client_secret
-    if is_newborn(state, client):
+    if has_ownership_marker(state, client):
         return True
     times = {row.created for row in status.secrets or ()} if home else set()
     ids = {mark.id, mark.first} if mark is not None else set()
-    if any(row.id in ids or stamp(row.created_at) in times for row in client.secrets):
+    if any(row.id in ids or format_timestamp(row.created_at) in times for row in client.secrets):
         return True
-    marked = render.stored(state.client, state.kept.live, state.kept.former).history.mark.partition(" ")[0]
+    marked = render.stored(state.client, state.credentials.live, state.credentials.former).history.mark.partition(" ")[
+        0
+    ]
     return any(row.id == marked for row in client.secrets)
 
 
@@ -83,13 +92,13 @@ def _had_secrets(state: ClientState, found: Client) -> bool:
     status = state.client.status
     if status.client_secret is not None and any(row.current for row in status.secrets or ()):
         return True
-    settled = status.name is not None and not is_birthmark(status.name, state.client.metadata.uid)
-    return not state.bond.trusted and settled and bool(found.secrets)
+    settled = status.name is not None and not is_ownership_marker(status.name, state.client.metadata.uid)
+    return not state.binding.trusted and settled and bool(found.secrets)
 
 
-def _begins_like_ours(state: ClientState, found: Client) -> bool:
+def _has_known_prefix(state: ClientState, found: Client) -> bool:
     """Whether a secret begins like the stored or the declared value: nobody can guess how that of somebody else begins."""
-    stored = render.stored(state.client, state.kept.live, state.kept.former)
+    stored = render.stored(state.client, state.credentials.live, state.credentials.former)
     values = (stored.value, state.declared.value if state.declared else None)
     begins = {prefix(value) for value in values if value} - {""}
     return any(row.prefix in begins for row in found.secrets)
@@ -97,24 +106,29 @@ def _begins_like_ours(state: ClientState, found: Client) -> bool:
 
 def _is_ours(state: ClientState, found: Client) -> bool:
     """By the recorded id, as long as it was seen at this server; by an id or a first name that follows from our uid."""
-    if state.another:
+    if state.replaced:
         return False
     if (
         found.id == state.known_id
         or found.id == own_id(state)
-        or is_newborn(state, found)
-        or (state.way is not None and found.id == state.way.client_id)
+        or has_ownership_marker(state, found)
+        or (state.move_record is not None and found.id == state.move_record.client_id)
     ):
         return True
-    return any(_is_that_of(state, place, found) for place in state.places)
+    return any(_matches_registration(state, registration, found) for registration in state.registrations)
 
 
-def _is_that_of(state: ClientState, place: Place, found: Client) -> bool:
+def _matches_registration(state: ClientState, registration: Registration, found: Client) -> bool:
     """Whether the status tells of this client from an instance that the selected one believes, at its address; at another it is one by a secret of ours.
 
     Whoever may create an instance has it name any address, with a key that may not even read what is there.
     """
-    if not place.home or not place.believed or state.instance is None or found.id != place.id:
+    if (
+        not registration.home
+        or not registration.trusted_by_target
+        or state.instance is None
+        or found.id != registration.id
+    ):
         return False
-    same = place.where.url.rstrip("/") == state.instance.url and not place.unproven
+    same = registration.instance.url.rstrip("/") == state.instance.url and not registration.unproven
     return same or is_proven(state, found, home=True)

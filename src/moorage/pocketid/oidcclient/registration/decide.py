@@ -12,82 +12,82 @@ from moorage.core.outcome import Failed, Stalled, Waiting
 from moorage.pocketid.oidcclient.credentials.state import Mode, mode_of
 from moorage.pocketid.oidcclient.plans import (
     CreateClient,
-    HoldForGroups,
-    Look,
+    FetchClient,
     Part,
     RefreshMetadata,
     RemoveAnnotation,
+    SetGroupFinalizer,
 )
-from moorage.pocketid.oidcclient.rule import Answer, Rule, not_known, told, worked
+from moorage.pocketid.oidcclient.rule import Decision, Rule, fault_outcome, retry_failed_lookup, stop_on_failure
 from moorage.pocketid.oidcclient.sizes import excess
 from moorage.pocketid.oidcclient.state import Absent, Ambiguous, ClientState, Fault, Found
 from moorage.pocketid.types.oidcclient import GROUP_FINALIZER, REFRESH
 from moorage.pocketid.types.references import ALLOW_WEAKER
 
 from .adoption import weakened_settings
-from .authorization import overreach
-from .desired import create_body, is_newborn
-from .moves import the_way_is_written_down
+from .authorization import denial_reason
+from .desired import create_body, has_ownership_marker
+from .moves import move_is_recorded
 
 
-def instance_is_selected(state: ClientState) -> Answer:
-    return state.bond.require_selected(state.settings.resync)
+def instance_is_selected(state: ClientState) -> Decision:
+    return state.binding.require_selected(state.settings.resync)
 
 
-def nobody_else_claims_it(state: ClientState) -> Answer:
+def no_conflict(state: ClientState) -> Decision:
     """Two resources, one client: the later one is held back before it touches anything."""
     if not state.held_back:
         return None
-    message = f"PocketIDOIDCClient {state.rival} claims this client already; set another spec.name or spec.clientID, or delete one of the two"
+    message = f"PocketIDOIDCClient {state.conflict} claims this client already; set another spec.name or spec.clientID, or delete one of the two"
     return Waiting("Conflict", message, after=state.settings.resync)
 
 
-def instance_is_ready(state: ClientState) -> Answer:
-    return state.bond.require_ready(state.settings.resync, keep_ready=False)
+def instance_is_ready(state: ClientState) -> Decision:
+    return state.binding.require_ready(state.settings.resync, keep_ready=False)
 
 
-def api_client_is_there(state: ClientState) -> Answer:
-    return state.bond.require_client(state.settings.resync, keep_ready=False)
+def client_is_available(state: ClientState) -> Decision:
+    return state.binding.require_client(state.settings.resync, keep_ready=False)
 
 
-def its_id_is_no_way_up(state: ClientState) -> Answer:
+def id_is_path_safe(state: ClientState) -> Decision:
     """What stands in front of a server may make `/api/oidc/clients/..` of it."""
-    if not state.client.spec.is_a_way_up:
+    if not state.client.spec.is_path_traversal:
         return None
     message = f"spec.clientID is {state.client.spec.client_id!r}, dots alone, which in an address are a way up; recreate this resource with another one"
     return Stalled(Part.IDENTITY.reason, message)
 
 
-def its_lists_are_bounded(state: ClientState) -> Answer:
+def spec_is_within_size(state: ClientState) -> Decision:
     """An object that is older than the bound, or was written while nobody judged it."""
     found = excess(state.client.spec)
     return None if found is None else Stalled(Part.IDENTITY.reason, f"{found.path} {found.why}")
 
 
-def groups_hold_it(state: ClientState) -> Answer:
+def sync_group_finalizer(state: ClientState) -> Decision:
     """Our second finalizer stands while a group lists the client, and until the status says that all of them are gone."""
-    told = state.client.status.groups_vanished or state.terminating
-    desired = bool(state.groups.lists_us) or (state.groups.vanished and not told)
+    recorded = state.client.status.groups_vanished or state.terminating
+    desired = bool(state.groups.listed_by) or (state.groups.vanished and not recorded)
     held = GROUP_FINALIZER in state.client.metadata.finalizers
-    if desired == held or HoldForGroups(desired) in state.done:
+    if desired == held or SetGroupFinalizer(desired) in state.done:
         return None
-    return HoldForGroups(desired)
+    return SetGroupFinalizer(desired)
 
 
-def look_worked(state: ClientState) -> Answer:
+def lookup_succeeded(state: ClientState) -> Decision:
     """A failed look is not a fact."""
-    if state.look is None:
-        return Failed(Part.LOOK.reason, "Pocket-ID was not asked")
-    return not_known(Part.LOOK.reason, state.look)
+    if state.lookup is None:
+        return Failed(Part.LOOKUP.reason, "Pocket-ID was not asked")
+    return retry_failed_lookup(Part.LOOKUP.reason, state.lookup)
 
 
-def it_may_be_had(state: ClientState) -> Answer:
+def adoption_is_authorized(state: ClientState) -> Decision:
     """A client that exists is not for every namespace that the instance admits."""
-    why = overreach(state)
-    return Stalled("NotPermitted", why) if why else None
+    reason = denial_reason(state)
+    return Stalled("NotPermitted", reason) if reason else None
 
 
-def adoption_weakens_nothing(state: ClientState) -> Answer:
+def adoption_weakens_nothing(state: ClientState) -> Decision:
     """Leave an existing client untouched until the spec covers its security settings."""
     settings = weakened_settings(state)
     if not settings:
@@ -99,23 +99,23 @@ def adoption_weakens_nothing(state: ClientState) -> Answer:
     return Waiting("AdoptionBlocked", message, after=state.settings.resync)
 
 
-def name_is_unambiguous(state: ClientState) -> Answer:
+def name_is_unambiguous(state: ClientState) -> Decision:
     """Adoption by name takes one client or none (B74)."""
-    if not isinstance(state.look, Ambiguous):
+    if not isinstance(state.lookup, Ambiguous):
         return None
     message = (
-        f"{len(state.look.ids)} clients in Pocket-ID have the name {state.shown_name!r} ({', '.join(state.look.ids[:8])});"
+        f"{len(state.lookup.ids)} clients in Pocket-ID have the name {state.display_name!r} ({', '.join(state.lookup.ids[:8])});"
         " rename all but one, or recreate this resource with spec.clientID"
     )
     return Waiting(Part.IDENTITY.reason, message, after=state.settings.resync)
 
 
-def client_exists(state: ClientState) -> Answer:
+def client_exists(state: ClientState) -> Decision:
     """Create it; a bad reference creates nothing, and a metadata document is registered by the application alone.
 
     A recorded client that is lost is forgotten before, where a first secret is stored for a client that is new, and for no other.
     """
-    if not isinstance(state.look, Absent):
+    if not isinstance(state.lookup, Absent):
         return None
     if state.client.spec.is_document:
         message = "Pocket-ID makes this client when the application first authorizes"
@@ -123,39 +123,39 @@ def client_exists(state: ClientState) -> Answer:
     if state.created:
         return Failed(Part.IDENTITY.reason, "the client was created and is gone again")
     if state.groups.faults:
-        return told(state.groups.faults[0], state)
+        return fault_outcome(state.groups.faults[0], state)
     if isinstance(state.identities, Fault):
-        return told(state.identities, state)
-    if state.look.lost and mode_of(state.client) is Mode.KEPT:
+        return fault_outcome(state.identities, state)
+    if state.lookup.lost and mode_of(state.client) is Mode.KEPT:
         return Waiting("Creating", "the client is about to be created anew", after=0.0)
     return CreateClient(create_body(state))
 
 
-def its_id_is_written_down(state: ClientState) -> Answer:
+def id_is_recorded(state: ClientState) -> Decision:
     """Before a client gets the name that people see: until then its first name says that it is ours, from then on its id."""
     found = state.found
-    if found is None or state.is_recorded or not is_newborn(state, found):
+    if found is None or state.is_recorded or not has_ownership_marker(state, found):
         return None
     return Waiting("Creating", "the client was created, and its id is being written down", after=0.0)
 
 
-def metadata_is_refreshed(state: ClientState) -> Answer:
+def metadata_is_refreshed(state: ClientState) -> Decision:
     """The request is taken away before the call, so that a document that fails is not fetched again and again."""
     if state.annotations.get(REFRESH) == "true":
-        why = "" if state.is_document else "only a client with a metadata document has metadata to refresh"
-        return RemoveAnnotation(REFRESH, why)
+        reason = "" if state.is_document else "only a client with a metadata document has metadata to refresh"
+        return RemoveAnnotation(REFRESH, reason)
     if state.refreshing and Part.REFRESH not in state.failures:
         return RefreshMetadata()
     return None
 
 
 CLIENT_RULES: Final[tuple[Rule, ...]] = (
-    instance_is_selected, nobody_else_claims_it, instance_is_ready, api_client_is_there, its_id_is_no_way_up, its_lists_are_bounded, groups_hold_it,
-    worked(Part.IDENTITY), look_worked, it_may_be_had, name_is_unambiguous, adoption_weakens_nothing,
-    the_way_is_written_down, client_exists, its_id_is_written_down,
+    instance_is_selected, no_conflict, instance_is_ready, client_is_available, id_is_path_safe, spec_is_within_size, sync_group_finalizer,
+    stop_on_failure(Part.IDENTITY), lookup_succeeded, adoption_is_authorized, name_is_unambiguous, adoption_weakens_nothing,
+    move_is_recorded, client_exists, id_is_recorded,
 )  # fmt: skip
 
 
-def read_back(state: ClientState) -> Answer:
+def read_back(state: ClientState) -> Decision:
     """Ready is said of what the server has, not of what it was sent."""
-    return Look() if isinstance(state.look, Found) and state.look.dirty else None
+    return FetchClient() if isinstance(state.lookup, Found) and state.lookup.dirty else None

@@ -11,14 +11,14 @@ from typing import Final
 
 from moorage.core.outcome import Waiting
 from moorage.pocketid.oidcclient.plans import Part, SetGroups, UpdateClient
-from moorage.pocketid.oidcclient.rule import Answer, Rule, told, worked
+from moorage.pocketid.oidcclient.rule import Decision, Rule, fault_outcome, stop_on_failure
 from moorage.pocketid.oidcclient.state import ClientState, Fault, Found
-from moorage.pocketid.rest.version import LACKED_FOR, Feature, Support
+from moorage.pocketid.rest.version import UNSUPPORTED_TTL, Feature, Support
 
 from .desired import differing, supports, unsent, update_body
 
 
-def groups_are_set(state: ClientState) -> Answer:
+def groups_are_set(state: ClientState) -> Decision:
     """The set itself, when it is known in full and the client is, or is to be, restricted."""
     client, groups = state.found, state.groups
     if client is None or not groups.restricted or client.group_ids is None:
@@ -26,13 +26,13 @@ def groups_are_set(state: ClientState) -> Answer:
     if client.group_ids == frozenset(groups.ids):
         return None
     plan = SetGroups(groups.ids)
-    return _not_taken("the groups", Part.GROUPS, state) if plan in state.done else plan
+    return _not_applied("the groups", Part.GROUPS, state) if plan in state.done else plan
 
 
-def groups_are_resolved(state: ClientState) -> Answer:
+def groups_are_resolved(state: ClientState) -> Decision:
     """A reference that leads nowhere changes nothing and is told."""
     if faults := state.groups.faults or state.groups.unready:
-        return told(faults[0], state)
+        return fault_outcome(faults[0], state)
     if state.groups.pending and not state.groups.ids:
         names = ", ".join(state.groups.pending)
         message = f"PocketIDUserGroup {names} lists this client and is not in Pocket-ID yet; until then the restriction stays as it is"
@@ -46,7 +46,7 @@ def groups_are_resolved(state: ClientState) -> Answer:
     return None
 
 
-def nothing_opens_in_passing(state: ClientState) -> Answer:
+def delay_opening(state: ClientState) -> Decision:
     """One apply is many writes: a client that goes from one group's list to another's stands in none between two of them."""
     if not state.groups.opens_in:
         return None
@@ -54,7 +54,7 @@ def nothing_opens_in_passing(state: ClientState) -> Answer:
     return Waiting("Opening", message, after=state.groups.opens_in)
 
 
-def settings_are_current(state: ClientState) -> Answer:
+def settings_are_current(state: ClientState) -> Decision:
     """One write of everything that differs; a restriction waits for its groups."""
     client = state.found
     if client is None:
@@ -69,7 +69,7 @@ def settings_are_current(state: ClientState) -> Answer:
         body["isGroupRestricted"] = client.is_group_restricted
     plan = UpdateClient(body, changes)
     if any(isinstance(item, UpdateClient) and item.changes == changes for item in state.done):
-        return _not_taken(", ".join(changes), Part.CONFIG, state)
+        return _not_applied(", ".join(changes), Part.CONFIG, state)
     return plan
 
 
@@ -79,19 +79,19 @@ def _without_groups(state: ClientState) -> bool:
     return client is not None and bool(groups.restricted) and client.group_ids != frozenset(groups.ids)
 
 
-def _not_taken(what: str, part: Part, state: ClientState) -> Answer:
+def _not_applied(what: str, part: Part, state: ClientState) -> Decision:
     """Told once what was written and read back is still otherwise."""
-    if isinstance(state.look, Found) and state.look.dirty:
+    if isinstance(state.lookup, Found) and state.lookup.dirty:
         return None
     return Waiting(part.reason, f"Pocket-ID did not take over {what}", after=state.settings.resync)
 
 
-def keys_are_public(state: ClientState) -> Answer:
+def keys_are_public(state: ClientState) -> Decision:
     """Identities stay as they are while their keys cannot be read."""
-    return told(state.identities, state) if isinstance(state.identities, Fault) else None
+    return fault_outcome(state.identities, state) if isinstance(state.identities, Fault) else None
 
 
-def server_has_the_features(state: ClientState) -> Answer:
+def server_has_the_features(state: ClientState) -> Decision:
     """What the server would drop silently is told, not sent."""
     if state.client.spec.backchannel_logout_url and not supports(state, Feature.BACKCHANNEL_LOGOUT):
         return _unsupported(state, "backchannelLogoutUrl", Feature.BACKCHANNEL_LOGOUT)
@@ -107,8 +107,8 @@ def _unsupported(state: ClientState, field: str, feature: Feature) -> Waiting:
     match version.supports(feature) if version else Support.BY_READBACK:
         case Support.NO:
             message = f"{needed}; the server has {version.text if version else ''} and would ignore it"
-        case Support.YES if (since := state.lacks.get(feature)) is not None:
-            times = f"at {since:%H:%M} UTC; it is sent again at {since + LACKED_FOR:%H:%M} UTC"
+        case Support.YES if (since := state.unsupported.get(feature)) is not None:
+            times = f"at {since:%H:%M} UTC; it is sent again at {since + UNSUPPORTED_TTL:%H:%M} UTC"
             message = f"{needed}; the server says that it has {version.text if version else ''}, and did not take it over {times}"
         case _:
             message = f"{needed}; the server does not tell its version, and did not take it over"
@@ -116,14 +116,14 @@ def _unsupported(state: ClientState, field: str, feature: Feature) -> Waiting:
 
 
 CONFIG_RULES: Final[tuple[Rule, ...]] = (
-    worked(Part.CONFIG),
+    stop_on_failure(Part.CONFIG),
     settings_are_current,
     keys_are_public,
     server_has_the_features,
 )
 GROUP_RULES: Final[tuple[Rule, ...]] = (
-    worked(Part.GROUPS),
+    stop_on_failure(Part.GROUPS),
     groups_are_set,
     groups_are_resolved,
-    nothing_opens_in_passing,
+    delay_opening,
 )

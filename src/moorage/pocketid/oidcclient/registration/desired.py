@@ -16,11 +16,11 @@ from moorage.pocketid.oidcclient.credentials.state import Mode, mode_of
 from moorage.pocketid.oidcclient.state import ClientState, Fault
 from moorage.pocketid.rest.models import Client, nfc
 from moorage.pocketid.rest.version import Feature, Support
-from moorage.pocketid.tenancy.authorization import birthmark_of, is_birthmark
+from moorage.pocketid.tenancy.authorization import is_ownership_marker, marker_for_uid
 
 from .identities import held_with_keys, same_identities
 
-_OURS: Final = UUID("6f1dc4f5-55c7-4c8e-9d53-7d2a6f0b9a41")
+_ID_NAMESPACE: Final = UUID("6f1dc4f5-55c7-4c8e-9d53-7d2a6f0b9a41")
 """The name space of ids that are drawn by us; any constant would do."""
 _EMPTY: Final[Mapping[str, Any]] = {
     "description": "",
@@ -32,7 +32,7 @@ _EMPTY: Final[Mapping[str, Any]] = {
 """What an absent member means."""
 
 
-def members(state: ClientState, client: Client | None = None) -> JsonObject:
+def managed_fields(state: ClientState, client: Client | None = None) -> JsonObject:
     """The members of a write that are managed, by their JSON names; a client of a metadata document has fewer.
 
     Args:
@@ -52,14 +52,14 @@ def members(state: ClientState, client: Client | None = None) -> JsonObject:
         shared["isGroupRestricted"] = state.groups.restricted
     if state.is_document:
         return shared
-    return shared | _own(state, client)
+    return shared | _standard_fields(state, client)
 
 
-def _own(state: ClientState, client: Client | None) -> JsonObject:
+def _standard_fields(state: ClientState, client: Client | None) -> JsonObject:
     """What a client has that no document defines."""
     spec = state.client.spec
     own: JsonObject = {
-        "name": nfc(state.shown_name),
+        "name": nfc(state.display_name),
         "isPublic": spec.is_public,
         "pkceEnabled": spec.is_public or spec.pkce_enabled,
     }
@@ -100,7 +100,7 @@ def unsent(state: ClientState) -> bool:
 def supports(state: ClientState, feature: Feature) -> bool:
     """Whether it is worth sending: the version has it, or does not tell and nothing was dropped so far."""
     version = state.instance.version if state.instance else None
-    if feature in state.lacks:
+    if feature in state.unsupported:
         return False
     return version is None or version.supports(feature) is not Support.NO
 
@@ -110,7 +110,7 @@ def create_body(state: ClientState) -> JsonObject:
 
     A group that is still to come closes the client to everybody until it is there.
     """
-    body = {"callbackURLs": [], "logoutCallbackURLs": [], **members(state), "name": first_name(state)}
+    body = {"callbackURLs": [], "logoutCallbackURLs": [], **managed_fields(state), "name": initial_name(state)}
     if state.groups.restricted is None:
         body["isGroupRestricted"] = True
     id = state.client.spec.client_id or own_id(state)
@@ -124,39 +124,39 @@ def own_id(state: ClientState) -> str | None:
     only then a first secret that is never replaced is ours to make, and a namespace that the instance does not trust may have the client, and one
     that was made on the way to another instance can be told from others when the way ends elsewhere.
     """
-    if _by_chance(state) or state.client.spec.client_id or state.instance is None:
+    if _needs_no_ownership_proof(state) or state.client.spec.client_id or state.instance is None:
         return None
-    return drawn_id(state.client.metadata.uid, state.instance.key)
+    return derived_id(state.client.metadata.uid, state.instance.key)
 
 
-def drawn_id(uid: str, instance: Key) -> str:
+def derived_id(uid: str, instance: Key) -> str:
     """The id that we draw for the client of a resource at an instance."""
-    return str(uuid5(_OURS, f"{uid} {instance}"))
+    return str(uuid5(_ID_NAMESPACE, f"{uid} {instance}"))
 
 
-def _by_chance(state: ClientState) -> bool:
+def _needs_no_ownership_proof(state: ClientState) -> bool:
     """Whether nothing depends on who made the client that is made now."""
-    return state.bond.trusted and mode_of(state.client) is not Mode.KEPT and not state.moving
+    return state.binding.trusted and mode_of(state.client) is not Mode.KEPT and not state.moving
 
 
-def first_name(state: ClientState) -> str:
+def initial_name(state: ClientState) -> str:
     """The name that a client is made under: its birthmark, where it must be known as ours and its id was chosen by a person.
 
     Anybody may make a client of a chosen id while our create waits, is refused or goes unanswered; nobody else calls one so.
     """
-    by_id = state.client.spec.client_id is None or _by_chance(state)
-    return nfc(state.shown_name) if by_id else birthmark_of(state.client.metadata.uid)
+    by_id = state.client.spec.client_id is None or _needs_no_ownership_proof(state)
+    return nfc(state.display_name) if by_id else marker_for_uid(state.client.metadata.uid)
 
 
-def is_newborn(state: ClientState, client: Client) -> bool:
+def has_ownership_marker(state: ClientState, client: Client) -> bool:
     """Whether it has the name that only we make a client under; it gets the declared one once the status has its id."""
-    return is_birthmark(client.name, state.client.metadata.uid)
+    return is_ownership_marker(client.name, state.client.metadata.uid)
 
 
 def differing(state: ClientState, client: Client) -> tuple[str, ...]:
     """Names of managed members that the server has otherwise."""
     there = {**_EMPTY, **{name: value for name, value in client.raw.items() if value is not None}}
-    found = [name for name, value in members(state, client).items() if there.get(name) != value]
+    found = [name for name, value in managed_fields(state, client).items() if there.get(name) != value]
     if "credentials" in found and same_identities(_identities(state, client), client.federated_identities):
         found.remove("credentials")
     return tuple(found)
@@ -164,7 +164,7 @@ def differing(state: ClientState, client: Client) -> tuple[str, ...]:
 
 def update_body(state: ClientState, client: Client) -> JsonObject:
     """The server's own object with what is declared in it; identities go into the credentials that are there."""
-    managed = members(state, client)
+    managed = managed_fields(state, client)
     credentials = managed.pop("credentials", None)
     body = client.body(managed)
     if credentials is not None:

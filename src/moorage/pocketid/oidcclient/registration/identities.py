@@ -47,8 +47,8 @@ def resolved(identities: Sequence[FederatedIdentity], contents: Contents) -> tup
             found.append(_resolved(identity, contents))
         except _Unusable as error:
             return Fault("PublicKeyError", f"spec.federatedIdentities[{index}]{error}")
-    if why := too_many_keys(found):
-        return Fault("PublicKeyError", f"spec.federatedIdentities: {why}")
+    if reason := too_many_keys(found):
+        return Fault("PublicKeyError", f"spec.federatedIdentities: {reason}")
     return tuple(found)
 
 
@@ -135,10 +135,12 @@ def same_identities(desired: Sequence[JsonObject], there: Sequence[JsonObject]) 
 
 def held_with_keys(identity: JsonObject, there: Sequence[JsonObject]) -> JsonObject | None:
     """The server's entry for the same issuer, subject and audience, if it holds keys."""
-    return next((item for item in there if item.get("publicKeys") and _whose(item) == _whose(identity)), None)
+    return next(
+        (item for item in there if item.get("publicKeys") and _identity_key(item) == _identity_key(identity)), None
+    )
 
 
-def _whose(identity: JsonObject) -> tuple[str, ...]:
+def _identity_key(identity: JsonObject) -> tuple[str, ...]:
     return tuple(identity.get(name) or "" for name in _TEXTS[:3])
 
 

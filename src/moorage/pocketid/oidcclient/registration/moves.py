@@ -6,63 +6,69 @@ Enters: a snapshot. Leaves: an entry of `status.moving`, or nothing. Pure. It is
 from __future__ import annotations
 
 from moorage.core.outcome import Waiting
-from moorage.pocketid.oidcclient.plans import LeaveInstance, LookThere
-from moorage.pocketid.oidcclient.rule import Answer
+from moorage.pocketid.oidcclient.plans import FindAtInstance, LeaveInstance
+from moorage.pocketid.oidcclient.rule import Decision
 from moorage.pocketid.oidcclient.state import Absent, Ambiguous, ClientState, Found
-from moorage.pocketid.types.client_status import Elsewhere
+from moorage.pocketid.types.client_status import MoveRecord
 from moorage.runtime.spec import Event
 
-from .authorization import overreach
+from .authorization import denial_reason
 from .desired import own_id
 
 
-def stop_of(state: ClientState) -> Elsewhere | None:
+def move_destination(state: ClientState) -> MoveRecord | None:
     """What the status is to say of the instance that the client is on its way to; None when it goes nowhere.
 
     An id that a person chose tells of a client only once it was seen there and is ours: before, it may be anybody's.
     """
-    instance = state.bond.instance
-    if not state.left_behind or instance is None or state.held_back or overreach(state):
-        return state.way
-    if isinstance(state.look, Found):
-        id: str | None = state.look.client.id
-    elif isinstance(state.look, Absent) and not (state.client.spec.is_document or state.groups.faults):
+    instance = state.binding.instance
+    if not state.left_behind or instance is None or state.held_back or denial_reason(state):
+        return state.move_record
+    if isinstance(state.lookup, Found):
+        id: str | None = state.lookup.client.id
+    elif isinstance(state.lookup, Absent) and not (state.client.spec.is_document or state.groups.faults):
         id = own_id(state)
     else:
-        return state.way
-    return Elsewhere(instance=instance, client_id=id)
+        return state.move_record
+    return MoveRecord(instance=instance, client_id=id)
 
 
-def the_way_is_written_down(state: ClientState) -> Answer:
+def move_is_recorded(state: ClientState) -> Decision:
     """What is made at another instance is known before it is made: whatever becomes of the move, it is left like any other."""
-    stop = stop_of(state)
-    if stop is None or stop == state.way or state.created:
+    destination = move_destination(state)
+    if destination is None or destination == state.move_record or state.created:
         return None
-    where = f"{stop.instance.namespace}/{stop.instance.name}"
+    where = f"{destination.instance.namespace}/{destination.instance.name}"
     return Waiting("Creating", f"the client is about to move to PocketIDInstance {where}", after=0.0)
 
 
-def other_instances_are_left(state: ClientState) -> Answer:
+def clean_up_other_instances(state: ClientState) -> Decision:
     """The selector moved: what we made elsewhere goes last, so that there is no moment without a client and a stored secret that works."""
-    place = next(iter(state.to_leave), None)
-    if place is None:
+    registration = next(iter(state.to_leave), None)
+    if registration is None:
         return None
-    return LookThere(place.key) if state.is_doubtful(place) else LeaveInstance(place.key, place.id)
+    return (
+        FindAtInstance(registration.key)
+        if state.needs_lookup(registration)
+        else LeaveInstance(registration.key, registration.id)
+    )
 
 
 def orphaned(state: ClientState) -> list[Event]:
     """What a move left behind and nobody can be asked to delete, or nobody can tell from the client of somebody else."""
     found = []
-    for place in state.places:
-        if isinstance(place.there, Ambiguous):
-            what, why = (
-                ", ".join(place.there.ids),
+    for registration in state.registrations:
+        if isinstance(registration.lookup, Ambiguous):
+            what, reason = (
+                ", ".join(registration.lookup.ids),
                 "if it was made there for this resource, it stays; delete it by hand",
             )
-        elif place.facts is None and not place.home:
-            what = place.id or state.client.spec.client_id or ""
-            why = "its PocketIDInstance is gone, or is another server by now"
+        elif registration.info is None and not registration.home:
+            what = registration.id or state.client.spec.client_id or ""
+            reason = "its PocketIDInstance is gone, or is another server by now"
         else:
             continue
-        found.append(Event("Warning", "ClientOrphaned", f"client {what} at {place.where.url} is let go: {why}"))
+        found.append(
+            Event("Warning", "ClientOrphaned", f"client {what} at {registration.instance.url} is let go: {reason}")
+        )
     return found

@@ -15,31 +15,31 @@ from moorage.core.meta import Key
 from moorage.core.secret import SecretText
 from moorage.kube.errors import NotFound as NoObject
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.lifecycle.client_factory import Lists, data_text, keeper_of, lists_of
+from moorage.pocketid.lifecycle.client_factory import ServerCache, data_text, protected_secret_error, server_cache
 from moorage.pocketid.oidcclient.plans import Part
-from moorage.pocketid.oidcclient.state import Absent, Ambiguous, Apis, ClientState, Found, Lookup, Place, Scim
+from moorage.pocketid.oidcclient.state import Absent, Ambiguous, Apis, ClientState, Found, Lookup, Registration, Scim
 from moorage.pocketid.rest.client import CIMD, Access, Client, NotFound, PocketID, PocketIDError, RateLimited, nfc
 from moorage.pocketid.rest.errors import SHORTEST_WAIT
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.rules import Unknown
 
-from .authorization import is_another, is_proven
-from .desired import drawn_id, is_newborn, own_id
+from .authorization import is_proven, was_replaced
+from .desired import derived_id, has_ownership_marker, own_id
 
-YOUNG: Final = 10.0
+MAX_AGE_FOR_NAME_LOOKUP: Final = 10.0
 """Seconds that a list may be old when a client is looked up by its name: what it lacks is created."""
 
 
-async def look(state: ClientState, remote: PocketID, lists: Lists) -> Lookup:
+async def find_client(state: ClientState, remote: PocketID, cache: ServerCache) -> Lookup:
     """The client, its absence, or a look that failed."""
     try:
-        found = await _look(state, remote, lists)
+        found = await _find(state, remote, cache)
         if (
             isinstance(found, Found)
             and not found.fresh
             and (not found.client.whole or _must_be_fresh(state, found.client))
         ):
-            return Found(await fetch(remote, lists, found.client.id), fresh=True)
+            return Found(await fetch(remote, cache, found.client.id), fresh=True)
         return found
     except NotFound:
         return Unknown("the client went away while it was looked at", SHORTEST_WAIT)
@@ -49,9 +49,9 @@ async def look(state: ClientState, remote: PocketID, lists: Lists) -> Lookup:
 
 def _must_be_fresh(state: ClientState, client: Client) -> bool:
     """Groups are in no list; and what says that a client is ours is not taken from a list of a moment ago, nor a readback that is still owed."""
-    strange = is_another(state.after(look=Found(client)))
-    owed = any(item.reason == Part.LOOK.reason for item in state.client.status.conditions)
-    return strange or owed or state.groups.restricted is not False or is_newborn(state, client)
+    unrecognized = was_replaced(state.after(lookup=Found(client)))
+    owed = any(item.reason == Part.LOOKUP.reason for item in state.client.status.conditions)
+    return unrecognized or owed or state.groups.restricted is not False or has_ownership_marker(state, client)
 
 
 def unknown(error: PocketIDError) -> Unknown:
@@ -61,7 +61,7 @@ def unknown(error: PocketIDError) -> Unknown:
     return Unknown(str(error))
 
 
-async def fetch(remote: PocketID, lists: Lists, id: str) -> Client:
+async def fetch(remote: PocketID, cache: ServerCache, id: str) -> Client:
     """The client as it is now, noted in the shared list.
 
     Raises:
@@ -70,33 +70,33 @@ async def fetch(remote: PocketID, lists: Lists, id: str) -> Client:
     try:
         client = await remote.get_oidc_client(id)
     except NotFound:
-        lists.clients.forget(id)
+        cache.clients.forget(id)
         raise
-    lists.clients.note(client)
+    cache.clients.note(client)
     return client
 
 
-async def _look(state: ClientState, remote: PocketID, lists: Lists) -> Lookup:
-    listed = await lists.clients.get(remote.reader, remote.outline_oidc_clients, state.now, state.settings.resync)
+async def _find(state: ClientState, remote: PocketID, cache: ServerCache) -> Lookup:
+    listed = await cache.clients.get(remote.reader, remote.outline_oidc_clients, state.now, state.settings.resync)
     known, declared = state.known_id, state.client.spec.client_id
     lost = False
-    way = state.way.client_id if state.way is not None else None
-    for id in dict.fromkeys(item for item in (known or way or own_id(state), declared) if item):
+    move_id = state.move_record.client_id if state.move_record is not None else None
+    for id in dict.fromkeys(item for item in (known or move_id or own_id(state), declared) if item):
         if id in listed:
             return Found(listed[id])
         if id != known and not state.client.spec.is_document:
             continue  # a create tells whether the id is taken
         try:
-            return Found(await fetch(remote, lists, id), fresh=True)
+            return Found(await fetch(remote, cache, id), fresh=True)
         except NotFound:
             lost = lost or id == known
     if declared is not None:
         return Absent(lost)
-    return await _named(state, remote, lists, lost=lost)
+    return await _find_by_name(state, remote, cache, lost=lost)
 
 
-async def look_there(
-    state: ClientState, place: Place | None, remote: PocketID, lists: Lists
+async def find_at_instance(
+    state: ClientState, registration: Registration | None, remote: PocketID, cache: ServerCache
 ) -> Found | Ambiguous | Absent:
     """What is there of the resource, at a former instance or at the one that it is bound to: found is what only our own create can have made, and nobody else has by now.
 
@@ -106,45 +106,55 @@ async def look_there(
     Raises:
         PocketIDError: nobody answered.
     """
-    doubted = state.is_doubted if place is None else place.unproven
-    id = place.id if place is not None else state.known_id
+    needs_proof = state.is_unproven if registration is None else registration.unproven
+    id = registration.id if registration is not None else state.known_id
     if id:
         try:
-            client = await fetch(remote, lists, id)
+            client = await fetch(remote, cache, id)
         except NotFound:
             return Absent()
-        proven = not doubted or is_proven(state, client, home=place is None or place.home)
+        proven = not needs_proof or is_proven(state, client, home=registration is None or registration.home)
         return Found(client, fresh=True) if proven else Ambiguous((id,))
-    assert state.instance is not None or place is not None
-    key = place.key if place is not None else state.instance.key if state.instance is not None else state.key
-    listed = (await lists.clients.get(remote.reader, remote.outline_oidc_clients, state.now, YOUNG)).values()
-    drawn = drawn_id(state.client.metadata.uid, key)
-    ours = (item for item in listed if item.id == drawn or is_newborn(state, item))
-    at = place.key if place is not None else None
+    assert state.instance is not None or registration is not None
+    key = (
+        registration.key
+        if registration is not None
+        else state.instance.key
+        if state.instance is not None
+        else state.key
+    )
+    listed = (
+        await cache.clients.get(remote.reader, remote.outline_oidc_clients, state.now, MAX_AGE_FOR_NAME_LOOKUP)
+    ).values()
+    derived = derived_id(state.client.metadata.uid, key)
+    ours = (item for item in listed if item.id == derived or has_ownership_marker(state, item))
+    at = registration.key if registration is not None else None
     if (found := next((item for item in ours if state.claimed(item.id, at) is None), None)) is not None:
-        return Found(found) if found.whole else Found(await fetch(remote, lists, found.id), fresh=True)
-    trusted = state.bond.trusted if place is None else place.trusted
-    like = tuple(item.id for item in listed if _is_like(state, item)) if trusted else ()
+        return Found(found) if found.whole else Found(await fetch(remote, cache, found.id), fresh=True)
+    trusted = state.binding.trusted if registration is None else registration.trusted
+    like = tuple(item.id for item in listed if _matches_spec(state, item)) if trusted else ()
     return Ambiguous(like) if like else Absent()
 
 
-def _is_like(state: ClientState, client: Client) -> bool:
+def _matches_spec(state: ClientState, client: Client) -> bool:
     """Whether it has what the resource declares to know it by, as its own would, and so would that of anybody else."""
     declared = state.client.spec.client_id
     if declared is not None:
         return client.id == declared
-    return client.client_type != CIMD and nfc(client.name) == nfc(state.shown_name) and state.claimed(client.id) is None
+    return (
+        client.client_type != CIMD and nfc(client.name) == nfc(state.display_name) and state.claimed(client.id) is None
+    )
 
 
-async def _named(state: ClientState, remote: PocketID, lists: Lists, *, lost: bool) -> Lookup:
+async def _find_by_name(state: ClientState, remote: PocketID, cache: ServerCache, *, lost: bool) -> Lookup:
     """The one client of exactly that name; those of metadata documents are not meant.
 
     The list is younger than the resource: who makes a client by hand and declares it at once means that one.
     """
-    made = moment(state.client.metadata.creation_timestamp)
-    age = YOUNG if made is None else (state.now - made).total_seconds()
-    await lists.clients.get(remote.reader, remote.outline_oidc_clients, state.now, min(YOUNG, age))
-    found = [item for item in lists.clients.named(nfc(state.shown_name)) if item.client_type != CIMD]
+    result = moment(state.client.metadata.creation_timestamp)
+    age = MAX_AGE_FOR_NAME_LOOKUP if result is None else (state.now - result).total_seconds()
+    await cache.clients.get(remote.reader, remote.outline_oidc_clients, state.now, min(MAX_AGE_FOR_NAME_LOOKUP, age))
+    found = [item for item in cache.clients.named(nfc(state.display_name)) if item.client_type != CIMD]
     free = [item for item in found if state.claimed(item.id) is None]
     match free or found:
         case []:
@@ -155,29 +165,29 @@ async def _named(state: ClientState, remote: PocketID, lists: Lists, *, lost: bo
             return Ambiguous(tuple(sorted(item.id for item in several)))
 
 
-async def look_aside(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> ClientState:
+async def observe_features(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> ClientState:
     """What only a read of its own shows; nothing for a client without such features, and for one made just now nobody is asked."""
-    lists = lists_of(ctx, remote.url)
-    return state.after(scim=await _scim(ctx, state, remote), apis=await _apis(state, remote, lists))
+    cache = server_cache(ctx, remote.url)
+    return state.after(scim=await _scim(ctx, state, remote), apis=await _apis(state, remote, cache))
 
 
-async def _apis(state: ClientState, remote: PocketID, lists: Lists) -> Apis:
+async def _apis(state: ClientState, remote: PocketID, cache: ServerCache) -> Apis:
     """What the client holds; asked when its access is ours, or a document's client is looked at."""
     if not (state.client.owns_access or state.is_document):
         return state.apis
-    assert isinstance(state.look, Found)
+    assert isinstance(state.lookup, Found)
     try:
-        grants = () if state.created else await remote.list_api_client_grants(state.look.client.id)
-        return replace(state.apis, grants=grants, narrowed=_narrowed(state, state.look.client, lists))
+        grants = () if state.created else await remote.list_api_client_grants(state.lookup.client.id)
+        return replace(state.apis, grants=grants, narrowed=_narrowed(state, state.lookup.client, cache))
     except PocketIDError as error:
         return replace(state.apis, grants=unknown(error))
 
 
-def _narrowed(state: ClientState, client: Client, lists: Lists) -> dict[str, tuple[Access, Access]]:
+def _narrowed(state: ClientState, client: Client, cache: ServerCache) -> dict[str, tuple[Access, Access]]:
     """What was sent for this client and came out as less, as long as the client is of the same kind: it is not sent again for a while."""
     return {
         api: (item.sent, item.granted)
-        for (id, api), item in lists.narrowed.items()
+        for (id, api), item in cache.narrowed.items()
         if id == client.id and item.public == client.is_public and item.until > state.now
     }
 
@@ -186,12 +196,12 @@ async def _scim(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> 
     """The provider; asked when one is declared, was made by us, or may be left from a pass that was cut short."""
     if state.is_without_scim:
         return Scim()
-    assert isinstance(state.look, Found)
+    assert isinstance(state.lookup, Found)
     token, fault = await _token(ctx, state)
     try:
-        provider = None if state.created else await remote.get_oidc_client_scim_service_provider(state.look.client.id)
+        provider = None if state.created else await remote.get_oidc_client_scim_service_provider(state.lookup.client.id)
     except PocketIDError as error:
-        return Scim(look=unknown(error))
+        return Scim(lookup=unknown(error))
     return Scim(True, provider, token, fault)
 
 
@@ -204,8 +214,8 @@ async def _token(ctx: ReconcileContext, state: ClientState) -> tuple[SecretText,
         secret = await ctx.client.get(SECRETS, Key(state.key.namespace, ref.name))
     except NoObject:
         secret = {}
-    if secret and (why := keeper_of(ctx, secret)):
-        return SecretText(""), f"scim.tokenSecretRef: {why}"
+    if secret and (reason := protected_secret_error(ctx, secret)):
+        return SecretText(""), f"scim.tokenSecretRef: {reason}"
     found = data_text(secret, ref.key)
     missing = f"scim.tokenSecretRef names {ref.name}/{ref.key}, which does not exist, is empty or no text"
     return SecretText(found), "" if found else missing

@@ -12,7 +12,7 @@ from tests.crashpoints import passes
 from moorage.core.meta import Key
 from moorage.core.outcome import Done, Waiting
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.lifecycle.client_factory import lists_of
+from moorage.pocketid.lifecycle.client_factory import server_cache
 from moorage.pocketid.oidcclient.controller import CONTROLLER
 from moorage.pocketid.oidcclient.credentials.render import ROTATED_AT
 from moorage.pocketid.types.instance import KIND as INSTANCE
@@ -124,7 +124,7 @@ async def test_lists_that_would_fill_the_memory_are_told_and_the_client_stays_as
     await here.make()
     await here.settle()
     async with here.world() as world:
-        weights = lists_of(world, here.url).scale.whole
+        weights = server_cache(world, here.url).scale.budget
         weights.limit, before = 1000, weights.limit
         here.fake.journal.clear()
         await passes(CONTROLLER, world, KEY)

@@ -12,7 +12,7 @@ from moorage.pocketid.oidcclient.controller import CONTROLLER
 from moorage.runtime.reconciler import Reconciler
 
 from .scene import NAMESPACE, Scene
-from .test_rotation_walk import instance_time, neighbours
+from .test_rotation_reconcile import instance_time, neighbours
 
 pytestmark = pytest.mark.case("PIDR9")
 NAMES = ("one", "two", "three", "four")

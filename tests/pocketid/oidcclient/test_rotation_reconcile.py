@@ -20,7 +20,7 @@ from moorage.pocketid.types.oidcclient import KIND
 from moorage.runtime.reconciler import Reconciler
 
 from .scene import INSTANCE_KEY, KEY, NAMESPACE, SECRET, Scene
-from .test_secret_walk import ready_client, rejected
+from .test_secret_reconcile import ready_client, rejected
 
 HOURLY = {"enabled": True, "interval": "1h"}
 NIGHTLY = {"enabled": True, "window": {"opens": "0 3 * * *", "closesAfter": "2h"}}

@@ -13,8 +13,8 @@ from moorage.pocketid.rest import requests
 from moorage.pocketid.rest import rows as rest_rows
 from moorage.pocketid.rest.client import InvalidResponse, PocketID
 from moorage.pocketid.rest.errors import TooLarge
-from moorage.pocketid.rest.memory_budget import SIZES, Weights
-from moorage.pocketid.rest.pagination import Paged, every, pattern
+from moorage.pocketid.rest.memory_budget import PAGE_SIZES, MemoryBudget
+from moorage.pocketid.rest.pagination import Paged, list_all, pattern
 from moorage.pocketid.rest.parsing import group_name_of
 from moorage.pocketid.rest.requests import Answer
 
@@ -57,7 +57,7 @@ class Moving:
 
     def __init__(self, rows: list[str], moves: dict[int, tuple[str, int]]) -> None:
         self.rows, self.moves, self.asked = rows, moves, 0
-        self.scale = Weights().of("moving")
+        self.scale = MemoryBudget().of("moving")
 
     async def answer(self, call: Any) -> Answer:
         kind, where = self.moves.get(self.asked, ("", 0))
@@ -75,7 +75,7 @@ class Moving:
         return Answer(200, {}, {"data": [{"id": row, "name": row} for row in part], "pagination": counts})
 
 
-PAGE = SIZES[0]
+PAGE = PAGE_SIZES[0]
 _MOVES = st.dictionaries(
     st.integers(0, 12), st.tuples(st.sampled_from(["add", "drop"]), st.integers(0, 400)), max_size=4
 )
@@ -87,7 +87,7 @@ async def test_a_list_is_what_it_was_at_some_moment_or_an_error(count: int, move
     server = Moving([f"r{number}" for number in range(count)], moves)
     untouched = {f"r{number}" for number in range(count)}
     try:
-        rows = await every(server, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        rows = await list_all(server, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
     except InvalidResponse:
         assert moves
         return
@@ -103,7 +103,7 @@ class Endless:
 
     def __init__(self, weight: int) -> None:
         self.weight = weight
-        self.scale = Weights().of("endless")
+        self.scale = MemoryBudget().of("endless")
 
     async def answer(self, call: Any) -> Answer:
         number = int(dict(call.params)["pagination[page]"])
@@ -118,13 +118,13 @@ class Endless:
 )
 async def test_an_answer_that_is_no_list_is_nonsense(answer: Any) -> None:
     class Odd:
-        scale = Weights().of("odd")
+        scale = MemoryBudget().of("odd")
 
         async def answer(self, _call: Any) -> Answer:
             return Answer(200, {}, answer)
 
     with pytest.raises(InvalidResponse):
-        await every(Odd(), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        await list_all(Odd(), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
 
 
 class Heavy(Moving):
@@ -133,7 +133,7 @@ class Heavy(Moving):
     def __init__(self, rows: list[str], most: int) -> None:
         super().__init__(rows, {})
         self.most = most
-        self.scale.whole.limit = 1 << 40
+        self.scale.budget.limit = 1 << 40
 
     async def answer(self, call: Any) -> Answer:
         answer, most = await super().answer(call), self.most
@@ -147,12 +147,12 @@ async def test_a_page_that_is_too_large_is_asked_for_in_smaller_ones_and_that_is
     most: int, refused: int, pages: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Eight clients with the longest lists of URLs fill a page; then the next read costs one request a page, of fewer rows."""
-    for name in ("WEIGHT_LIMIT", "WALKED_LIMIT"):
+    for name in ("MAX_LIST_SIZE", "MAX_READ_SIZE"):
         monkeypatch.setattr(rest_rows, name, 1 << 40)
     server = Heavy([f"r{number}" for number in range(250)], most)
     for wasted in (refused, 0):
         server.asked = 0
-        rows = await every(server, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        rows = await list_all(server, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
         assert {row.id for row in rows} == set(server.rows)
         assert server.asked == pages + wasted
 
@@ -174,7 +174,7 @@ class Weighed(Moving):
     async def read(self) -> int:
         """How many requests a read of all rows takes."""
         self.asked = 0
-        rows = await every(self, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        rows = await list_all(self, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
         assert {row.id for row in rows} == set(self.rows)
         return self.asked
 
@@ -197,25 +197,25 @@ async def test_a_search_says_nothing_of_the_pages_of_the_whole_list() -> None:
     server = Weighed([f"r{number}" for number in range(50)], 1 << 18)
     await server.read()
     server.rows, rows = ["r1"], server.rows
-    await every(server, Paged("find", "/rows", "name", "r1"), group_name_of)  # type: ignore[arg-type]
+    await list_all(server, Paged("find", "/rows", "name", "r1"), group_name_of)  # type: ignore[arg-type]
     server.rows = rows
     assert await server.read() == 2
 
 
 async def test_a_row_that_is_too_large_by_itself_is_told() -> None:
     with pytest.raises(TooLarge):
-        await every(Heavy(["r"], 0), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        await list_all(Heavy(["r"], 0), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
 
 
 async def test_a_list_without_end_ends() -> None:
     with pytest.raises(InvalidResponse, match="does not end"):
-        await every(Endless(0), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        await list_all(Endless(0), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
 
 
 async def test_a_list_that_would_fill_the_memory_of_the_operator_ends() -> None:
     """Anybody may declare an instance with a server of his own; its pages are bounded, and so are all of them together."""
     with pytest.raises(InvalidResponse, match="more than 64 MiB of memory"):
-        await every(Endless(8 << 20), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        await list_all(Endless(8 << 20), Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
 
 
 async def test_a_small_answer_that_would_fill_the_memory_is_not_decoded(
@@ -223,7 +223,7 @@ async def test_a_small_answer_that_would_fill_the_memory_is_not_decoded(
 ) -> None:
     """One page of empty lists takes twenty times its bytes; nothing of it may be made before that is known."""
     await pocketid.create_oidc_client({"id": "app", "name": "app", "callbackURLs": ["x:/"] * 20_000})
-    monkeypatch.setattr(requests, "WEIGHT_LIMIT", 1 << 20)
+    monkeypatch.setattr(requests, "MAX_DECODED_SIZE", 1 << 20)
     decoded: list[int] = []
     monkeypatch.setattr(requests, "_decoded", lambda body: decoded.append(len(body)))
     with pytest.raises(InvalidResponse, match="the answer would take more than 1 MiB of memory"):

@@ -16,8 +16,8 @@ from .hours import Hours, running
 from .scene import NAMESPACE, Scene
 from .test_features import AUDIENCE, access
 from .test_groups import allowed
-from .test_rotation_walk import minted
-from .test_secret_walk import ready_client
+from .test_rotation_reconcile import minted
+from .test_secret_reconcile import ready_client
 
 
 @pytest.fixture

@@ -19,9 +19,9 @@ from moorage.pocketid.types.usergroup import KIND as USER_GROUP
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Caches
 
-from .state import Bound, Keys
+from .state import Dependents, KeySecrets
 
-OBJECTS: Final = (CLIENT, USER_GROUP, API, USER)
+DEPENDENT_KINDS: Final = (CLIENT, USER_GROUP, API, USER)
 """Kinds that belong to an instance."""
 BY_INSTANCE: Final = "pocketid-by-instance"
 HELD_KEYS: Final = "pocketid-held-keys"
@@ -40,18 +40,18 @@ def held_in(secret: JsonObject) -> Iterable[str]:
         yield secret["metadata"]["namespace"]
 
 
-def bound_to(ctx: ReconcileContext, key: Key) -> Bound:
+def dependents_of(ctx: ReconcileContext, key: Key) -> Dependents:
     """All objects of all namespaces that are bound to the instance."""
     found = [
         (f"{kind.kind} {key_of(obj)}", is_terminating(obj))
-        for kind in OBJECTS
+        for kind in DEPENDENT_KINDS
         for obj in ctx.cache.list(kind.resource, index=BY_INSTANCE, value=str(key))
     ]
     leaving = tuple(sorted(name for name, leaves in found if leaves))
-    return Bound(leaving, tuple(sorted(name for name, leaves in found if not leaves)))
+    return Dependents(leaving, tuple(sorted(name for name, leaves in found if not leaves)))
 
 
-def keys_for(ctx: ReconcileContext, instance: JsonObject) -> Keys:
+def keys_for(ctx: ReconcileContext, instance: JsonObject) -> KeySecrets:
     """The Secret with the API key, when a person brings it, and those that are held for nobody."""
     key = key_of(instance)
     others = {
@@ -62,20 +62,20 @@ def keys_for(ctx: ReconcileContext, instance: JsonObject) -> Keys:
     own = key_source(instance)[0] if instance["spec"].get("external") is not None else None
     held = ctx.cache.list(SECRETS, index=HELD_KEYS, value=key.namespace)
     spare = tuple(item for item in held if key_of(item) != own and key_of(item) not in others)
-    return Keys(ctx.cache.get(SECRETS, own) if own is not None else None, own in others, spare)
+    return KeySecrets(ctx.cache.get(SECRETS, own) if own is not None else None, own in others, spare)
 
 
-def has_left(old: JsonObject | None, new: JsonObject | None) -> bool:
+def binding_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
     """Whether an object belongs to its instance no more."""
     return new is None or (old is not None and [*instance_of(old)] != [*instance_of(new)])
 
 
-def waits_for_the_last(obj: JsonObject, caches: Caches) -> Iterable[Key]:
+def unblocked_instances(obj: JsonObject, caches: Caches) -> Iterable[Key]:
     """The instance of an object that left, once nothing is left that its deletion waits for."""
     for name in instance_of(obj):
         key = Key(*name.split("/", 1))
         instance = caches.get(KIND.resource, key)
         if instance is None or not is_terminating(instance):
             continue
-        if not any(caches.list(kind.resource, index=BY_INSTANCE, value=name) for kind in OBJECTS):
+        if not any(caches.list(kind.resource, index=BY_INSTANCE, value=name) for kind in DEPENDENT_KINDS):
             yield key

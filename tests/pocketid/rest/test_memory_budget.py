@@ -10,22 +10,22 @@ import pytest
 
 from moorage.pocketid.rest.client import InvalidResponse
 from moorage.pocketid.rest.listings import Listing
-from moorage.pocketid.rest.memory_budget import Scale, Weights
+from moorage.pocketid.rest.memory_budget import MemoryBudget, ServerUsage
 from moorage.pocketid.rest.models import GroupName
-from moorage.pocketid.rest.pagination import Paged, every
+from moorage.pocketid.rest.pagination import Paged, list_all
 from moorage.pocketid.rest.parsing import group_name_of
 from moorage.pocketid.rest.requests import Answer
 
 MIB = 1 << 20
 
 
-def used(limit: int) -> Weights:
+def used(limit: int) -> MemoryBudget:
     """Weights of servers whose users `scale` tells."""
     users: dict[str, set[str]] = {}
-    return Weights(limit * MIB, lambda: users)
+    return MemoryBudget(limit * MIB, lambda: users)
 
 
-def scale(weights: Weights, url: str, *spaces: str) -> Scale:
+def scale(weights: MemoryBudget, url: str, *spaces: str) -> ServerUsage:
     """The lists of a server that has Ready instances in these namespaces."""
     users = weights.users()
     assert isinstance(users, dict)
@@ -33,14 +33,14 @@ def scale(weights: Weights, url: str, *spaces: str) -> Scale:
     return weights.of(url)
 
 
-def keeps(scale: Scale, mib: int, path: str = "/clients") -> None:
+def keeps(scale: ServerUsage, mib: int, path: str = "/clients") -> None:
     """It reads a list of that weight, and keeps it."""
     with contextlib.suppress(InvalidResponse):
-        scale.weigh(path, mib * MIB)
-    scale.ends(path, kept=True)
+        scale.measure(path, mib * MIB)
+    scale.finish(path, kept=True)
 
 
-def weights_of(weights: Weights) -> dict[str, int]:
+def weights_of(weights: MemoryBudget) -> dict[str, int]:
     """MiB by server."""
     return {url: item.weight // MIB for url, item in weights.servers.items()}
 
@@ -59,10 +59,10 @@ def test_a_list_that_is_too_much_is_refused_while_it_is_read() -> None:
     keeps(scale(weights, "main", "identity"), 40)
     evil = scale(weights, "evil", "team")
     for step in range(1, 7):
-        evil.weigh("/clients", 10 * step * MIB)
+        evil.measure("/clients", 10 * step * MIB)
     with pytest.raises(InvalidResponse, match="the lists of all instances would take more than 100 MiB of memory"):
-        evil.weigh("/clients", 70 * MIB)
-    evil.ends("/clients", kept=False)
+        evil.measure("/clients", 70 * MIB)
+    evil.finish("/clients", kept=False)
     assert weights_of(weights) == {"main": 40, "evil": 0}
     keeps(evil, 10)
     assert weights_of(weights) == {"main": 40, "evil": 10}
@@ -110,20 +110,20 @@ def test_what_nobody_uses_any_more_goes_first_whatever_it_weighs() -> None:
 def test_a_server_that_is_forgotten_weighs_nothing_and_is_read_no_further() -> None:
     weights = used(100)
     old = scale(weights, "old", "identity")
-    old.weigh("/clients", 30 * MIB)
+    old.measure("/clients", 30 * MIB)
     weights.forget("old")
     assert weights_of(weights) == {}
     for path in ("/clients", "/groups"):
         with pytest.raises(InvalidResponse, match="no PocketIDInstance names this address any more"):
-            old.weigh(path, 40 * MIB)
-        old.ends(path, kept=False)
+            old.measure(path, 40 * MIB)
+        old.finish(path, kept=False)
     assert weights_of(weights) == {}
 
 
 class Slow:
     """A server that gives one page more whenever it is let."""
 
-    def __init__(self, scale: Scale, mib: int, pages: int) -> None:
+    def __init__(self, scale: ServerUsage, mib: int, pages: int) -> None:
         self.scale, self.mib, self.pages = scale, mib, pages
         self.turn, self.asked = asyncio.Semaphore(0), 0
 
@@ -136,7 +136,7 @@ class Slow:
 
     async def list(self) -> tuple[GroupName, ...]:
         """All rows."""
-        return await every(self, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
+        return await list_all(self, Paged("list", "/rows", "name"), group_name_of)  # type: ignore[arg-type]
 
 
 async def test_walks_at_the_same_time_are_bounded_together_and_what_is_kept_is_let_go() -> None:
@@ -144,7 +144,7 @@ async def test_walks_at_the_same_time_are_bounded_together_and_what_is_kept_is_l
     weights = used(90)
     main, evil = Slow(scale(weights, "main", "identity"), 20, 2), Slow(scale(weights, "evil", "team"), 18, 4)
     kept: Listing[GroupName] = Listing()
-    main.scale.let_go = kept.let_go
+    main.scale.evict = kept.evict
     walks = {server: asyncio.ensure_future(server.list()) for server in (main, evil)}
     for server in (main, evil, evil, main, evil):
         asked = server.asked

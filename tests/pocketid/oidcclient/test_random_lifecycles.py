@@ -5,7 +5,7 @@
 
 A few lives are walked in the suite, always the same. By hand, for as long as there is time:
 
-    MOORAGE_LIVES=500 MOORAGE_LIVES_OF=today .venv/bin/python -m pytest tests/pocketid/oidcclient/test_random_lives.py -n 2
+    MOORAGE_LIVES=500 MOORAGE_LIVES_OF=today .venv/bin/python -m pytest tests/pocketid/oidcclient/test_random_lifecycles.py -n 2
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from tests.fakes.pocketid import Fake, serving
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import SECRETS
-from moorage.pocketid.oidcclient.credentials.facts import DRAWN_LENGTH
+from moorage.pocketid.oidcclient.credentials.facts import GENERATED_LENGTH
 from moorage.pocketid.types.instance import KIND as INSTANCE
 
 from .scene import INSTANCE_KEY, NAMESPACE, SECRET, Scene, scene
@@ -180,7 +180,7 @@ class Lives(RuleBasedStateMachine):
             with contextlib.suppress(NotFound):
                 await self.here.client.delete(SECRETS, key)
             return
-        if edit == "cut without mark" and len(value) < DRAWN_LENGTH:
+        if edit == "cut without mark" and len(value) < GENERATED_LENGTH:
             return  # the status has no digest of what a person chose (ADR 0020): cut together with its mark it is beyond telling
         if edit == "no key":
             await self.here.client.patch(SECRETS, key, {"data": {"client_secret": None}})

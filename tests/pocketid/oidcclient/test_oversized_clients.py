@@ -33,7 +33,7 @@ async def crowded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncItera
             await made.settle(key)
         await made.make()
         await made.settle()
-        monkeypatch.setattr(rows, "WEIGHT_LIMIT", 64 << 10)
+        monkeypatch.setattr(rows, "MAX_LIST_SIZE", 64 << 10)
         made.fake.journal.clear()
         yield made
 

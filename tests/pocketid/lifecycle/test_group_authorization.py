@@ -14,7 +14,7 @@ from tests.fakes.pocketid.model import Group
 
 from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed
-from moorage.pocketid.lifecycle.client_factory import lists_of, reach
+from moorage.pocketid.lifecycle.client_factory import build_client, server_cache
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.types.instance import KIND as INSTANCE
 from moorage.pocketid.usergroup.controller import CONTROLLER
@@ -99,7 +99,7 @@ async def test_a_group_that_is_made_by_hand_at_the_same_moment_is_not_taken_over
         walk = Reconciler(CONTROLLER, world)
         instance = world.cache.get(INSTANCE.resource, Key(HOME, "main"))
         assert instance is not None
-        groups, remote = lists_of(world, here.url).groups, reach(world, instance)
+        groups, remote = server_cache(world, here.url).groups, build_client(world, instance)
         assert isinstance(remote, PocketID)
         groups.expire()
         await groups.get(remote.reader, nobody_is_there, world.now(), 60)
