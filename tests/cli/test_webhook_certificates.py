@@ -12,12 +12,12 @@ from tests.real.embedded import embedded
 from tests.real.ports import free_port
 from tests.real.process import Command, poll, running
 
-from moorage.http.certificates import issue, make_authority
+from moorage.http.certificates import create_authority, issue
 
 
 def test_webhooks_are_served_with_the_certificate_of_the_folder(tmp_path: Path) -> None:
     """Whoever trusts the folder's authority, and no other, reaches them."""
-    authority, folder, port = make_authority("cert-manager", datetime.now(UTC)), tmp_path / "tls", free_port()
+    authority, folder, port = create_authority("cert-manager", datetime.now(UTC)), tmp_path / "tls", free_port()
     pair = issue(authority, ["localhost"], datetime.now(UTC))
     folder.mkdir()
     (folder / "tls.crt").write_text(pair.certificate)

@@ -94,7 +94,7 @@ class Court:
         for kind in KINDS:
             self.must("POST", CRDS, kind.crd())
         poll(self._served, what="kinds served")
-        self.target.hooks.programs.update(Webhooks(ADMISSIONS, self.siblings).answers())
+        self.target.hooks.programs.update(Webhooks(ADMISSIONS, self.siblings).responders())
         client = {"url": self.target.hooks.url, "caBundle": self.target.hooks.authority.bundle}
         for configuration in webhook_configurations(ADMISSIONS, client):
             for hook in configuration["webhooks"]:

@@ -14,7 +14,7 @@ import uvloop
 from aiohttp import web
 from tests.real.ports import free_address
 
-from moorage.http.certificates import issue, make_authority
+from moorage.http.certificates import create_authority, issue
 from moorage.http.client import Call, Calls
 from moorage.http.server import Listener
 from moorage.kube.tls import load_pair
@@ -22,7 +22,7 @@ from moorage.node.network.forward import Forwarder
 
 
 def tls_contexts() -> tuple[ssl.SSLContext, ssl.SSLContext]:
-    authority = make_authority("test", datetime.now(UTC))
+    authority = create_authority("test", datetime.now(UTC))
     pair, context = (
         issue(authority, ["localhost", "127.0.0.1"], datetime.now(UTC)),
         ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER),

@@ -12,7 +12,7 @@ from moorage.core.backoff import Backoff
 from moorage.kube.client import Client
 from moorage.kube.config import Connection
 from moorage.kube.transport import Limits
-from moorage.kube.watch import Patience
+from moorage.kube.watch import WatchTiming
 
 Handler = Callable[[web.Request], Awaitable[web.StreamResponse]]
 QUICK = Backoff(base=0.001, cap=0.002)
@@ -28,8 +28,8 @@ async def _serving(handler: Handler, *, silence: float = 30.0) -> AsyncIterator[
     await site.start()
     port = runner.addresses[0][1]
     try:
-        limits, patience = Limits(backoff=QUICK), Patience(silence=silence, backoff=QUICK)
-        async with Client(Connection(f"http://127.0.0.1:{port}"), limits=limits, patience=patience) as client:
+        limits, patience = Limits(backoff=QUICK), WatchTiming(silence=silence, backoff=QUICK)
+        async with Client(Connection(f"http://127.0.0.1:{port}"), limits=limits, watch_timing=patience) as client:
             yield client
     finally:
         await runner.cleanup()

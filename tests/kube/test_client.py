@@ -364,7 +364,7 @@ async def test_a_silent_watch_goes_on_from_the_last_version(serving: Serving) ->
     trouble: list[Exception] = []
     async with serving(handler, silence=0.2) as client:
         found = []
-        async for item in follow(client, scope(CONFIG_MAPS), "1", trouble=trouble.append):
+        async for item in follow(client, scope(CONFIG_MAPS), "1", on_error=trouble.append):
             found.append((item.type, item.resource_version))
             if len(found) == 3:
                 break

@@ -17,7 +17,7 @@ import pytest
 import yaml
 
 from moorage.core.errors import InputError, WireError
-from moorage.http.certificates import issue, make_authority
+from moorage.http.certificates import create_authority, issue
 from moorage.kube.config import in_cluster, load_kubeconfig
 from moorage.kube.credentials import ExecPlugin, ExecSpec, TokenFile
 
@@ -61,7 +61,7 @@ async def test_several_files_are_merged_and_the_first_that_sets_a_value_wins(tmp
 
 async def test_relative_paths_are_relative_to_their_file(tmp_path: Path) -> None:
     """Certificates, keys and token files."""
-    authority = make_authority("test", datetime.now(UTC))
+    authority = create_authority("test", datetime.now(UTC))
     pair = issue(authority, ["user"], datetime.now(UTC))
     folder = tmp_path / "deep"
     folder.mkdir()
@@ -83,7 +83,7 @@ def test_inline_data_wins_over_files_and_leaves_no_key_on_disk(tmp_path: Path, m
     """`-data` fields are base64 PEM; OpenSSL reads a key from a file that is gone afterwards."""
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "temp"))
     (tmp_path / "temp").mkdir()
-    authority = make_authority("test", datetime.now(UTC))
+    authority = create_authority("test", datetime.now(UTC))
     pair = issue(authority, ["user"], datetime.now(UTC))
 
     def encoded(text: str) -> str:

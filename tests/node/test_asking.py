@@ -9,7 +9,7 @@ import struct
 from datetime import UTC, datetime
 from pathlib import Path
 
-from moorage.http.certificates import issue, make_authority
+from moorage.http.certificates import create_authority, issue
 from moorage.kube.tls import load_pair
 from moorage.node.pods.container import Run
 from moorage.node.pods.probe_actions import Asker
@@ -17,7 +17,7 @@ from moorage.node.pods.probes import Answer
 
 
 def listening() -> ssl.SSLSocket:
-    pair = issue(make_authority("test", datetime.now(UTC)), ["localhost"], datetime.now(UTC))
+    pair = issue(create_authority("test", datetime.now(UTC)), ["localhost"], datetime.now(UTC))
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     load_pair(context, pair.certificate, pair.key)
     return context.wrap_socket(socket.create_server(("127.0.0.1", 0)), server_side=True)

@@ -18,7 +18,7 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import AlreadyExists, NotFound
 from moorage.kube.resources import CONFIG_MAPS, CORE_EVENTS, CRDS, LEASES, SECRETS
-from moorage.kube.watch import Patience
+from moorage.kube.watch import WatchTiming
 from moorage.runtime import logs
 
 from .widget import KIND
@@ -52,7 +52,7 @@ async def client(tmp_path: Path) -> AsyncIterator[Client]:
         server.kubeconfig(tmp_path / "kubeconfig")
     try:
         path = given or str(tmp_path / "kubeconfig")
-        async with Client(load_kubeconfig(path), patience=Patience(silence=30)) as made:
+        async with Client(load_kubeconfig(path), watch_timing=WatchTiming(silence=30)) as made:
             with contextlib.suppress(AlreadyExists):
                 await made.create(CRDS, KIND.crd())
             await until(lambda: served(made))

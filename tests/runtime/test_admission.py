@@ -24,13 +24,13 @@ from cryptography.hazmat.primitives.serialization import (
 )
 
 from moorage.core.meta import JsonObject, Key, ResourceType
-from moorage.http.certificates import Pair, issue, make_authority
+from moorage.http.certificates import Pair, create_authority, issue
 from moorage.kube.client import Client
 from moorage.kube.errors import ApiError, Invalid
 from moorage.kube.resources import MUTATING_WEBHOOKS, SECRETS, VALIDATING_WEBHOOKS
-from moorage.runtime.webhook.handler import MOST, serve
+from moorage.runtime.webhook.handler import BODY_LIMIT, serve
 from moorage.runtime.webhook.review import Webhooks
-from moorage.runtime.webhook.server import AdmissionServer, Files, OwnAuthority, Place
+from moorage.runtime.webhook.server import AdmissionServer, Files, SelfManagedCA, WebhookLocation
 from moorage.schema import Admission, FieldError, Review, Verdict, invalid, required, verdict
 
 from .conftest import until
@@ -82,7 +82,7 @@ def review(obj: JsonObject, old: JsonObject | None = None, **request: Any) -> Js
 
 def ask(path: str, body: JsonObject, siblings: tuple[JsonObject, ...] = ()) -> JsonObject:
     webhooks = Webhooks([ADMISSION], lambda _rt, _namespace, _shared=None: siblings, lambda: NOW)
-    response: JsonObject = webhooks.answers()[path](body)["response"]
+    response: JsonObject = webhooks.responders()[path](body)["response"]
     return response
 
 
@@ -118,7 +118,7 @@ def test_an_update_meets_the_siblings_of_what_was_stored_as_well() -> None:
         return ()
 
     by_color = replace(ADMISSION, meets=lambda obj: [obj["spec"]["color"]])
-    answer = Webhooks([by_color], siblings, lambda: NOW).answers()[VALIDATE]
+    answer = Webhooks([by_color], siblings, lambda: NOW).responders()[VALIDATE]
     for body in (review(colored("w")), review(colored("w", color="blue"), colored("w")), review(widget("w"))):
         answer(body)
     assert asked == [{"red"}, {"blue", "red"}, set()]
@@ -182,7 +182,7 @@ def test_a_bug_in_a_rule_is_an_answer() -> None:
         raise ZeroDivisionError("secret detail")
 
     webhooks = Webhooks([Admission(KIND, default, broken)])
-    response = webhooks.answers()[VALIDATE](review(widget("w")))["response"]
+    response = webhooks.responders()[VALIDATE](review(widget("w")))["response"]
     assert response["status"]["code"] == 500
     assert "secret detail" not in json.dumps(response)
 
@@ -198,7 +198,7 @@ def write(folder: Path, pair: Pair) -> None:
 
 @asynccontextmanager
 async def served(folder: Path) -> AsyncIterator[tuple[AdmissionServer, str, Pair]]:
-    authority = make_authority("test", datetime.now(UTC))
+    authority = create_authority("test", datetime.now(UTC))
     write(folder, issue(authority, ["localhost", "127.0.0.1"], datetime.now(UTC)))
     server = AdmissionServer(serve([ADMISSION]), "127.0.0.1:0", Files(folder), period=3600)
     await server.renew()
@@ -232,7 +232,7 @@ async def test_bad_requests_get_clean_answers_and_never_a_redirect(tmp_path: Pat
         (
             "POST",
             VALIDATE,
-            {"data": io.BytesIO(b" " * (MOST + 1)), "headers": {"Content-Type": "application/json"}},
+            {"data": io.BytesIO(b" " * (BODY_LIMIT + 1)), "headers": {"Content-Type": "application/json"}},
             413,
         ),
         ("POST", VALIDATE, {"json": good}, 200),
@@ -262,7 +262,7 @@ async def test_a_renewed_certificate_is_served_without_a_restart(tmp_path: Path)
 @pytest.mark.parametrize("kind", ["no key", "another key", "a key with a passphrase", "no text"])
 async def test_a_pair_that_cannot_be_served_is_told_at_each_look_and_never_served(tmp_path: Path, kind: str) -> None:
     """Nobody is asked for a passphrase; when the pair is right, it is taken."""
-    authority, other = (make_authority(name, datetime.now(UTC)) for name in ("test", "other"))
+    authority, other = (create_authority(name, datetime.now(UTC)) for name in ("test", "other"))
     pair = issue(authority, ["localhost"], datetime.now(UTC))
     key = load_pem_private_key(pair.key.reveal().encode(), None)
     locked = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, BestAvailableEncryption(b"secret"))
@@ -321,8 +321,8 @@ async def configurations(client: Client) -> AsyncIterator[Client]:
 
 async def test_replicas_share_one_authority_and_inject_it(configurations: Client) -> None:
     """Two replicas that start together agree; of our own configurations, what calls our Service is touched, and no other."""
-    client, place = configurations, Place(namespace="default")
-    replicas = [OwnAuthority(client, place), OwnAuthority(client, place)]
+    client, place = configurations, WebhookLocation(namespace="default")
+    replicas = [SelfManagedCA(client, place), SelfManagedCA(client, place)]
     pairs = await asyncio.gather(*(item.refresh() for item in replicas))
     authority = base64.b64decode((await client.get(SECRETS, Key("default", place.secret)))["data"]["ca.crt"]).decode()
     for pair in pairs:
@@ -340,9 +340,9 @@ async def test_replicas_share_one_authority_and_inject_it(configurations: Client
 
 async def test_rotation_of_the_authority_trusts_old_and_new(configurations: Client) -> None:
     """While replicas still show certificates of the old one, the bundle holds both; ten years later the old one is gone."""
-    client, place = configurations, Place(namespace="default")
+    client, place = configurations, WebhookLocation(namespace="default")
     clock = datetime.now(UTC)
-    replica = OwnAuthority(client, place, now=lambda: clock)
+    replica = SelfManagedCA(client, place, now=lambda: clock)
     old = await replica.refresh()
     clock += timedelta(days=3000)
     fresh = await replica.refresh()
@@ -379,8 +379,8 @@ def verify(pair: Pair, bundle: str) -> None:
 
 async def test_an_api_server_asks_our_webhooks_and_gets_all_violations(client: Client) -> None:
     """Own authority, injected by us; refused with every violation, defaulted and admitted when fine."""
-    place = Place(namespace="default", extra_names=("localhost",), configuration="t-widgets")
-    source = OwnAuthority(client, place)
+    place = WebhookLocation(namespace="default", extra_names=("localhost",), configuration="t-widgets")
+    source = SelfManagedCA(client, place)
     server = AdmissionServer(serve([ADMISSION]), "127.0.0.1:0", source, period=3600)
     await server.renew()
     await server.listener.start()

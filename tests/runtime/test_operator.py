@@ -21,7 +21,7 @@ from moorage.core.backoff import Backoff
 from moorage.core.errors import EnvironmentError_
 from moorage.core.meta import JsonObject, Key
 from moorage.core.outcome import Done, Failed, Outcome, Waiting
-from moorage.http.certificates import issue, make_authority
+from moorage.http.certificates import create_authority, issue
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import Conflict, Invalid
@@ -454,7 +454,7 @@ async def test_the_operator_serves_webhooks_and_is_ready_when_they_are(client: C
     options = Options(pace=QUICK, admissions=[ADMISSION], webhooks=serving)
     async with operating(client, options=options) as operator:
         assert operator._webhooks_ready() == "no certificate yet"
-        authority = make_authority("test", datetime.now(UTC))
+        authority = create_authority("test", datetime.now(UTC))
         write(tmp_path / "tls", issue(authority, ["localhost"], datetime.now(UTC)))
         await until(lambda: not operator._webhooks_ready())
         assert operator._admission is not None

@@ -19,7 +19,7 @@ from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.errors import Expired
 from moorage.kube.resources import CONFIG_MAPS, CRDS
-from moorage.kube.watch import Patience, WatchEvent
+from moorage.kube.watch import WatchEvent, WatchTiming
 from moorage.runtime.reflector import Reflector
 
 from .conftest import until
@@ -52,7 +52,7 @@ async def behind_proxy(server: Server, folder: Path, silence: float) -> AsyncIte
     host, port = direct.server.removeprefix("https://").rsplit(":", 1)
     async with tcp_proxy(host, int(port)) as proxy:
         connection = replace(direct, server=f"https://127.0.0.1:{proxy.port}")
-        async with Client(connection, patience=Patience(silence=silence, backoff=QUICK)) as client:
+        async with Client(connection, watch_timing=WatchTiming(silence=silence, backoff=QUICK)) as client:
             yield client, proxy
 
 
@@ -110,7 +110,7 @@ async def test_an_object_made_while_the_server_is_away_is_seen(tmp_path: Path) -
     connection = load_kubeconfig(tmp_path / "direct")
     port = int(connection.server.rsplit(":", 1)[1])
     async with (
-        Client(connection, patience=Patience(silence=30, backoff=QUICK)) as client,
+        Client(connection, watch_timing=WatchTiming(silence=30, backoff=QUICK)) as client,
         running(Reflector(client, CONFIG_MAPS)) as reflector,
     ):
         await client.create(CONFIG_MAPS, config_map("before"))

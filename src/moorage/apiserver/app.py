@@ -1,7 +1,6 @@
-"""From HTTP to verbs and back: the application.
+"""The API server's request handler. Errors are returned as a metav1.Status.
 
-Enters: requests of TLS connections. Leaves: answers of the verb files, each refused request with its metav1.Status.
-Order as in Kubernetes: who asks (401), may they (403), does it exist (404), may this method (405).
+Checks run in Kubernetes' order: authentication (401), authorization (403), existence (404), method (405).
 """
 
 from __future__ import annotations
@@ -34,13 +33,11 @@ from moorage.apiserver.storage.watch_cache import encode
 
 _OPEN_PATHS = frozenset({"/healthz", "/livez", "/readyz", "/version", "/version/"})
 _OPEN_PREFIXES = ("/healthz/", "/livez/", "/readyz/")
-_IN_FLIGHT = 800
+_MAX_IN_FLIGHT = 800
 log = structlog.get_logger(__name__)
 
 
 class App:
-    """The ASGI application of one server."""
-
     def __init__(self, api: Api, authenticator: Authenticator, access: Access, pages: Pages, audit: Audit) -> None:
         self._api, self._authenticator, self._access = api, authenticator, access
         self._pages, self._audit = pages, audit
@@ -54,20 +51,22 @@ class App:
         started = perf_counter()
         request = parse_request(raw)
         try:
-            answer = await self._route(request, raw, peer)
+            response = await self._route(request, raw, peer)
         except StatusError as error:
-            answer = _plain(error) if isinstance(error, NoSuchPage) else _refusal(error)
+            response = _plain(error) if isinstance(error, NoSuchPage) else _status_response(error)
         except Exception:  # noqa: BLE001 - a bug in one request must not end the server
             log.error(
                 "request_failed", method=request.method, path=request.target.path, trace=traceback.format_exc(limit=-12)
             )
-            answer = _refusal(internal("the request failed for a reason of the server's own; its log has the cause"))
+            response = _status_response(
+                internal("the request failed for a reason of the server's own; its log has the cause")
+            )
         seconds = perf_counter() - started
-        self._audit.write(Audited(request, answer.status, seconds))
-        self._pages.count(request, answer.status, seconds)
+        self._audit.write(Audited(request, response.status, seconds))
+        self._pages.count(request, response.status, seconds)
         if request.warnings:
-            answer.headers = answer.headers + quoted_warnings(request.warnings)
-        return await send_response(raw, answer)
+            response.headers = response.headers + quoted_warnings(request.warnings)
+        return await send_response(raw, response)
 
     async def _route(self, request: Request, raw: web.BaseRequest, peer: User | None) -> Response:
         target = request.target
@@ -83,7 +82,7 @@ class App:
         self._access.require(request.user, target)
         if target.is_resource:
             request.body = await receive_body(raw)  # a slow upload does not count as in flight
-        if self._in_flight >= _IN_FLIGHT and target.verb != "watch":
+        if self._in_flight >= _MAX_IN_FLIGHT and target.verb != "watch":
             raise too_many("too many requests are in flight, please try again later")
         if not target.is_resource:
             if target.verb != "get":
@@ -113,9 +112,9 @@ def _plain(error: StatusError) -> Response:
     return Response(error.code, f"{error.message}\n".encode(), "text/plain; charset=utf-8")
 
 
-def _refusal(error: StatusError) -> Response:
-    answer = Response(error.code, encode(error.to_wire()))
+def _status_response(error: StatusError) -> Response:
+    response = Response(error.code, encode(error.to_wire()))
     wait = (error.details or {}).get("retryAfterSeconds")
     if wait and error.code in (429, 503, 504):
-        answer.headers.append(("Retry-After", str(wait)))
-    return answer
+        response.headers.append(("Retry-After", str(wait)))
+    return response

@@ -1,7 +1,4 @@
-"""One request and one answer, and what a path means. Pure.
-
-Source: apiserver `RequestInfo` (the attributes that authorization and audit see).
-"""
+"""Request and response types, and path parsing modelled on kube-apiserver's `RequestInfo`."""
 
 from __future__ import annotations
 
@@ -11,13 +8,13 @@ from functools import lru_cache
 from urllib.parse import parse_qsl, unquote
 
 _LONG = 512
-"""Paths from this length on are not remembered."""
+"""Paths of this length or longer are not cached."""
 _VERBS = {"GET": "get", "HEAD": "get", "POST": "create", "PUT": "update", "PATCH": "patch", "DELETE": "delete"}
 
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """What a path addresses. `resource` is empty for paths that are no API resource (`/version`, discovery)."""
+    """The attributes of a request path. `resource` is empty for non-resource paths such as `/version`."""
 
     path: str
     verb: str
@@ -36,8 +33,6 @@ class Target:
 
 @dataclass(frozen=True, slots=True)
 class User:
-    """Who asks."""
-
     name: str
     groups: tuple[str, ...] = ()
     uid: str = ""
@@ -50,10 +45,7 @@ ADMIN_GROUP = "system:masters"
 
 @dataclass(slots=True)
 class Request:
-    """A request as the verbs see it; `warnings` gathers what the answer must carry.
-
-    `actor` is who really asks when `user` is impersonated.
-    """
+    """A parsed request. `warnings` collects Warning headers; `actor` is the real user if `user` is impersonated."""
 
     method: str
     target: Target
@@ -66,13 +58,13 @@ class Request:
     peer: str = ""
 
     def flag(self, name: str) -> bool:
-        """Whether a boolean query parameter is set, as Kubernetes reads them (`?watch` alone counts as true)."""
+        """Read a boolean query parameter as Kubernetes does: a bare `?watch` is true."""
         value = self.query.get(name)
         return value is not None and value.lower() not in ("false", "0")
 
     @property
     def manager(self) -> str:
-        """The field manager: the parameter, else the first word of the user agent."""
+        """The `fieldManager` parameter, or else the user agent's product name."""
         given = self.query.get("fieldManager", "")
         return given or self.headers.get("user-agent", "unknown").partition("/")[0][:128] or "unknown"
 
@@ -89,7 +81,7 @@ class Response:
 
 
 def parse_query(text: str) -> dict[str, str]:
-    """Query parameters; the first value of a repeated one counts."""
+    """Parse a query string. The first value of a repeated parameter wins."""
     found: dict[str, str] = {}
     for name, value in parse_qsl(text, keep_blank_values=True):
         found.setdefault(name, value)
@@ -97,7 +89,7 @@ def parse_query(text: str) -> dict[str, str]:
 
 
 def parse_target(method: str, raw_path: str, query: Mapping[str, str]) -> Target:
-    """The target of a path, `raw_path` still percent-encoded."""
+    """Parse a percent-encoded request path."""
     read = _target if len(raw_path) < _LONG else _read_target
     if not query:
         return read(method, raw_path, False, "")

@@ -1,7 +1,4 @@
-"""The embedded API server as one object: start, stop, kubeconfig.
-
-Enters: a data folder. Leaves: a Kubernetes-compatible HTTPS endpoint. It must not know controllers or nodes.
-"""
+"""Start and stop the embedded, Kubernetes-compatible API server."""
 
 from __future__ import annotations
 
@@ -43,13 +40,13 @@ from moorage.files import create_directory, write_atomic
 from moorage.http.server import Listener
 
 Handler = Callable[[JsonObject], Awaitable[JsonObject]]
-_LEAST_REVISIONS = 10_000
+_MIN_REVISIONS = 10_000
 _SWEEP = 5.0
 _RENEWAL_INTERVAL = 60.0
 _SIGNS_OF_USE = ("pki/sa.key", "node/pods", "store.reserve")
 """Paths in the data directory that are created only after the store has been initialized."""
-_SCARCE = 1024 * 1024
-"""Bytes below which a disk counts as full: programs that need a page more fail by then."""
+_MIN_FREE_BYTES = 1024 * 1024
+"""The disk counts as full below this many free bytes, because other programs start to fail."""
 log = structlog.get_logger(__name__)
 
 
@@ -87,7 +84,7 @@ class Server:
         Raises:
             StorageError: the data folder cannot be used.
         """
-        _own(self._dir)
+        _secure_directory(self._dir)
         self._reserve = Reserve(self._dir / "store.reserve")
         self.hub = Hub(self._dir / "store.db")
         self.hub.open(must_exist=any((self._dir / name).exists() for name in _SIGNS_OF_USE))
@@ -116,7 +113,7 @@ class Server:
         self._ready = ""
 
     def _assemble(self) -> App:
-        """All parts, wired; nothing runs yet."""
+        """Construct the components without starting them."""
         registry = Registry()
         tokens = Tokens(signing_key(self._dir / "pki"), self.hub, _now)
         self._access = Access(self.hub)
@@ -160,7 +157,6 @@ class Server:
 
     @property
     def url(self) -> str:
-        """Where the server is reached."""
         host = f"[{self._host}]" if ":" in self._host else self._host
         return f"https://{host}:{self._port}"
 
@@ -202,7 +198,7 @@ class Server:
                 self.kubeconfig(path)
 
     async def _sweep(self) -> None:
-        """Compact the log now and then."""
+        """Compact the log periodically."""
         while True:
             await asyncio.sleep(_SWEEP)
             try:
@@ -212,10 +208,9 @@ class Server:
                 log.warning("compaction_failed", why=str(error))
 
     async def relieve(self) -> None:
-        """On a full disk give up the reserve and all history, so that deleting works; take the reserve again when there is room.
+        """On a full disk, release the reserve and all history so that deletes work. Otherwise restore the reserve.
 
-        Raises:
-            WriteRefused: the disk is too full for that.
+        Raises WriteRefused if the disk is too full even for that.
         """
         if not self.hub.store.full:
             self._reserve.keep()
@@ -225,15 +220,15 @@ class Server:
         log.warning("disk_full", what="history was given up to make room: watches list again, deleting works")
 
     def _disk_full(self) -> bool:
-        """A write was refused for it, or not even our reserve would find room now."""
+        """Return whether a write failed for lack of space, or free space is nearly exhausted."""
         found = os.statvfs(self._dir)
-        return self.hub.store.full or found.f_bavail * found.f_frsize < _SCARCE
+        return self.hub.store.full or found.f_bavail * found.f_frsize < _MIN_FREE_BYTES
 
     async def compact(self) -> None:
-        """Forget revisions that are older than the history and beyond the least number kept."""
+        """Drop revisions older than `history`, keeping a minimum number."""
         old = await self.hub.store.revision_at(datetime.now(UTC).timestamp() - self._history)
-        target = min(old, self.hub.revision - _LEAST_REVISIONS)
-        if target > self.hub.store.compacted + _LEAST_REVISIONS // 10:
+        target = min(old, self.hub.revision - _MIN_REVISIONS)
+        if target > self.hub.store.compacted + _MIN_REVISIONS // 10:
             await self.hub.store.compact(target)
 
 
@@ -245,8 +240,8 @@ def _base64(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
 
 
-def _own(folder: Path) -> None:
-    """Make the data folder, or take one that exists, for its owner alone; so is the store, also one of an earlier day."""
+def _secure_directory(folder: Path) -> None:
+    """Create the data directory if needed, and restrict it and any existing store to their owner."""
     create_directory(folder, 0o700)
     folder.chmod(0o700)
     for path in folder.glob("store.db*"):

@@ -81,7 +81,7 @@ def ensure_pki(folder: Path, hosts: Sequence[str], now: datetime, authority: Pai
     admin = _load_leaf(folder, "admin", authority)
     if admin is None or _is_due(admin, now):
         subject = certificates.subject_of("moorage-admin", "system:masters")
-        admin = _save(folder, "admin", certificates.identify(authority, subject, now, _LEAF_LIFE))
+        admin = _save(folder, "admin", certificates.issue_client(authority, subject, now, _LEAF_LIFE))
     return Pki(folder, authority, server, admin)
 
 
@@ -101,7 +101,7 @@ def signing_key(folder: Path) -> ec.EllipticCurvePrivateKey:
 
 def _is_due(pair: Pair, now: datetime) -> bool:
     # A certificate is not valid yet if the clock was set back after it was issued.
-    return certificates.is_ageing(pair, now) or now < pair.parsed.not_valid_before_utc
+    return certificates.needs_renewal(pair, now) or now < pair.parsed.not_valid_before_utc
 
 
 def _load_authority(folder: Path, now: datetime) -> Pair:
@@ -109,7 +109,7 @@ def _load_authority(folder: Path, now: datetime) -> Pair:
     in_use = (folder / "ca.key").exists() and (folder / "server.crt").exists()
     if in_use or (folder / "ca.crt").exists():
         return _load_pair(folder, "ca", _CA_REMEDY)
-    return _save(folder, "ca", certificates.make_authority(f"moorage-ca-{int(now.timestamp())}", now))
+    return _save(folder, "ca", certificates.create_authority(f"moorage-ca-{int(now.timestamp())}", now))
 
 
 def _load_leaf(folder: Path, name: str, authority: Pair, hosts: Sequence[str] = ()) -> Pair | None:
@@ -125,7 +125,7 @@ def _load_leaf(folder: Path, name: str, authority: Pair, hosts: Sequence[str] = 
         return None
     except (ValueError, InvalidSignature, x509.ExtensionNotFound):
         return None
-    return pair if set(certificates.alternatives(hosts)) <= set(present) else None
+    return pair if set(certificates.alternative_names(hosts)) <= set(present) else None
 
 
 def _load_pair(folder: Path, name: str, remedy: str) -> Pair:

@@ -25,7 +25,7 @@ from moorage.runtime.install import NAMESPACE, webhook_configurations
 from moorage.runtime.operator import Leadership, Operator, Options, WebhookServing
 from moorage.runtime.spec import ControllerSpec
 from moorage.runtime.tasks import first_of
-from moorage.runtime.webhook.server import CertificateSource, Files, OwnAuthority, Place
+from moorage.runtime.webhook.server import CertificateSource, Files, SelfManagedCA, WebhookLocation
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,7 +102,7 @@ def _certificates(options: RunOptions, client: Client, namespace: str) -> Certif
     if options.webhook_certificates:
         return Files(Path(options.webhook_certificates))
     host = urlsplit(options.webhook_url or "").hostname
-    return OwnAuthority(client, Place(namespace=namespace, extra_names=(host,) if host else ()))
+    return SelfManagedCA(client, WebhookLocation(namespace=namespace, extra_names=(host,) if host else ()))
 
 
 def allowed_networks(text: str) -> tuple[Network, ...]:

@@ -1,8 +1,4 @@
-"""Certificates of our own servers: an authority, and what it issues to servers and to clients.
-
-Enters: names and times. Leaves: PEM texts. Private keys stay in values that cannot be printed. Pure but for the random
-numbers of key generation. Source: RFC 5280.
-"""
+"""Generate the CA, server and client certificates for Moorage's own servers."""
 
 from __future__ import annotations
 
@@ -32,12 +28,11 @@ class Pair:
 
     @property
     def parsed(self) -> x509.Certificate:
-        """The certificate."""
         return x509.load_pem_x509_certificate(self.certificate.encode())
 
 
-def make_authority(name: str, now: datetime, life: timedelta = AUTHORITY_LIFE) -> Pair:
-    """A new self-signed authority."""
+def create_authority(name: str, now: datetime, life: timedelta = AUTHORITY_LIFE) -> Pair:
+    """Generate a self-signed CA."""
     return _self_signed(subject_of(name), ec.generate_private_key(ec.SECP256R1()), now, life)
 
 
@@ -64,12 +59,12 @@ def _self_signed(subject: x509.Name, key: ec.EllipticCurvePrivateKey, now: datet
 
 
 def issue(authority: Pair, names: Sequence[str], now: datetime, life: timedelta = LEAF_LIFE) -> Pair:
-    """A server certificate for DNS names and IP addresses; it never outlives its authority."""
+    """Issue a server certificate for DNS names and IP addresses. It never outlives its CA."""
     return _issue(authority, subject_of(names[0][:64]), names, now, life)
 
 
-def identify(authority: Pair, subject: x509.Name, now: datetime, life: timedelta = LEAF_LIFE) -> Pair:
-    """A client certificate; it never outlives its authority."""
+def issue_client(authority: Pair, subject: x509.Name, now: datetime, life: timedelta = LEAF_LIFE) -> Pair:
+    """Issue a client certificate. It never outlives its CA."""
     return _issue(authority, subject, (), now, life)
 
 
@@ -87,19 +82,19 @@ def _issue(authority: Pair, subject: x509.Name, names: Sequence[str], now: datet
         .add_extension(x509.AuthorityKeyIdentifier.from_issuer_public_key(signer.public_key()), critical=False)
     )
     if names:
-        builder = builder.add_extension(alternatives(names), critical=False)
+        builder = builder.add_extension(alternative_names(names), critical=False)
     return Pair(_pem(builder.sign(signer, hashes.SHA256())), key_pem(key))
 
 
-def is_ageing(pair: Pair, now: datetime) -> bool:
-    """Whether two thirds of its life are over, so that it is time for the next one."""
+def needs_renewal(pair: Pair, now: datetime) -> bool:
+    """Return whether two thirds of the certificate's lifetime have passed."""
     certificate = pair.parsed
     life = certificate.not_valid_after_utc - certificate.not_valid_before_utc
     return now >= certificate.not_valid_before_utc + life * 2 / 3
 
 
-def live_bundle(bundle: str, now: datetime) -> str:
-    """The certificates of a PEM bundle that still count; unreadable text counts as none."""
+def unexpired_bundle(bundle: str, now: datetime) -> str:
+    """Return the unexpired certificates of a PEM bundle, or an empty string if it cannot be parsed."""
     try:
         found = x509.load_pem_x509_certificates(bundle.encode())
     except ValueError:
@@ -108,13 +103,12 @@ def live_bundle(bundle: str, now: datetime) -> str:
 
 
 def subject_of(name: str, organization: str = "") -> x509.Name:
-    """A subject by common name, in an organization: Kubernetes reads them as user and group."""
+    """Build a subject. Kubernetes reads the common name as the user and the organization as the group."""
     group = [x509.NameAttribute(NameOID.ORGANIZATION_NAME, organization)] if organization else []
     return x509.Name([*group, x509.NameAttribute(NameOID.COMMON_NAME, name)])
 
 
-def alternatives(names: Sequence[str]) -> x509.SubjectAlternativeName:
-    """DNS names and IP addresses as a certificate holds them."""
+def alternative_names(names: Sequence[str]) -> x509.SubjectAlternativeName:
     return x509.SubjectAlternativeName([_general_name(name) for name in names])
 
 
@@ -152,7 +146,7 @@ def _pem(certificate: x509.Certificate) -> str:
 
 
 def key_pem(key: ec.EllipticCurvePrivateKey) -> SecretText:
-    """A private key as PKCS #8 in PEM, unencrypted."""
+    """Encode a private key as unencrypted PKCS #8 PEM."""
     text = key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )

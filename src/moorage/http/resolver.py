@@ -1,8 +1,4 @@
-"""How names become addresses: Services in one-machine mode, and names that a stranger gave us.
-
-Enters: a name, and a callable that knows the Services: `<service>.<namespace>.svc[.cluster.local]` is the Service's ClusterIP. Leaves:
-addresses; any other name goes to the system's resolver. It judges no address.
-"""
+"""DNS resolvers for aiohttp. They do not filter addresses; `ssrf` does."""
 
 from __future__ import annotations
 
@@ -17,13 +13,13 @@ from aiohttp.abc import AbstractResolver, ResolveResult
 from aiohttp.resolver import ThreadedResolver
 
 Lookup = Callable[[str, str], str | None]
-"""(namespace, service) to its ClusterIP; None when there is no such Service."""
+"""Maps (namespace, service) to a ClusterIP, or None if the Service does not exist."""
 
 _SERVICE = re.compile(r"([a-z0-9-]+)\.([a-z0-9-]+)\.svc(?:\.cluster\.local)?\.?")
 
 
 class ServiceResolver(AbstractResolver):
-    """Resolves Services through `lookup` and everything else as the system does."""
+    """Resolves `<service>.<namespace>.svc[.cluster.local]` in one-machine mode, and other names through `fallback`."""
 
     def __init__(self, lookup: Lookup, fallback: AbstractResolver | None = None) -> None:
         self._lookup, self._fallback = lookup, fallback or ThreadedResolver()
@@ -31,11 +27,6 @@ class ServiceResolver(AbstractResolver):
     async def resolve(
         self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_INET
     ) -> list[ResolveResult]:
-        """Addresses of a host.
-
-        Raises:
-            OSError: no such Service or host.
-        """
         found = _SERVICE.fullmatch(host)
         if found is None:
             return await self._fallback.resolve(host, port, family)
@@ -45,55 +36,48 @@ class ServiceResolver(AbstractResolver):
         return [ResolveResult(hostname=host, host=address, port=port, family=socket.AF_INET, proto=0, flags=0)]
 
     async def close(self) -> None:
-        """Close the system's resolver."""
         await self._fallback.close()
 
 
 class SystemResolver(AbstractResolver):
-    """Asks the system in a daemon thread for each name.
+    """Runs each lookup in its own daemon thread.
 
-    A name server that never answers, which the owner of a name can arrange, holds that thread alone: not the threads by which all other
-    names are resolved, and not the end of the process.
+    The owner of a domain can make lookups hang. That must not exhaust a shared thread pool or delay process exit.
     """
 
     async def resolve(
         self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_UNSPEC
     ) -> list[ResolveResult]:
-        """Addresses of a host.
-
-        Raises:
-            OSError: no such host.
-        """
         loop = asyncio.get_running_loop()
-        answer: asyncio.Future[list[ResolveResult]] = loop.create_future()
+        result: asyncio.Future[list[ResolveResult]] = loop.create_future()
 
         def settle(found: list[ResolveResult] | None, error: OSError | None) -> None:
-            if answer.done():
+            if result.done():
                 return
             if error is not None:
-                answer.set_exception(error)
+                result.set_exception(error)
             else:
-                answer.set_result(found or [])
+                result.set_result(found or [])
 
-        def ask() -> None:
+        def lookup() -> None:
             found, failed = None, None
             try:
-                found = _asked(host, port, family)
+                found = _getaddrinfo(host, port, family)
             except OSError as error:
                 failed = error
             except UnicodeError:
                 failed = OSError(None, f"{host} is no host name")
-            with suppress(RuntimeError):  # the loop has ended
+            with suppress(RuntimeError):  # the loop is closed
                 loop.call_soon_threadsafe(settle, found, failed)
 
-        threading.Thread(target=ask, name="resolver", daemon=True).start()
-        return await answer
+        threading.Thread(target=lookup, name="resolver", daemon=True).start()
+        return await result
 
     async def close(self) -> None:
-        """Nothing is held."""
+        """There is nothing to release."""
 
 
-def _asked(host: str, port: int, family: socket.AddressFamily) -> list[ResolveResult]:
+def _getaddrinfo(host: str, port: int, family: socket.AddressFamily) -> list[ResolveResult]:
     found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, family=family)
     flags = socket.AI_NUMERICHOST | socket.AI_NUMERICSERV
     return [

@@ -1,8 +1,4 @@
-"""One aiohttp session for each purpose, and the lean calls beside them, all resolving names the same way.
-
-Enters: a purpose such as `keystone-health`, and optionally a TLS context. Leaves: a session that lives as long as the process. It
-sends nothing by itself, follows no proxy of the environment, and shares no cookie between servers.
-"""
+"""The outgoing HTTP clients of a process. They share one resolver and use neither proxies nor cookies."""
 
 from __future__ import annotations
 
@@ -31,12 +27,9 @@ def session(
     timeout: aiohttp.ClientTimeout = TIMEOUT,
     fence: Callable[[], None] | None = None,
 ) -> aiohttp.ClientSession:
-    """A session of its own.
+    """Create a session, by default with the system's resolver and CAs.
 
-    Args:
-        resolver: how names become addresses; None asks the system.
-        tls: whom to trust; None means the system's roots.
-        fence: asked before each request that may write; it raises to refuse (leadership lost).
+    `fence` is called just before each write is sent, and raises once leadership is lost.
     """
     connector = Connector(limit=0, limit_per_host=32, resolver=resolver, ssl=tls or True, ttl_dns_cache=5)
     return aiohttp.ClientSession(
@@ -61,10 +54,9 @@ def _fencing(fence: Callable[[], None]) -> aiohttp.TraceConfig:
 
 
 class Sessions:
-    """Sessions by purpose, made when first asked for. `calls`: of the APIs that we administer, by the same rules.
+    """Provides aiohttp sessions by purpose, the API clients (`calls`) and SSRF-protected fetches.
 
-    async with Sessions(resolver=...) as http:
-        await http.get("keystone-health").get(...)
+    `allowed` lists the non-public networks that `fetch` may reach.
     """
 
     def __init__(
@@ -86,22 +78,18 @@ class Sessions:
         await self.close()
 
     def get(self, purpose: str, *, tls: ssl.SSLContext | None = None) -> aiohttp.ClientSession:
-        """The session of this purpose and TLS context."""
+        """Return the session for a purpose, such as `keystone-health`, creating it on first use."""
         found = self._sessions.get((purpose, tls))
         if found is None or found.closed:
             found = self._sessions[purpose, tls] = session(resolver=self._resolver, tls=tls, fence=self._fence)
         return found
 
     async def fetch(self, url: str, *, limit: int, roots: bytes | None = None) -> bytes:
-        """A document from a server that a stranger named, as `Guard.fetch` gets it: `allowed` are the networks that are open to it.
-
-        Raises:
-            FetchFailed, UnusableRoots: as there.
-        """
+        """Fetch a user-supplied URL. See `Guard.fetch`."""
         return await self._guard.fetch(url, limit=limit, roots=roots)
 
     async def address(self, host: str) -> str:
-        """The address that a name has for our sessions; "" when the system resolves it, it is an address itself, or nobody knows it."""
+        """Resolve a name with the custom resolver. Return "" without one, for an IP address, or on failure."""
         if self._resolver is None or not host or is_ip_address(host):
             return ""
         try:
@@ -110,7 +98,6 @@ class Sessions:
             return ""
 
     async def close(self) -> None:
-        """Close all connections."""
         while self._sessions:
             _, found = self._sessions.popitem()
             await found.close()

@@ -1,9 +1,8 @@
-"""Fetches a document from a server that the author of a resource named, without becoming that author's arm.
+"""Fetch a user-supplied URL with SSRF protection.
 
-Enters: a URL, whom to trust, which networks are open. Leaves: the bytes, or FetchFailed: one sentence for whatever went wrong, so that
-nobody learns from it what stands at an address; the operator's log has the detail. Each address is checked when its socket is made, on
-every connection, after the name was resolved: what a name meant a moment ago does not count. Redirects are not followed. No proxy of
-the environment, no cookie, no credential, nothing kept open. Source: spec/keystone.md 4.8; section 7 S6.
+Each address is checked when its socket is created, which defeats DNS rebinding. Every failure has the same message, so
+users cannot probe the network; the details go to the operator's log. Redirects, proxies, cookies, credentials and
+connection reuse are disabled.
 """
 
 from __future__ import annotations
@@ -28,61 +27,50 @@ from moorage.core.urls import without_user
 from .connector import Connector
 from .resolver import SystemResolver
 
-TIME: Final = 10.0
-"""Seconds for everything: name, connection, TLS, answer."""
+TIMEOUT: Final = 10.0
+"""Seconds for the whole fetch, including DNS and TLS."""
 _CHUNK: Final = 16384
-_LOGGED: Final = 512
-"""Characters of a reason in the log, which may hold what a stranger sent."""
+_MAX_LOGGED: Final = 512
+"""Maximum length of a logged reason, which may contain untrusted text."""
 _HEADERS: Final[LooseHeaders] = {"Accept-Encoding": "identity", "Accept": "*/*", "User-Agent": "moorage"}
 _log = structlog.get_logger("moorage.fetch")
 
 
 class FetchFailed(Exception):
-    """`fetching <url> failed`, and nothing else."""
+    """A failed fetch. The message deliberately omits the cause."""
 
     def __init__(self, url: str) -> None:
         super().__init__(f"fetching {url} failed")
 
 
 class UnusableRoots(ValueError):
-    """A CA bundle holds no certificate that can be read."""
+    """A CA bundle contains no readable certificate."""
 
 
 class _Refused(Exception):
-    """Why an answer is not taken; for the log alone."""
+    """A rejected URL or response. The reason is only logged."""
 
 
 @dataclass(frozen=True, slots=True)
 class Guard:
-    """One fetch at a time and nothing shared between them.
-
-    Args:
-        allowed: networks that are open besides the public ones.
-        resolver: how names become addresses; None asks the system.
-        time: seconds for one fetch.
-    """
+    """Fetches from public addresses and the `allowed` networks, within `time` seconds. Fetches share no state."""
 
     allowed: tuple[Network, ...] = ()
     resolver: AbstractResolver | None = None
-    time: float = TIME
+    time: float = TIMEOUT
 
     async def fetch(self, url: str, *, limit: int, roots: bytes | None = None) -> bytes:
-        """The body of a GET.
+        """GET a body of at most `limit` bytes after decompression. `roots` (PEM) replaces the system's CAs.
 
-        Args:
-            limit: bytes at most, also after decompression.
-            roots: PEM certificates, the only ones that are trusted then; None: the system's.
-
-        Raises:
-            FetchFailed: no answer of 2xx within the time and the limit, or an address that is not open.
-            UnusableRoots: `roots` cannot be read.
+        Raises FetchFailed unless an allowed address returns 2xx within the limits, and UnusableRoots for invalid
+        `roots`.
         """
         trusted = trust(roots) if roots is not None else None
         try:
             async with asyncio.timeout(self.time):
                 return await self._get(_target(url), trusted, limit)
         except (aiohttp.ClientError, OSError, TimeoutError, ValueError, zlib.error, _Refused) as error:
-            _log.warning("fetch failed", url=without_user(url), why=_why(error))
+            _log.warning("fetch failed", url=without_user(url), why=_describe(error))
             raise FetchFailed(without_user(url)) from None
 
     async def _get(self, url: URL, trusted: ssl.SSLContext | None, limit: int) -> bytes:
@@ -109,7 +97,7 @@ class Guard:
             return await _body(response, limit)
 
     def _socket(self, info: aiohttp.AddrInfoType) -> socket.socket:
-        """The socket for one candidate address, which is what is connected to next."""
+        """Check the address that aiohttp is about to connect to, and create its socket."""
         family, kind, protocol, _, address = info
         if family not in (socket.AF_INET, socket.AF_INET6):
             raise PermissionError(f"address family {family} is not open")
@@ -119,15 +107,10 @@ class Guard:
 
 
 def trust(roots: bytes) -> ssl.SSLContext:
-    """A client context that trusts these certificates only, in the way the sidecar's curl does.
-
-    Raises:
-        UnusableRoots: they cannot be read.
-    """
+    """Build a client context that trusts only these certificates, like the sidecar's curl. Raises UnusableRoots."""
     try:
-        context = ssl.SSLContext(
-            ssl.PROTOCOL_TLS_CLIENT
-        )  # unlike create_default_context it never falls back to the system's roots
+        # Unlike create_default_context, this never falls back to the system's CAs.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.load_verify_locations(cadata=roots.decode("ascii"))
     except (ssl.SSLError, ValueError) as error:
         raise UnusableRoots("no certificate can be read") from error
@@ -137,7 +120,7 @@ def trust(roots: bytes) -> ssl.SSLContext:
 
 
 def unusable(url: str) -> str:
-    """Why a URL can never be fetched, as far as the URL itself tells; "" when nothing is wrong with it."""
+    """Return the reason why a URL can never be fetched, or an empty string."""
     try:
         target = URL(url)
         port = target.port
@@ -157,7 +140,7 @@ def _target(url: str) -> URL:
 
 
 async def _body(response: aiohttp.ClientResponse, limit: int) -> bytes:
-    """At most `limit` bytes; a server that compresses unasked is followed that far, too."""
+    """Read at most `limit` bytes, decompressing if the server ignored `Accept-Encoding: identity`."""
     coding = response.headers.get("Content-Encoding", "identity").strip().lower()
     if coding not in ("identity", "", "gzip", "x-gzip", "deflate"):
         raise _Refused("its content coding is not known")
@@ -172,10 +155,10 @@ async def _body(response: aiohttp.ClientResponse, limit: int) -> bytes:
     return bytes(found)
 
 
-def _why(error: BaseException) -> str:
-    """All that is known, also of each address that was tried."""
+def _describe(error: BaseException) -> str:
+    """Describe an error and its causes, including each address that was tried."""
     text = "; ".join(dict.fromkeys(filter(None, _parts(error)))) or type(error).__name__
-    return " ".join(text.split())[:_LOGGED]
+    return " ".join(text.split())[:_MAX_LOGGED]
 
 
 def _parts(error: BaseException) -> Iterable[str]:

@@ -1,4 +1,1 @@
-"""The client of a Kubernetes API server: connection, REST, watch, errors. It knows no kind's meaning and keeps no state.
-
-Import from the modules: `config` (kubeconfig, in-cluster), `client`, `watch`, `errors`, `resources`.
-"""
+"""A Kubernetes API client: configuration, REST verbs, watches and errors."""

@@ -1,11 +1,4 @@
-"""The verbs of the Kubernetes API, for plain objects and for our typed kinds.
-
-Enters: a ResourceType with dicts, or a schema Kind with its models. Leaves: the server's answer, or an exception of
-`errors`. It keeps no state but connections and counters, and never logs a body.
-
-    async with Client(load_kubeconfig()) as client:
-        secret = await client.get(SECRETS, Key("default", "ldap-bind"))
-"""
+"""Kubernetes API verbs, for dicts (by ResourceType) and typed models (by Kind). Bodies are never logged."""
 
 from __future__ import annotations
 
@@ -26,8 +19,8 @@ from moorage.schema.model import Resource
 
 from .config import Connection
 from .errors import ConnectionFailed, Forbidden, ServerError, TooManyRequests, Unauthorized
-from .transport import UNCLAIMED, Claim, Limits, Request, Transport
-from .watch import Patience, Scope, WatchEvent, scope, stream, text_lines
+from .transport import UNFENCED, Fence, Limits, Request, Transport
+from .watch import Scope, WatchEvent, WatchTiming, scope, stream, text_lines
 
 R = TypeVar("R", bound=Resource)
 T = TypeVar("T")
@@ -35,11 +28,11 @@ T = TypeVar("T")
 JsonArray: TypeAlias = list[Any]
 Objects: TypeAlias = list[JsonObject]
 
-PAGE = 500  # objects per request of a list
+PAGE = 500  # objects per list request
 
 
 class PatchType(Enum):
-    """Media types of PATCH; server-side apply has a method of its own."""
+    """PATCH media types. For server-side apply, use `Client.apply`."""
 
     JSON = "application/json-patch+json"
     MERGE = "application/merge-patch+json"
@@ -51,19 +44,16 @@ _APPLY = "application/apply-patch+yaml"
 
 @dataclass(frozen=True, slots=True)
 class Listing(Generic[T]):
-    """All objects of one list, and the resourceVersion from which a watch goes on."""
+    """A complete list, and the resourceVersion to watch from."""
 
     items: tuple[T, ...]
     resource_version: str
 
 
 class Client:
-    """A client of one API server.
+    """A client for one API server, used as an async context manager.
 
-    Args:
-        field_manager: our name in `managedFields`.
-
-    `calls` counts requests by (method, resource), a watch as ("WATCH", resource), a subresource as "pods/status".
+    `calls` counts requests by (method, resource). Watches count as "WATCH", subresources as in "pods/status".
     """
 
     def __init__(
@@ -72,15 +62,15 @@ class Client:
         *,
         field_manager: str = "moorage",
         limits: Limits | None = None,
-        patience: Patience | None = None,
+        watch_timing: WatchTiming | None = None,
     ) -> None:
         self.connection, self.field_manager = connection, field_manager
-        self.patience = patience or Patience()
+        self.watch_timing = watch_timing or WatchTiming()
         self.calls: Counter[tuple[str, str]] = Counter()
         self._transport = Transport(connection, limits)
         self._guards: tuple[Callable[[], None], ...] = ()
         self._left: Callable[[], float] = lambda: math.inf
-        self._claim = Claim(self.check_write, self._left)
+        self._fence = Fence(self.check_write, self._left)
         self._managed = {"fieldManager": field_manager}
 
     async def __aenter__(self) -> Self:
@@ -91,46 +81,40 @@ class Client:
         await self._transport.close()
 
     def fenced(self, guard: Callable[[], None], left: Callable[[], float] = lambda: math.inf) -> Client:
-        """The same client (connections, counters), whose writes ask `guard` too; `guard` raises to refuse.
+        """Return a client that shares connections and counters, and also calls `guard` before each write.
 
-        Args:
-            left: seconds after which a write that hangs is given up, because others may write then.
+        `guard` raises to prevent the write. `left` returns the seconds until another leader may write, after which a
+        pending write is abandoned.
         """
-        twin = object.__new__(Client)
-        twin.__dict__.update(self.__dict__)
-        twin._guards, twin._left = (*self._guards, guard), lambda: min(self._left(), left())
-        twin._claim = Claim(twin.check_write, twin._left)
-        return twin
+        clone = object.__new__(Client)
+        clone.__dict__.update(self.__dict__)
+        clone._guards, clone._left = (*self._guards, guard), lambda: min(self._left(), left())
+        clone._fence = Fence(clone.check_write, clone._left)
+        return clone
 
     def check_write(self) -> None:
-        """Ask all guards, as before a write. Raises what they raise."""
+        """Raise if any guard forbids writing."""
         for guard in self._guards:
             guard()
 
     def observe(self, observer: Callable[[str, int], None]) -> None:
-        """Hear of each attempt: method and status code, 0 for no answer."""
+        """Report each attempt's method and status code (0 for no response) to `observer`."""
         self._transport.observers.append(observer)
 
     @property
     def writes(self) -> int:
-        """Writing requests so far, dry runs included."""
+        """The number of write requests so far, including dry runs."""
         return sum(count for (method, _), count in self.calls.items() if method not in ("GET", "WATCH"))
-
-    # --- reading
 
     @overload
     async def get(self, rt: ResourceType, key: Key) -> JsonObject: ...
     @overload
     async def get(self, rt: Kind[R], key: Key) -> R: ...
     async def get(self, rt: ResourceType | Kind[R], key: Key) -> JsonObject | R:
-        """One object.
-
-        Raises:
-            NotFound: there is none.
-        """
+        """Return an object, or raise NotFound."""
         resource = _resource(rt)
-        answer = await self._call(Request("GET", resource.path(key.namespace, key.name), resource.plural))
-        return _typed(rt, answer)
+        response = await self._call(Request("GET", resource.path(key.namespace, key.name), resource.plural))
+        return _typed(rt, response)
 
     @overload
     async def list(
@@ -141,10 +125,9 @@ class Client:
     async def list(
         self, rt: ResourceType | Kind[R], namespace: str = "", *, labels: str = "", fields: str = ""
     ) -> Listing[JsonObject] | Listing[R]:
-        """All objects, page by page; an empty namespace means all namespaces.
+        """Read all pages of a list. An empty namespace means all namespaces.
 
-        Raises:
-            Expired: the server forgot a page's revision; list again.
+        Raises Expired if the revision is compacted between pages.
         """
         resource = _resource(rt)
         found, version = await self._pages(scope(resource, namespace, labels=labels, fields=fields))
@@ -155,11 +138,11 @@ class Client:
             return Listing(tuple(found), version)
         return Listing(tuple(rt.parse(item) for item in found), version)
 
-    async def _pages(self, wanted: Scope) -> tuple[Objects, str]:
-        query = {**wanted.query(), "limit": str(PAGE)}
+    async def _pages(self, selection: Scope) -> tuple[Objects, str]:
+        query = {**selection.query(), "limit": str(PAGE)}
         found: Objects = []
         while True:
-            request = Request("GET", wanted.resource.path(wanted.namespace), wanted.resource.plural, query)
+            request = Request("GET", selection.resource.path(selection.namespace), selection.resource.plural, query)
             page = await self._call(request)
             found += page.get("items") or ()
             meta = page.get("metadata") or {}
@@ -170,18 +153,15 @@ class Client:
     def watch(
         self, rt: ResourceType | Kind[Any], namespace: str = "", *, since: str = "", labels: str = "", fields: str = ""
     ) -> AsyncGenerator[WatchEvent, None]:
-        """Events of one connection from `since`; ends when the server closes it or it falls silent.
+        """Yield events after `since` until the connection closes or goes idle. Use `follow` to reconnect.
 
-        `follow` goes on after that. Raises `Expired` on 410 and on ERROR events.
+        Raises Expired on a 410 or an ERROR event.
         """
         return self.watch_scope(scope(_resource(rt), namespace, labels=labels, fields=fields), since)
 
-    def watch_scope(self, wanted: Scope, since: str) -> AsyncGenerator[WatchEvent, None]:
-        """`watch` for a Scope."""
-        self.calls["WATCH", wanted.resource.plural] += 1
-        return stream(self._transport, wanted, since, self.patience)
-
-    # --- writing
+    def watch_scope(self, selection: Scope, since: str) -> AsyncGenerator[WatchEvent, None]:
+        self.calls["WATCH", selection.resource.plural] += 1
+        return stream(self._transport, selection, since, self.watch_timing)
 
     @overload
     async def create(self, rt: ResourceType, obj: JsonObject, *, dry_run: bool = False) -> JsonObject: ...
@@ -205,11 +185,7 @@ class Client:
     async def replace(
         self, rt: ResourceType | Kind[R], obj: JsonObject | R, *, dry_run: bool = False
     ) -> JsonObject | R:
-        """Replace a whole object; its `resourceVersion` guards against lost updates.
-
-        Raises:
-            Conflict: the object changed meanwhile.
-        """
+        """Replace an object. Raises Conflict if its `resourceVersion` is out of date."""
         resource, wire = _resource(rt), _wire(rt, obj)
         key, guarded = key_of(wire), bool(wire["metadata"].get("resourceVersion"))
         path = resource.path(key.namespace, key.name)
@@ -219,10 +195,9 @@ class Client:
     async def apply(
         self, rt: ResourceType, obj: JsonObject, *, force: bool = True, subresource: str = "", dry_run: bool = False
     ) -> JsonObject:
-        """Server-side apply: `obj` holds exactly the fields that we own.
+        """Server-side apply `obj`, which contains exactly the fields that this manager owns.
 
-        Raises:
-            Conflict: without `force`, another manager owns one of them with another value.
+        Without `force`, raises Conflict if another manager set one of them to a different value.
         """
         key = key_of(obj)
         query = {"force": "true" if force else "false", **self._query(dry_run)}
@@ -240,11 +215,7 @@ class Client:
         type: PatchType = PatchType.MERGE,
         subresource: str = "",
     ) -> JsonObject:
-        """Patch an object or a subresource (`status`, `scale`).
-
-        Raises:
-            Conflict: the patch names a uid or resourceVersion that is not the object's.
-        """
+        """Patch an object or subresource. Raises Conflict if the patch has the wrong uid or resourceVersion."""
         path, counted = rt.path(key.namespace, key.name, subresource), _counted(rt, subresource)
         idempotent = type is not PatchType.JSON
         request = Request("PATCH", path, counted, self._managed, patch, type.value, idempotent=idempotent)
@@ -259,15 +230,10 @@ class Client:
         resource_version: str | None = None,
         propagation: str | None = None,
     ) -> JsonObject | None:
-        """Delete an object; the answer is the object when it lives on with finalizers, else None or a Status.
+        """Delete an object. Return it if finalizers keep it alive, otherwise None or a Status.
 
-        Args:
-            uid, resource_version: preconditions.
-            propagation: Foreground, Background or Orphan; None is the server's default.
-
-        Raises:
-            Conflict: a precondition does not hold.
-            NotFound: there is none.
+        `uid` and `resource_version` are preconditions that raise Conflict. `propagation` is Foreground, Background or
+        Orphan. Raises NotFound if the object does not exist.
         """
         named = {"uid": uid, "resourceVersion": resource_version}
         preconditions = {name: value for name, value in named.items() if value}
@@ -280,8 +246,6 @@ class Client:
         request = Request("DELETE", path, rt.plural, {}, options, idempotent=uid is not None)
         return cast("JsonObject | None", await self._write(request))
 
-    # --- the rest
-
     async def raw(
         self,
         method: str,
@@ -289,7 +253,7 @@ class Client:
         *,
         body: JsonObject | None = None,
     ) -> Any:
-        """Any request by path, such as `/version` or a token review; the decoded answer."""
+        """Send a request to any path, such as `/version`, and return the decoded response."""
         named = self._managed if method in ("POST", "PUT", "PATCH") else {}
         request = Request(method, path, path, named, body)
         return await (self._call(request) if method == "GET" else self._write(request))
@@ -297,11 +261,7 @@ class Client:
     async def logs(
         self, pod: Key, *, container: str = "", follow: bool = False, previous: bool = False, tail: int | None = None
     ) -> AsyncIterator[str]:
-        """The lines of a container's log, without their line ends.
-
-        Raises:
-            ApiError: the server refused; ConnectionFailed: it could not be reached.
-        """
+        """Yield a container's log lines, without line endings."""
         flags = {"container": container, "follow": follow and "true", "previous": previous and "true"}
         query = {name: str(value) for name, value in flags.items() if value}
         if tail is not None:
@@ -313,16 +273,16 @@ class Client:
             async for line in lines:
                 yield line
 
-    async def _call(self, request: Request, claim: Claim = UNCLAIMED) -> Any:
-        claim.check()
+    async def _call(self, request: Request, fence: Fence = UNFENCED) -> Any:
+        fence.check()
         self.calls[request.method, request.resource] += 1
-        return await self._transport.json(request, claim)
+        return await self._transport.json(request, fence)
 
     def _query(self, dry_run: bool) -> Mapping[str, str]:
         return {**self._managed, "dryRun": "All"} if dry_run else self._managed
 
     async def _write(self, request: Request) -> Any:
-        return await self._call(request, self._claim)
+        return await self._call(request, self._fence)
 
 
 async def follow(
@@ -330,14 +290,12 @@ async def follow(
     scope: Scope,
     since: str,
     *,
-    trouble: Callable[[Exception], None] = lambda _: None,
+    on_error: Callable[[Exception], None] = lambda _: None,
     sleep: Callable[[float], Awaitable[None]] = asyncio.sleep,
 ) -> AsyncGenerator[WatchEvent, None]:
-    """Events for ever, each connection going on where the one before ended; `trouble` hears of each failure.
+    """Yield events indefinitely, resuming after each disconnect and reporting transient failures to `on_error`.
 
-    Raises:
-        Expired: list again and follow from there.
-        ApiError: the server refuses for good (the type is gone, a bad request).
+    Raises Expired if the caller must list again, and another ApiError for a permanent failure such as a deleted type.
     """
     failures = 0
     while True:
@@ -350,9 +308,9 @@ async def follow(
                     yield event
         except (ConnectionFailed, ServerError, TooManyRequests, Forbidden, Unauthorized) as error:
             failures += 1
-            trouble(error)
+            on_error(error)
         if failures or since == began:
-            await sleep(client.patience.backoff.delay(failures, random.random()))  # noqa: S311
+            await sleep(client.watch_timing.backoff.delay(failures, random.random()))  # noqa: S311
 
 
 def _resource(rt: ResourceType | Kind[Any]) -> ResourceType:
@@ -365,8 +323,8 @@ def _wire(rt: ResourceType | Kind[R], obj: JsonObject | R) -> JsonObject:
     return rt.to_wire(cast(R, obj))
 
 
-def _typed(rt: ResourceType | Kind[R], answer: JsonObject) -> JsonObject | R:
-    return answer if isinstance(rt, ResourceType) else rt.parse(answer)
+def _typed(rt: ResourceType | Kind[R], response: JsonObject) -> JsonObject | R:
+    return response if isinstance(rt, ResourceType) else rt.parse(response)
 
 
 def _counted(rt: ResourceType, subresource: str) -> str:

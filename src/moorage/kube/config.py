@@ -1,7 +1,6 @@
-"""Where the API server is and who we are: kubeconfig files and the in-cluster account.
+"""Load a connection from kubeconfig files or the pod's service account, following client-go's rules.
 
-Enters: KUBECONFIG, `~/.kube/config`, a path, or the pod's service account folder. Leaves: one frozen Connection.
-Proxies (`proxy-url`, HTTPS_PROXY) are ignored. Source: client-go `clientcmd` loading rules.
+Proxy settings (`proxy-url`, HTTPS_PROXY) are ignored.
 """
 
 from __future__ import annotations
@@ -23,12 +22,12 @@ from .credentials import Credentials, ExecPlugin, ExecSpec, Fixed, TokenFile, ba
 from .tls import SYSTEM_TLS, Tls
 
 _ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
-_LOADER: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)  # each command reads one: 5 ms in Python, 0.3 in C
+_LOADER: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)  # 0.3 ms per kubeconfig instead of 5 ms
 
 
 @dataclass(frozen=True)
 class Connection:
-    """An API server and our identity towards it. `headers` hold impersonation only."""
+    """An API server's address and the credentials for it. `headers` are used only for impersonation."""
 
     server: str
     tls: Tls = SYSTEM_TLS
@@ -38,10 +37,9 @@ class Connection:
 
 
 def in_cluster(account: Path = _ACCOUNT, environ: Mapping[str, str] | None = None) -> Connection:
-    """The connection of a pod's service account; the token is read again as kubelet renews it.
+    """Connect as the pod's service account, rereading the token as the kubelet renews it.
 
-    Raises:
-        InputError: this process does not run in a pod with a mounted service account.
+    Raises InputError if no service account is mounted.
     """
     env = os.environ if environ is None else environ
     host, port = env.get("KUBERNETES_SERVICE_HOST"), env.get("KUBERNETES_SERVICE_PORT")
@@ -60,14 +58,10 @@ def in_cluster(account: Path = _ACCOUNT, environ: Mapping[str, str] | None = Non
 def load_kubeconfig(
     path: str | Path | None = None, context: str | None = None, environ: Mapping[str, str] | None = None
 ) -> Connection:
-    """The connection of a kubeconfig context.
+    """Load a kubeconfig context, by default `current-context`.
 
-    Args:
-        path: one file; None means the files of KUBECONFIG, else `~/.kube/config`.
-        context: name of a context; None means `current-context`.
-
-    Raises:
-        InputError: no file, an unreadable file, or a context, cluster or user that is not there.
+    Without `path`, read the files in KUBECONFIG, or else `~/.kube/config`. Raises InputError if a file is missing or
+    unreadable, or lacks the context, cluster or user.
     """
     merged, files = _merge(_paths(path, os.environ if environ is None else environ), explicit=path is not None)
     name = context or merged.current
@@ -90,7 +84,7 @@ def load_kubeconfig(
 
 @dataclass
 class _Merged:
-    """Several kubeconfig files as one: the first file that sets a value wins."""
+    """Merged kubeconfig files. The first file that sets a value wins."""
 
     current: str = ""
     maps: dict[str, dict[str, dict[str, Any]]] = field(
@@ -126,7 +120,7 @@ def _merge(paths: Sequence[Path], *, explicit: bool) -> tuple[_Merged, str]:
 
 def _merge_file(merged: _Merged, path: Path) -> None:
     try:
-        document = yaml.load(_read(path), _LOADER) or {}  # noqa: S506  a safe one
+        document = yaml.load(_read(path), _LOADER) or {}  # noqa: S506  this is a safe loader
     except yaml.YAMLError as error:
         mark = getattr(error, "problem_mark", None)
         place = f"{path}:{mark.line + 1}:{mark.column + 1}" if mark else str(path)
@@ -151,7 +145,7 @@ _PATH_FIELDS = ("certificate-authority", "client-certificate", "client-key", "to
 
 
 def _absolute(entry: Mapping[str, Any], folder: Path) -> dict[str, Any]:
-    """Paths in a kubeconfig are relative to its folder; a plugin's command only when it holds a slash."""
+    """Resolve paths against the kubeconfig's directory. A plugin's command is a path only if it has a slash."""
     found = dict(entry)
     for name in _PATH_FIELDS:
         if found.get(name):

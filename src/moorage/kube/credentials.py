@@ -1,7 +1,6 @@
-"""Who we are to an API server: tokens, token files, passwords, exec plugins.
+"""Credentials for the API server: tokens, token files, passwords and exec plugins.
 
-Enters: what a kubeconfig says about a user. Leaves: a Credential for each request, renewed before it expires. It must
-not log or print a token, a key, or the output of a plugin.
+Tokens, keys and plugin output must never be logged.
 """
 
 from __future__ import annotations
@@ -24,12 +23,12 @@ from moorage.core.secret import SecretText
 from .tls import NO_SECRET
 
 _SKEW = 10.0
-"""Seconds before its expiry at which a credential is renewed."""
+"""Renew a credential this many seconds before it expires."""
 
 
 @dataclass(frozen=True, slots=True)
 class Credential:
-    """What one request is authenticated with. `certificate` and `key` are PEM, given by exec plugins only."""
+    """Authenticates one request. Only exec plugins set `certificate` and `key` (PEM)."""
 
     authorization: SecretText = NO_SECRET
     certificate: str = ""
@@ -37,18 +36,12 @@ class Credential:
 
 
 class Credentials(Protocol):
-    """A source of credentials."""
-
     async def current(self) -> Credential:
-        """The credential for the next request.
-
-        Raises:
-            WireError: it cannot be had now.
-        """
+        """Return the credential for the next request, or raise WireError."""
         ...
 
     def refused(self) -> bool:
-        """Forget what was cached because the server answered 401; True when a new one may differ."""
+        """Drop the cached credential after a 401. Return whether the next one may differ."""
         ...
 
 
@@ -70,18 +63,18 @@ class Fixed:
 
 
 def bearer(token: str) -> SecretText:
-    """The Authorization header of a bearer token."""
+    """Build the Authorization header for a bearer token."""
     return SecretText(f"Bearer {token}")
 
 
 def basic(user: str, password: str) -> SecretText:
-    """The Authorization header of a user name and password."""
+    """Build the Authorization header for a user name and password."""
     return SecretText("Basic " + base64.b64encode(f"{user}:{password}".encode()).decode())
 
 
 @dataclass
 class TokenFile:
-    """A token in a file that somebody else renews (bound ServiceAccount tokens): read again every `period` seconds."""
+    """A token file that is renewed externally, such as a bound ServiceAccount token. Reread every `period` seconds."""
 
     path: Path
     period: float = 60.0
@@ -185,7 +178,7 @@ async def _output_of(process: asyncio.subprocess.Process, spec: ExecSpec) -> byt
     except TimeoutError as error:
         raise WireError(spec.command, f"the credential plugin gave no answer in {spec.timeout:g}s") from error
     finally:
-        # Kills it and closes the pipe. After `kill` alone, `wait` lasts as long as any child of it holds the other end.
+        # Kill the plugin and close the pipe. After `kill` alone, `wait` blocks while any child holds the pipe open.
         process._transport.close()  # type: ignore[attr-defined]
         await process.wait()
     if process.returncode:
@@ -195,9 +188,9 @@ async def _output_of(process: asyncio.subprocess.Process, spec: ExecSpec) -> byt
 
 def _status_of(output: bytes, spec: ExecSpec) -> Mapping[str, Any]:
     try:
-        answer = json.loads(output)
-        status = answer["status"]
-        matches = answer["apiVersion"] == spec.api_version and isinstance(status, dict)
+        document = json.loads(output)
+        status = document["status"]
+        matches = document["apiVersion"] == spec.api_version and isinstance(status, dict)
     except (ValueError, KeyError, TypeError):
         matches = False
     if not matches:

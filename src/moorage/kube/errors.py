@@ -1,22 +1,4 @@
-"""What an API server refuses, as types.
-
-ConnectionFailed        no answer: refused, reset, timed out, or no TLS
-ApiError                an APIStatus of kind Failure
-├── BadRequest          400
-├── Unauthorized        401
-├── Forbidden           403
-├── NotFound            404
-├── MethodNotSupported  405
-├── Conflict            409
-│   └── AlreadyExists   409, reason AlreadyExists
-├── Expired             410, or an ERROR event of a watch: list again
-├── TooLarge            413
-├── Invalid             422
-├── TooManyRequests     429
-└── ServerError         5xx
-
-Enters: a status code and a body. Leaves: one exception with code, reason, message, details; never a request body.
-"""
+"""Exceptions for Kubernetes API failures. They never include the request body."""
 
 from __future__ import annotations
 
@@ -27,20 +9,13 @@ from moorage.core.errors import WireError
 
 
 class ConnectionFailed(WireError):
-    """The server could not be reached, or the connection broke before the answer."""
+    """The server was unreachable, or the connection broke before it responded."""
 
     code = "connection_failed"
 
 
 class ApiError(WireError):
-    """The server answered with a failure.
-
-    Args:
-        status: HTTP code.
-        reason: machine word such as `AlreadyExists`; empty when the server gave none.
-        message: the server's sentence.
-        details: `details` of the APIStatus (name, kind, causes, retryAfterSeconds).
-    """
+    """A failure Status from the server. `status` is the HTTP code; `reason`, such as `AlreadyExists`, may be empty."""
 
     code = "api_error"
 
@@ -51,17 +26,17 @@ class ApiError(WireError):
 
     @property
     def causes(self) -> tuple[Mapping[str, Any], ...]:
-        """`details.causes`: reason, message and field of each complaint."""
+        """The reason, message and field of each validation error."""
         return tuple(self.details.get("causes") or ())
 
     @property
     def namespace_ends(self) -> bool:
-        """Whether the namespace is being deleted, so that nothing new is admitted to it."""
+        """Whether the request was rejected because its namespace is terminating."""
         return any(cause.get("reason") == "NamespaceTerminating" for cause in self.causes)
 
     @property
     def retry_after(self) -> float | None:
-        """Seconds that the server asks us to wait, from the body."""
+        """The retry delay in seconds from the Status body."""
         seconds = self.details.get("retryAfterSeconds")
         return float(seconds) if seconds else None
 
@@ -97,7 +72,7 @@ class MethodNotSupported(ApiError):
 
 
 class Conflict(ApiError):
-    """The object changed meanwhile, a precondition failed, or another manager owns the field."""
+    """The object was modified, a precondition failed, or another manager owns the field."""
 
     code = "conflict"
 
@@ -109,19 +84,19 @@ class AlreadyExists(Conflict):
 
 
 class Expired(ApiError):
-    """The resourceVersion or continue token is too old; only a fresh list helps."""
+    """The resourceVersion or continue token is too old. The caller must list again."""
 
     code = "expired"
 
 
 class TooLarge(ApiError):
-    """The request or the object is larger than the server stores."""
+    """The request or object exceeds the server's size limit."""
 
     code = "too_large"
 
 
 class Invalid(ApiError):
-    """The object breaks its schema, a rule or an admission webhook."""
+    """The schema, a validation rule or an admission webhook rejected the object."""
 
     code = "invalid"
 
@@ -153,7 +128,7 @@ _BY_STATUS: dict[int, type[ApiError]] = {
 
 
 def error_of(status: int, body: Any) -> ApiError:
-    """The error for an answer of at least 400; `body` is the decoded JSON, or text when it was none."""
+    """Build the exception for a status of 400 or above. `body` is decoded JSON or plain text."""
     fields: Mapping[str, Any] = body if isinstance(body, Mapping) else {}
     reason = str(fields.get("reason") or "")
     message = str(fields.get("message") or (body if isinstance(body, str) else ""))[:4096]

@@ -1,4 +1,4 @@
-"""How the built-in kinds that Moorage touches are addressed. Source: Kubernetes 1.36 discovery."""
+"""The built-in resource types that Moorage uses, as Kubernetes 1.36 serves them."""
 
 from __future__ import annotations
 

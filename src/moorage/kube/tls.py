@@ -1,7 +1,6 @@
-"""TLS towards an API server: whom we trust, and the certificate that we show.
+"""TLS settings for an API server.
 
-Enters: PEM texts or file paths. Leaves: an SSLContext. Key material that must pass through a file (OpenSSL reads no
-memory) stands there, mode 0600, only while it is read.
+Python loads private keys only from files, so a key is written to a temporary file (mode 0600) while it is loaded.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ NO_SECRET = SecretText("")
 
 @dataclass(frozen=True, slots=True)
 class Tls:
-    """How to speak TLS to one server. Texts are PEM; empty means: the system's roots, no client certificate."""
+    """TLS settings as PEM text. The defaults trust the system's CAs and present no client certificate."""
 
     authorities: str = ""
     insecure: bool = False
@@ -31,11 +30,7 @@ class Tls:
     key: SecretText = NO_SECRET
 
     def context(self, certificate: str = "", key: SecretText | None = None) -> ssl.SSLContext:
-        """A context; a certificate given here (exec plugins) wins over the configured one.
-
-        Raises:
-            InputError: a PEM text cannot be used.
-        """
+        """Build a context, or raise InputError. A certificate from an exec plugin overrides the configured one."""
         try:
             context = ssl.create_default_context(cadata=self.authorities or None)
             if certificate or self.certificate:
@@ -49,11 +44,10 @@ class Tls:
 
 
 SYSTEM_TLS = Tls()
-"""Trust in the roots of this machine, and no client certificate."""
 
 
 def load_pair(context: ssl.SSLContext, certificate: str, key: SecretText) -> None:
-    """Put a PEM certificate chain and its key into a context; also replaces the pair of a context in use. Nobody is asked for a passphrase."""
+    """Load a PEM chain and key into a context, which may be in use. Never prompts for a passphrase."""
     with _file(certificate) as chain, _file(key.reveal()) as private:
         context.load_cert_chain(chain, private, password="")
 

@@ -1,8 +1,7 @@
-"""One request to an API server: address, credentials, retries, errors.
+"""Send Kubernetes API requests with credentials, timeouts and retries.
 
-Enters: a Request. Leaves: the decoded answer, or one exception of `errors`. It retries what the server asked to retry
-(Retry-After on 429 and 5xx) and what cannot have happened twice (no connection, or a broken connection of an idempotent
-request). There is no client-side rate limiter: the server's fairness decides. Bodies and credentials are never logged.
+A request is retried if the server asks for it (Retry-After on 429 and 5xx), if it was never sent, or if it is
+idempotent and its connection broke. Rate limiting is left to the server's priority and fairness.
 """
 
 from __future__ import annotations
@@ -35,20 +34,17 @@ from .credentials import Credential
 from .errors import ApiError, ConnectionFailed, TooManyRequests, Unauthorized, error_of
 
 Observer = Callable[[str, int], None]
-"""Called with method and status code (0: no answer) of each attempt."""
+"""Called with each attempt's method and status code (0 for no response)."""
 
-BROKEN = (HttpError, TimeoutError, ConnectionError)
-"""What is raised when a connection cannot be made, breaks or falls silent."""
+TRANSPORT_ERRORS = (HttpError, TimeoutError, ConnectionError)
 _KEEPALIVE = 90.0
 _CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 
 
 class Request(NamedTuple):
-    """One call. A tuple: one is made for each.
+    """One API request.
 
-    Args:
-        resource: what is counted and measured, such as `secrets` or `secrets/status`.
-        idempotent: doing it twice is doing it once; None decides by the method.
+    `resource` labels it in counters, as in `secrets/status`. If `idempotent` is None, the method decides.
     """
 
     method: str
@@ -65,33 +61,33 @@ class Request(NamedTuple):
         return self.method in ("GET", "HEAD", "PUT") if self.idempotent is None else self.idempotent
 
 
-_BRIEFLY = Backoff(base=0.1, cap=2.0)
+_RETRY_BACKOFF = Backoff(base=0.1, cap=2.0)
 
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """Bounds of one call; seconds. `attempts` counts broken connections, `asked` those that the server asked for."""
+    """Per-request limits, in seconds. `attempts` bounds connection failures; `server_retries` bounds Retry-After."""
 
     timeout: float = 60.0
     connect: float = 10.0
     attempts: int = 4
-    asked: int = 10
+    server_retries: int = 10
     longest_wait: float = 60.0
-    backoff: Backoff = _BRIEFLY
+    backoff: Backoff = _RETRY_BACKOFF
 
 
 @dataclass(frozen=True, slots=True)
-class Claim:
-    """The right to send a request: `check` raises when it ended, `left` are the seconds until others may act on theirs.
+class Fence:
+    """Restricts writes to the leader. `check` raises once leadership is lost.
 
-    No attempt lasts longer than `left`, so that a request that hangs is given up before another leader writes.
+    `left` returns the seconds until another leader may write. No attempt lasts longer than that.
     """
 
     check: Callable[[], None] = lambda: None
     left: Callable[[], float] = lambda: math.inf
 
 
-UNCLAIMED = Claim()
+UNFENCED = Fence()
 
 
 class Transport:
@@ -114,48 +110,43 @@ class Transport:
             endpoint, self._endpoint = self._endpoint, None
             await endpoint.aclose()
 
-    async def json(self, request: Request, claim: Claim = UNCLAIMED) -> Any:
-        """The decoded answer; None for an empty one. Attempts and retries keep within `claim`.
-
-        Raises:
-            ApiError: the server refused.
-            ConnectionFailed: it could not be reached.
-        """
-        text = await self._text(request, claim)
+    async def json(self, request: Request, fence: Fence = UNFENCED) -> Any:
+        """Return the decoded response, or None if it is empty. Raises ApiError or ConnectionFailed."""
+        text = await self._text(request, fence)
         try:
             return wire.loads(text) if text else None
         except ValueError as error:
-            raise ConnectionFailed(self.connection.server, "the answer is not JSON") from error
+            raise ConnectionFailed(self.connection.server, "the response is not JSON") from error
 
-    async def _text(self, request: Request, claim: Claim) -> str:
-        broken = asked = 0
+    async def _text(self, request: Request, fence: Fence) -> str:
+        failures = retries = 0
         renewed = False
         while True:
             try:
-                return await self._attempt(request, claim)
+                return await self._attempt(request, fence)
             except Unauthorized:
                 if renewed or not self.connection.credentials.refused():
                     raise
                 renewed = True
-            except _Asked as wait:
-                asked += 1
-                if asked > self.limits.asked or wait.seconds > self.limits.longest_wait:
+            except _RetryAfter as wait:
+                retries += 1
+                if retries > self.limits.server_retries or wait.seconds > self.limits.longest_wait:
                     raise wait.error from None
                 await asyncio.sleep(wait.seconds)
-            except BROKEN as error:
-                broken += 1
-                if broken >= self.limits.attempts or not _may_repeat(request, error):
+            except TRANSPORT_ERRORS as error:
+                failures += 1
+                if failures >= self.limits.attempts or not _may_retry(request, error):
                     fix = "Is the server running, and is it the one that the kubeconfig names?"
                     raise ConnectionFailed(self.connection.server, _reason(error), fix) from error
-                await asyncio.sleep(self.limits.backoff.delay(broken - 1, random.random()))  # noqa: S311
-            claim.check()
+                await asyncio.sleep(self.limits.backoff.delay(failures - 1, random.random()))  # noqa: S311
+            fence.check()
 
-    async def _attempt(self, request: Request, claim: Claim) -> str:
+    async def _attempt(self, request: Request, fence: Fence) -> str:
         credential = await self.connection.credentials.current()
-        timeout = exact_timeout(max(0.001, min(self.limits.timeout, claim.left())), self.limits.connect)
+        timeout = exact_timeout(max(0.001, min(self.limits.timeout, fence.left())), self.limits.connect)
         status = 0
         try:
-            async with self._send(request, credential, timeout, encoding="gzip", fence=claim.check) as raw:
+            async with self._send(request, credential, timeout, encoding="gzip", fence=fence.check) as raw:
                 response = await read_response(raw)
             status = response.status
         finally:
@@ -165,8 +156,8 @@ class Transport:
         if status < 400:
             raise ConnectionFailed(self.connection.server, "it redirects the request, which an API server never does")
         error = error_of(status, _decoded(response.text))
-        seconds = _asked_wait(response, error)
-        raise error if seconds is None else _Asked(error, seconds)
+        seconds = _retry_delay(response, error)
+        raise error if seconds is None else _RetryAfter(error, seconds)
 
     @asynccontextmanager
     async def stream(self, request: Request, idle_timeout: float | None) -> AsyncIterator[aiohttp.StreamReader]:
@@ -245,33 +236,33 @@ def _header(name: str, value: str) -> tuple[str, str]:
     return name, value
 
 
-class _Asked(Exception):
-    """A signal from `_once` to `_text`; never seen outside."""
+class _RetryAfter(Exception):
+    """The server asked for a retry. This never leaves the transport."""
 
     def __init__(self, error: ApiError, seconds: float) -> None:
         super().__init__()
         self.error, self.seconds = error, seconds
 
 
-def _asked_wait(answer: Response, error: ApiError) -> float | None:
-    """Seconds that the server asks us to wait before the same request; None when it does not ask."""
-    if answer.status != 429 and answer.status < 500:
+def _retry_delay(response: Response, error: ApiError) -> float | None:
+    """Return the delay in seconds that the server requested, if any."""
+    if response.status != 429 and response.status < 500:
         return None
-    header = parse_retry_after(answer.headers.get("retry-after"), datetime.now(UTC))
+    header = parse_retry_after(response.headers.get("retry-after"), datetime.now(UTC))
     if header is None and isinstance(error, TooManyRequests):
         return error.retry_after
     return header
 
 
-def _may_repeat(request: Request, error: BaseException) -> bool:
-    """A connection that was never made has sent nothing; otherwise only idempotent requests go again."""
+def _may_retry(request: Request, error: BaseException) -> bool:
+    """Retry if nothing was sent or the request is idempotent, but never after a TLS failure."""
     if isinstance(error, TlsError):
         return False
     return request.repeatable or isinstance(error, ConnectError)
 
 
 def _reason(error: BaseException) -> str:
-    return "no answer in time" if isinstance(error, TimeoutError) else str(error) or type(error).__name__
+    return "no response in time" if isinstance(error, TimeoutError) else str(error) or type(error).__name__
 
 
 def _decoded(text: str) -> Any:

@@ -1,9 +1,4 @@
-"""Watching: one connection (`stream`), or for ever (`follow`).
-
-Enters: a resourceVersion. Leaves: events in order, none twice by resourceVersion of the stream, none lost. `Expired` says
-that only a fresh list helps. A silent connection is not a healthy one: after the inactivity limit it is made anew.
-Source: Kubernetes API concepts, "Efficient detection of changes"; case B76.
-"""
+"""Read watch events and log lines from one streaming response. `client.follow` adds reconnection."""
 
 from __future__ import annotations
 
@@ -21,14 +16,14 @@ from moorage.core.meta import JsonObject, ResourceType
 from moorage.http.errors import translate_errors
 
 from .errors import ConnectionFailed, Expired
-from .transport import BROKEN, Request, Transport
+from .transport import TRANSPORT_ERRORS, Request, Transport
 
 EventType = Literal["ADDED", "MODIFIED", "DELETED", "BOOKMARK"]
 
 
 @dataclass(frozen=True, slots=True)
 class WatchEvent:
-    """One change. A BOOKMARK's object holds its kind and `metadata.resourceVersion` only."""
+    """One change. A BOOKMARK's object has only its kind and `metadata.resourceVersion`."""
 
     type: EventType
     object: JsonObject
@@ -40,7 +35,7 @@ class WatchEvent:
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """What is watched; empty selectors and namespace mean all."""
+    """The objects to list or watch. An empty namespace or selector matches everything."""
 
     resource: ResourceType
     namespace: str = ""
@@ -53,48 +48,46 @@ class Scope:
         return {name: value for name, value in named.items() if value}
 
 
-_UNHURRIED = Backoff(base=0.2, cap=30.0, jitter=0.5)
+_RECONNECT_BACKOFF = Backoff(base=0.2, cap=30.0, jitter=0.5)
 
 
 @dataclass(frozen=True, slots=True)
-class Patience:
-    """How long a watch lives and how long it may be silent; seconds.
+class WatchTiming:
+    """A watch's idle timeout (`silence`) and lifetime, in seconds.
 
-    kube-apiserver sends a bookmark about once a minute, so silence of two minutes is a dead connection.
+    kube-apiserver sends a bookmark about once a minute, so two silent minutes indicate a dead connection.
     """
 
     silence: float = 120.0
     lifetime: float = 300.0
-    backoff: Backoff = _UNHURRIED
+    backoff: Backoff = _RECONNECT_BACKOFF
 
 
 async def stream(
-    transport: Transport, scope: Scope, since: str, patience: Patience
+    transport: Transport, scope: Scope, since: str, timing: WatchTiming
 ) -> AsyncGenerator[WatchEvent, None]:
-    """The events of one connection; ends when the server closes it, the line breaks or falls silent.
+    """Yield events until the connection closes, breaks or goes idle.
 
-    Raises:
-        Expired: `since` is too old, or the server sent an ERROR event.
-        ApiError: the server refused the watch.
-        ConnectionFailed: no connection could be made.
+    Raises Expired if `since` is too old or the server sends an ERROR event, ApiError if it rejects the watch, and
+    ConnectionFailed if it is unreachable.
     """
-    lifetime = int(patience.lifetime * (1.0 + random.random()))  # noqa: S311
+    lifetime = int(timing.lifetime * (1.0 + random.random()))  # noqa: S311
     query = {**scope.query(), "watch": "1", "allowWatchBookmarks": "true", "timeoutSeconds": str(max(1, lifetime))}
     if since:
         query["resourceVersion"] = since
     request = Request("GET", scope.resource.path(scope.namespace), scope.resource.plural, query)
     try:
-        async with transport.stream(request, patience.silence) as body, aclosing(_lines(body)) as lines:
+        async with transport.stream(request, timing.silence) as body, aclosing(_lines(body)) as lines:
             async for line in lines:
                 yield _event(line)
-    except BROKEN as error:
-        raise ConnectionFailed(transport.connection.server, str(error) or "no answer in time") from error
+    except TRANSPORT_ERRORS as error:
+        raise ConnectionFailed(transport.connection.server, str(error) or "no response in time") from error
 
 
 async def _lines(body: aiohttp.StreamReader) -> AsyncGenerator[bytes, None]:
     """Yield complete lines of any length. A partial last line is dropped, because the next watch resends its event."""
     rest = bytearray()
-    with suppress(*BROKEN), translate_errors():
+    with suppress(*TRANSPORT_ERRORS), translate_errors():
         async for chunk in body.iter_any():
             rest += chunk
             if b"\n" in chunk:
@@ -104,12 +97,7 @@ async def _lines(body: aiohttp.StreamReader) -> AsyncGenerator[bytes, None]:
 
 
 async def text_lines(transport: Transport, request: Request) -> AsyncGenerator[str, None]:
-    """The lines of a text that grows (a container's log), without their ends.
-
-    Raises:
-        ApiError: the server refused.
-        ConnectionFailed: the line broke; what came so far was yielded.
-    """
+    """Yield the lines of a streamed text, without line endings. Raises ApiError or ConnectionFailed."""
     rest = b""
     try:
         async with transport.stream(request, None) as body:
@@ -117,7 +105,7 @@ async def text_lines(transport: Transport, request: Request) -> AsyncGenerator[s
                 *lines, rest = (rest + chunk).split(b"\n")
                 for line in lines:
                     yield line.decode(errors="replace")
-    except BROKEN as error:
+    except TRANSPORT_ERRORS as error:
         raise ConnectionFailed(transport.connection.server, str(error) or "the text ended early") from error
     if rest:
         yield rest.decode(errors="replace")
@@ -135,5 +123,5 @@ def _event(line: bytes) -> WatchEvent:
 
 
 def scope(resource: ResourceType, namespace: str = "", *, labels: str = "", fields: str = "") -> Scope:
-    """A Scope; the namespace of a cluster-scoped type is ignored."""
+    """Build a Scope, ignoring the namespace for cluster-scoped types."""
     return Scope(resource, namespace if resource.namespaced else "", labels, fields)

@@ -91,7 +91,7 @@ class Reflector:
             try:
                 since = await self._list()
                 failures = 0
-                async with aclosing(follow(self._client, self._scope, since, trouble=self._log_error)) as events:
+                async with aclosing(follow(self._client, self._scope, since, on_error=self._log_error)) as events:
                     async for event in events:
                         self._take(event)
             except Expired as error:

@@ -1,8 +1,4 @@
-"""One HTTP listener inside our own event loop.
-
-Enters: an application and an address. Leaves: a running server with its port. It binds before it starts, so that a taken port is an
-error and not an exit.
-"""
+"""The operator's HTTP listeners, configured by bind address."""
 
 from __future__ import annotations
 
@@ -16,15 +12,11 @@ _GRACE = 5.0
 
 
 def parse_bind(bind: str) -> tuple[str, int]:
-    """Host and port of `0.0.0.0:8080`, `[::]:8080` or `:8080`.
-
-    Raises:
-        InputError: it is no address.
-    """
+    """Parse `0.0.0.0:8080`, `[::]:8080` or `:8080` into host and port, or raise InputError."""
     host, colon, port = bind.rpartition(":")
     if not colon or not port.isdecimal() or int(port) > 65535:
         raise InputError(bind, "not an address", "Write it like 127.0.0.1:8080")
-    return host.strip("[]") or "0.0.0.0", int(port)  # noqa: S104  what an empty host means
+    return host.strip("[]") or "0.0.0.0", int(port)  # noqa: S104  an empty host means all interfaces
 
 
 class Listener:
@@ -54,5 +46,5 @@ class Listener:
         return sock
 
     async def stop(self) -> None:
-        """Answer what is under way, for a few seconds at most, then close."""
+        """Give running requests a few seconds to finish, then close."""
         await self._listener.close(_GRACE)

@@ -17,7 +17,7 @@ from tests.e2e.kubernetes.cluster import ACCOUNT, Cluster, Replica, cluster, gra
 from tests.real.process import poll
 
 from moorage.core.meta import JsonObject, Key
-from moorage.http.certificates import make_authority
+from moorage.http.certificates import create_authority
 from moorage.kube import resources
 from moorage.kube.errors import ApiError
 
@@ -99,7 +99,7 @@ async def test_the_certificate_of_the_webhooks_is_renewed_in_time(attached: Clou
     """An ageing authority is replaced, the old one stays trusted beside it, and no request is refused for it."""
     secret = Key("moorage-system", "moorage-webhook-ca")
     stored = await attached.client.get(resources.SECRETS, secret)
-    old = make_authority("moorage-webhook", datetime.now(UTC) - timedelta(days=80), timedelta(days=90))
+    old = create_authority("moorage-webhook", datetime.now(UTC) - timedelta(days=80), timedelta(days=90))
     data = {"tls.crt": old.certificate, "tls.key": old.key.reveal(), "ca.crt": old.certificate}
     await attached.client.patch(resources.SECRETS, secret, {"data": None, "stringData": data})
     ageing = await attached.client.get(resources.SECRETS, secret)

@@ -1,8 +1,4 @@
-"""Who asks: client certificate, bearer token, impersonation.
-
-Enters: the verified certificate subject of the connection and the request's headers. Leaves: a User. No credentials, or
-wrong ones, are 401; nothing anonymous passes but the paths that app.py names.
-"""
+"""Authenticate requests by client certificate or bearer token, and apply impersonation."""
 
 from __future__ import annotations
 
@@ -16,12 +12,12 @@ from moorage.apiserver.request import Target, User
 
 AUTHENTICATED = "system:authenticated"
 Require = Callable[[User, Target], None]
-"""Raises 403 when the user may not do what the target says."""
+"""Raises a 403 error unless the user is authorized for the target."""
 _GROUP = "authentication.k8s.io"
 
 
 def certificate_user(certificate: Mapping[str, Any] | None) -> User | None:
-    """The user of a verified client certificate, as `ssl.SSLSocket.getpeercert` gives it."""
+    """Return the user named by a verified certificate, given in `getpeercert` format."""
     if not certificate:
         return None
     subject = [pair for part in certificate.get("subject", ()) for pair in part]
@@ -31,17 +27,11 @@ def certificate_user(certificate: Mapping[str, Any] | None) -> User | None:
 
 
 class Authenticator:
-    """Finds the user of a request."""
-
     def __init__(self, tokens: Tokens) -> None:
         self.tokens = tokens
 
     def user(self, headers: Mapping[str, str], peer: User | None) -> User:
-        """The user, before impersonation.
-
-        Raises:
-            StatusError: 401.
-        """
+        """Return the user before impersonation, or raise a 401 error."""
         scheme, _, token = headers.get("authorization", "").partition(" ")
         if scheme.lower() == "bearer" and token.strip():
             found = self.tokens.user(token.strip())
@@ -56,8 +46,7 @@ class Authenticator:
 def impersonated(user: User, headers: Mapping[str, str], require: Require) -> User:
     """Return the user that a request acts as.
 
-    Raises:
-        StatusError: 403, the real user may not; 400, groups or extras without a user.
+    Raises 403 if impersonation is forbidden, and 400 if groups or extras are given without a user.
     """
     name = headers.get("impersonate-user", "")
     groups = tuple(headers["impersonate-group"].split("\n")) if "impersonate-group" in headers else ()
@@ -91,7 +80,7 @@ def impersonated(user: User, headers: Mapping[str, str], require: Require) -> Us
 
 
 def _go_user(uid: str, groups: tuple[str, ...], extra: Mapping[str, tuple[str, ...]]) -> str:
-    """A user as Go prints one."""
+    """Format a user as Go does."""
     listed = ", ".join(f'"{name}"' for name in groups)
     shown = f"[]string{{{listed}}}" if groups else "[]string(nil)"
     quoted = {key: ", ".join(f'"{value}"' for value in values) for key, values in extra.items()}
@@ -101,7 +90,7 @@ def _go_user(uid: str, groups: tuple[str, ...], extra: Mapping[str, tuple[str, .
 
 
 def _identity(name: str) -> Target:
-    """The user or ServiceAccount of this name, to be impersonated."""
+    """Build the authorization target for impersonating a user or ServiceAccount."""
     parts = name.split(":")
     if len(parts) == 4 and name.startswith("system:serviceaccount:"):
         return Target("", "impersonate", namespace=parts[2], resource="serviceaccounts", name=parts[3])

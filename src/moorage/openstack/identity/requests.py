@@ -1,8 +1,6 @@
-"""Requests to Keystone's Identity API v3: as an administrator, over HTTP, one question at a time.
+"""Authenticated requests to Keystone's Identity API v3.
 
-Enters: calls (net.calls, whose fence refuses writes once leadership is lost), a login, the tokens kept so far. Leaves: decoded JSON, or a typed error of `errors`. It follows no redirect,
-sends the token to the login's own address only, and never puts a secret into a message. It knows no object of Keystone.
-Source: spec/keystone.md 4.2; Keystone API reference v3.
+The token is sent only to the login URL, redirects are not followed, and error messages never contain secrets.
 """
 
 from __future__ import annotations
@@ -25,7 +23,7 @@ from .errors import IncompleteList, InvalidResponse, Unauthorized, Unreachable, 
 from .tokens import Login, Token, Tokens
 
 TIMEOUT: Final = 20.0
-"""Seconds that one request may take."""
+"""Seconds per request."""
 PAGE_LIMIT: Final = 1000
 _PAGE_SIZE: Final = 5000
 """Keystone lowers this to its `max_db_limit`."""
@@ -34,19 +32,16 @@ _PAGINATED: Final = frozenset({"/domains", "/groups", "/projects", "/users"})
 
 
 @dataclass(frozen=True, slots=True)
-class _Answer:
+class _Response:
     status: int
     headers: Mapping[str, str]
     body: Any
 
 
 class Caller:
-    """One administrator at one Keystone.
+    """Sends requests to one Keystone as one user.
 
-    Args:
-        http: resolves Services in one-machine mode.
-        tokens: shared by all clients of the process.
-        counted: told of each request: its method, or `login`.
+    `tokens` is the process-wide token cache. `counted` receives each request's method, or `login`.
     """
 
     def __init__(
@@ -60,11 +55,11 @@ class Caller:
         self._tls = tls
         self._http, self._login, self._tokens, self._counted = http, login, tokens, counted
         self.calls: Counter[str] = Counter()
-        """Requests sent by method, logins under `login`."""
+        """Request counts by method. Logins count as `login`."""
 
     @property
     def url(self) -> str:
-        """Address of the Keystone; ends in `/v3`."""
+        """Keystone's URL, ending in `/v3`."""
         return self._login.url
 
     async def pages(self, path: str, collection: str, query: Mapping[str, str]) -> list[JsonObject]:
@@ -106,30 +101,29 @@ class Caller:
         body: JsonObject | None = None,
         subject: str = "",
     ) -> JsonObject:
-        """One request with a token; a refused token is replaced once. `subject` is a token to validate.
+        """Send a request, replacing a rejected token once. `subject` is a token to validate.
 
-        Raises:
-            IdentityError: it was refused, or there was no answer of the Identity API.
+        Raises IdentityError if the request fails.
         """
         token = await self._token()
-        answer = await self._send(method, path, token=token, params=params, body=body, subject=subject)
-        if answer.status == 401 or _is_groundless(token, path, answer):
+        response = await self._send(method, path, token=token, params=params, body=body, subject=subject)
+        if response.status == 401 or _is_token_orphaned(token, path, response):
             self._tokens.drop(self._login, token)
             token = await self._token()
-            answer = await self._send(method, path, token=token, params=params, body=body, subject=subject)
-        if _is_groundless(token, path, answer):
+            response = await self._send(method, path, token=token, params=params, body=body, subject=subject)
+        if _is_token_orphaned(token, path, response):
             raise Unauthorized(f"{method} {path}", "Keystone does not find the administrator or project admin", 404)
-        if answer.status >= 400:
-            raise error_of(f"{method} {path}", answer.status, answer.body, (*self._secrets(token), subject))
-        if answer.status >= 300:
+        if response.status >= 400:
+            raise error_of(f"{method} {path}", response.status, response.body, (*self._secrets(token), subject))
+        if response.status >= 300:
             raise InvalidResponse(
-                f"{method} {path}", f"Keystone answered with a redirect ({answer.status})", answer.status
+                f"{method} {path}", f"Keystone answered with a redirect ({response.status})", response.status
             )
-        if answer.status == 204:
+        if response.status == 204:
             return {}
-        if not isinstance(answer.body, dict):
-            raise InvalidResponse(f"{method} {path}", "the answer is no JSON object", answer.status)
-        return answer.body
+        if not isinstance(response.body, dict):
+            raise InvalidResponse(f"{method} {path}", "the answer is no JSON object", response.status)
+        return response.body
 
     async def _send(
         self,
@@ -140,7 +134,7 @@ class Caller:
         params: list[tuple[str, str]] | None = None,
         body: JsonObject | None = None,
         subject: str = "",
-    ) -> _Answer:
+    ) -> _Response:
         kind = method if token else "login"
         self.calls[kind] += 1
         self._counted(kind)
@@ -152,7 +146,7 @@ class Caller:
         call = Call(method, target, headers, None if body is None else wire.dumps(body), read_only=token is None)
         server = self._http.server(self._login.url, self._tls)
         try:
-            answer = await server.send(call, TIMEOUT)
+            response = await server.send(call, TIMEOUT)
         except ValueError as error:
             raise InvalidResponse(f"{method} {path}", str(error)) from None
         except TimeoutError:
@@ -162,24 +156,22 @@ class Caller:
         except HttpError as error:
             where = f"{server.host}:{server.port}"
             raise Unreachable(f"{method} {path}", clean(_cause(error, where), self._secrets(token))) from None
-        return _Answer(answer.status, answer.headers, _decoded(answer.body))
-
-    # --- login
+        return _Response(response.status, response.headers, _decoded(response.body))
 
     async def _token(self) -> Token:
         return await self._tokens.get(self._login, self._log_in)
 
     async def _log_in(self) -> Token:
-        answer = await self._send("POST", "/auth/tokens", body=self._credentials())
+        response = await self._send("POST", "/auth/tokens", body=self._credentials())
         request = "login at Keystone"
-        if answer.status == 404:  # as NotFound it would be read as "what was asked for is gone"
+        if response.status == 404:  # callers would take NotFound to mean that their resource is gone
             raise InvalidResponse(request, "Keystone answered 404", 404)
-        if answer.status >= 400:
-            raise error_of(request, answer.status, answer.body, self._secrets(None))
-        text = answer.headers.get("x-subject-token")
-        if answer.status != 201 or not text:
-            raise InvalidResponse(request, f"the answer ({answer.status}) holds no token", answer.status)
-        return Token(SecretText(text), _expiry(request, answer.body), _grounds(answer.body["token"]))
+        if response.status >= 400:
+            raise error_of(request, response.status, response.body, self._secrets(None))
+        text = response.headers.get("x-subject-token")
+        if response.status != 201 or not text:
+            raise InvalidResponse(request, f"the answer ({response.status}) holds no token", response.status)
+        return Token(SecretText(text), _expiry(request, response.body), _owner_ids(response.body["token"]))
 
     def _credentials(self) -> JsonObject:
         login = self._login
@@ -194,17 +186,13 @@ class Caller:
 
 
 def quoted(id: str) -> str:
-    """An id as one segment of a path; dots alone would be a way up."""
+    """Encode an ID as one path segment. An ID of only dots is escaped to prevent path traversal."""
     return quote(id, safe="") if id.strip(".") else "%2E" * len(id)
 
 
-def member(answer: JsonObject, name: str, *required: str) -> JsonObject:
-    """The object that an answer holds under `name`, with these members as text.
-
-    Raises:
-        Nonsense: it holds none.
-    """
-    item = answer.get(name)
+def member(response: JsonObject, name: str, *required: str) -> JsonObject:
+    """Return the object under `name`. Raises InvalidResponse unless it has the `required` string fields."""
+    item = response.get(name)
     if not isinstance(item, dict) or not all(isinstance(item.get(key), str) for key in required):
         raise InvalidResponse(name, f"the answer holds no {name}")
     return item
@@ -218,14 +206,14 @@ def _next_link(page: JsonObject) -> str:
     return str((page.get("links") or {}).get("next") or "")
 
 
-def _grounds(token: JsonObject) -> tuple[str, ...]:
+def _owner_ids(token: JsonObject) -> tuple[str, ...]:
     parts = (token.get("user"), token.get("project"))
     return tuple(str(part["id"]) for part in parts if isinstance(part, dict) and part.get("id"))
 
 
-def _is_groundless(token: Token, path: str, answer: _Answer) -> bool:
-    """Whether a 404 is about the token's own user or project, which were not asked for: Keystone answers so to any request once they are gone."""
-    return answer.status == 404 and any(id in str(answer.body) and id not in path for id in token.grounds)
+def _is_token_orphaned(token: Token, path: str, response: _Response) -> bool:
+    """Detect the 404 that Keystone returns for any request once the token's own user or project is deleted."""
+    return response.status == 404 and any(id in str(response.body) and id not in path for id in token.grounds)
 
 
 def _expiry(request: str, body: Any) -> datetime:
@@ -237,7 +225,7 @@ def _expiry(request: str, body: Any) -> datetime:
 
 
 def _decoded(body: bytes) -> Any:
-    """The value, None when it is no JSON."""
+    """Decode JSON, or return None if it is invalid."""
     try:
         return wire.loads(body) if body else None
     except (ValueError, RecursionError):
@@ -245,7 +233,7 @@ def _decoded(body: bytes) -> Any:
 
 
 def _cause(error: HttpError, where: str) -> str:
-    """What the network said, without our own URL and query."""
+    """Describe a transport error without the request's path and query."""
     if isinstance(error, ConnectError):
         return f"cannot connect to {where}: {error.reason}"
     return f"the connection broke ({error})"

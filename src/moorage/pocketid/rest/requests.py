@@ -1,8 +1,7 @@
-"""Requests to a Pocket-ID: as the owner of an API key, over HTTP, one question at a time.
+"""Authenticated requests to a Pocket-ID server.
 
-Enters: calls (net.calls, whose fence refuses writes once leadership is lost), a server. Leaves: decoded JSON, or a typed error of `rest_errors`. It follows no redirect,
-reads bounded bodies and decodes none that would fill the memory, sends the key to the server's own address only, and never puts a secret or a value sent into a message. It knows no object of Pocket-ID.
-Source: spec/pocketid.md 3.14, 4.1, 6.1.
+The API key is sent only to the server's URL, and redirects are not followed. Responses are limited in both encoded and
+decoded size. Error messages never contain secrets or submitted values.
 """
 
 from __future__ import annotations
@@ -34,26 +33,24 @@ from .errors import ECHO_LENGTH, InvalidResponse, NotFound, ServerFailed, TooLar
 from .json_size import MAX_DECODED_SIZE, decoded_size
 from .memory_budget import MemoryBudget, ServerUsage
 
-_CONCEALED: Final = os.urandom(32)
+_DIGEST_KEY: Final = os.urandom(32)
 TIMEOUT: Final = 30.0
-"""Seconds of a request. A write with a logo waits for the server's own download, which may take 15 s."""
+"""Seconds per request. A write with a logo waits up to 15 s for the server to download it."""
 FIRST_USE: Final = 0.2
-"""Seconds before a refused key is tried once more: the first use of a static key makes its owner, and parallel ones are then refused."""
+"""Seconds before retrying a rejected key. A static key's first use creates its user, and concurrent requests fail."""
 
 Params: TypeAlias = list[tuple[str, str]]
 Result: TypeAlias = Literal["success", "not_found", "error"]
 Observer: TypeAlias = Callable[[str, Result, float], None]
-"""Told of each request: operation, result, seconds."""
+"""Receives each request's operation, result and duration in seconds."""
 
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """A Pocket-ID and the key to it.
+    """A Pocket-ID's URL (without `/api`) and API key.
 
-    Args:
-        url: its address, without `/api`.
-        ca: PEM certificates, the only ones trusted then; None: the system's. Certificates are always verified.
-        any_name: `ca` is the server's own certificate, whatever names it is for.
+    Certificates are always verified. `ca` (PEM) replaces the system's CAs. `any_name` skips the host name check, for
+    when `ca` is the server's own certificate.
     """
 
     url: str
@@ -64,7 +61,7 @@ class Server:
 
 @dataclass(frozen=True, slots=True)
 class Call:
-    """One request. `shown` replaces the path in messages when the path holds a secret; `session` goes instead of the API key."""
+    """One request. `shown` replaces a secret path in messages; `session` is sent instead of the API key."""
 
     operation: str
     method: str
@@ -76,13 +73,13 @@ class Call:
 
     @property
     def request(self) -> str:
-        """Method and path for people."""
+        """The method and path, safe for messages."""
         return f"{self.method} {self.shown or self.path}"
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What came back; names of headers are in lower case, `body` is None when it was no JSON, `weight` what it takes in memory, in bytes, by `weight_of`."""
+    """A response with lowercase header names. `body` is None unless it is JSON; `weight` is its memory use in bytes."""
 
     status: int
     headers: Mapping[str, str] = field(repr=False)
@@ -91,7 +88,7 @@ class Answer:
 
     @property
     def cookies(self) -> Mapping[str, str]:
-        """The cookies that it sets; one that cannot be read is left out."""
+        """The cookies that the response sets, skipping malformed ones."""
         found: dict[str, str] = {}
         for text in self.headers.get("set-cookie", "").split("\n"):
             try:
@@ -102,12 +99,9 @@ class Answer:
 
 
 class Caller:
-    """One API key at one Pocket-ID. Cheap to make: it holds no connection of its own.
+    """Sends requests with one API key. It is cheap to create, because `http` owns the connections.
 
-    Args:
-        http: resolves Services in one-machine mode and fences writes.
-        observer: told of each request.
-        scale: of the lists of this server; None: nothing is remembered of them.
+    `scale` tracks the memory used by this server's lists. Without it, usage is not shared with other callers.
     """
 
     def __init__(
@@ -121,73 +115,67 @@ class Caller:
         self.scale = MemoryBudget().of(server.url) if scale is None else scale
         self._accepted = False
         self.calls: Counter[str] = Counter()
-        """Requests sent by operation."""
+        """Request counts by operation."""
         self.date: datetime | None = None
-        """The server's clock by its latest answer, aware, whole seconds; None before the first."""
+        """The server's time from its latest Date header, or None before the first response."""
 
     @property
     def url(self) -> str:
-        """Address of the server, without a trailing slash."""
+        """The server's URL, without a trailing slash."""
         return self._server.url.rstrip("/")
 
     @property
     def reader(self) -> str:
-        """Whose rights it asks by: a digest of the key, another one in each process."""
-        return concealed_digest(self._server.api_key.reveal(), _CONCEALED)
+        """Identifies the API key by a digest that differs between processes."""
+        return concealed_digest(self._server.api_key.reveal(), _DIGEST_KEY)
 
     async def ask(self, call: Call) -> Any:
-        """Send it; the decoded JSON, None for an answer without a body.
-
-        Raises:
-            PocketIDError: it was refused, or there was no answer of a Pocket-ID.
-        """
+        """Send a request and return its decoded JSON, or None for an empty body. Raises PocketIDError."""
         return (await self.answer(call)).body
 
     async def answer(self, call: Call) -> Answer:
-        """Send it; the whole answer.
-
-        Raises:
-            PocketIDError: as with `ask`.
-        """
+        """Send a request and return the whole response. Raises PocketIDError."""
         try:
-            answer = await self._judged(call)
+            response = await self._attempt(call)
         except Unauthorized:
             if self._accepted or call.session is not None:
                 raise
             await asyncio.sleep(FIRST_USE)
-            answer = await self._judged(call)
+            response = await self._attempt(call)
         self._accepted = True
-        return answer
+        return response
 
-    async def _judged(self, call: Call) -> Answer:
+    async def _attempt(self, call: Call) -> Answer:
         self.calls[call.operation] += 1
         clock = asyncio.get_running_loop().time
         begun = clock()
         result: Result = "error"
         try:
-            answer = await self._send(call)
-            self._refuse(call, answer)
+            response = await self._send(call)
+            self._raise_for_status(call, response)
             result = "success"
-            return answer
+            return response
         except NotFound:
             result = "not_found"
             raise
         finally:
             self._observer(call.operation, result, clock() - begun)
 
-    def _refuse(self, call: Call, answer: Answer) -> None:
-        if answer.status >= 400:
-            wait = parse_retry_after(answer.headers.get("retry-after"), datetime.now(UTC)) or 0.0
-            raise error_of(call.request, answer.status, answer.body, hidden=self._hidden(call), retry_after=wait)
-        if answer.status >= 300:
-            raise InvalidResponse(call.request, f"the server answered with a redirect ({answer.status})", answer.status)
-        if answer.status != 204 and answer.body is None:
-            raise InvalidResponse(call.request, f"the answer ({answer.status}) is no JSON", answer.status)
+    def _raise_for_status(self, call: Call, response: Answer) -> None:
+        if response.status >= 400:
+            wait = parse_retry_after(response.headers.get("retry-after"), datetime.now(UTC)) or 0.0
+            raise error_of(call.request, response.status, response.body, hidden=self._hidden(call), retry_after=wait)
+        if response.status >= 300:
+            raise InvalidResponse(
+                call.request, f"the server answered with a redirect ({response.status})", response.status
+            )
+        if response.status != 204 and response.body is None:
+            raise InvalidResponse(call.request, f"the answer ({response.status}) is no JSON", response.status)
 
     async def _send(self, call: Call) -> Answer:
-        server = self._reached(call)
+        server = self._http_server(call)
         try:
-            answer = await server.send(self._request(call), TIMEOUT)
+            response = await server.send(self._request(call), TIMEOUT)
         except TimeoutError:
             raise Unreachable(call.request, "Pocket-ID did not answer in time") from None
         except ResponseTooLarge as error:
@@ -195,22 +183,22 @@ class Caller:
         except HttpError as error:
             where = f"{server.host}:{server.port}"
             raise Unreachable(call.request, redact(_cause(error, where), self._hidden(call))) from None
-        self._note_date(answer.headers.get("date"))
-        weight = decoded_size(answer.body)
+        self._note_date(response.headers.get("date"))
+        weight = decoded_size(response.body)
         if weight > MAX_DECODED_SIZE:
             raise TooLarge(
-                call.request, f"the answer would take more than {MAX_DECODED_SIZE >> 20} MiB of memory", answer.status
+                call.request, f"the answer would take more than {MAX_DECODED_SIZE >> 20} MiB of memory", response.status
             )
-        return Answer(answer.status, answer.headers, _decoded(answer.body), weight)
+        return Answer(response.status, response.headers, _decoded(response.body), weight)
 
-    def _reached(self, call: Call) -> calls.Server:
+    def _http_server(self, call: Call) -> calls.Server:
         if not _is_address(self.url):
             raise InvalidResponse(call.request, "the server's address is no http or https URL")
         ca = self._server.ca
         return self._http.server(self.url, None if ca is None else _trusted(ca, self._server.any_name))
 
     def _request(self, call: Call) -> calls.Call:
-        """The path goes as it is: encoding it again would change ids."""
+        """Leave the path unchanged, since encoding it again would alter IDs."""
         target = f"{call.path}?{urlencode(call.params)}" if call.params else call.path
         return calls.Call(
             call.method, target, self._headers(call), None if call.body is None else wire.dumps(call.body)
@@ -227,20 +215,16 @@ class Caller:
         return (("X-API-Key", self._server.api_key.reveal()),)
 
     def _note_date(self, text: str | None) -> None:
-        self.date = _moment(text or "") or self.date
+        self.date = _parse_date(text or "") or self.date
 
     def _hidden(self, call: Call) -> set[str]:
-        """What no message may repeat: the key, the session, and every longer value of the request."""
+        """Return the values to redact: the key, the session and all longer strings in the request."""
         secrets = {self._server.api_key.reveal(), call.session.reveal() if call.session else ""}
         return secrets | {text for text in _texts(call.body) if len(text) >= ECHO_LENGTH}
 
 
 async def repeated(waits: tuple[float, ...], attempt: Callable[[], Any]) -> Any:
-    """Try; on a failure of the server wait and try again. For writes that are the same when done twice.
-
-    Raises:
-        PocketIDError: what the last attempt raised.
-    """
+    """Run an idempotent write, retrying server errors after each of the `waits`."""
     for wait in waits:
         try:
             return await attempt()
@@ -250,15 +234,15 @@ async def repeated(waits: tuple[float, ...], attempt: Callable[[], Any]) -> Any:
 
 
 def quoted(id: str) -> str:
-    """An id as one segment of a path: an URL as `~` and its base64url, and dots so that no client library takes `..` for a way up."""
+    """Encode an ID as one path segment: a URL as `~` plus base64url, and dots escaped to prevent path traversal."""
     if "/" in id or id.startswith("https://"):
         return "~" + base64.urlsafe_b64encode(id.encode()).decode().rstrip("=")
     return quote(id, safe="") if id.strip(".") else "%2E" * len(id)
 
 
 @lru_cache(maxsize=16)
-def _moment(text: str) -> datetime | None:
-    """A date of HTTP; answers of one second have the same."""
+def _parse_date(text: str) -> datetime | None:
+    """Parse an HTTP date. It is cached because responses within one second share it."""
     try:
         moment = parsedate_to_datetime(text)
     except (ValueError, OverflowError):
@@ -281,11 +265,7 @@ def _sendable(key: str) -> bool:
 
 @lru_cache(maxsize=64)
 def _trusted(ca: bytes, any_name: bool) -> ssl.SSLContext:
-    """One context a bundle: connections are kept by context.
-
-    Raises:
-        Nonsense: the bundle holds no certificate.
-    """
+    """Build one context per bundle, because connections are pooled by context."""
     try:
         context = trust(ca)
         context.check_hostname = not any_name
@@ -307,7 +287,7 @@ def _texts(body: Any) -> Iterator[str]:
 
 
 def _decoded(body: bytes) -> Any:
-    """The value, None when it is no JSON."""
+    """Decode JSON, or return None if it is invalid."""
     try:
         return wire.loads(body) if body else None
     except (ValueError, RecursionError):
@@ -315,7 +295,7 @@ def _decoded(body: bytes) -> Any:
 
 
 def _cause(error: HttpError, where: str) -> str:
-    """What the network said, without our own URL and query."""
+    """Describe a transport error without the request's path and query."""
     if isinstance(error, TlsError):
         return f"the certificate of {where} is not trusted"
     if isinstance(error, ConnectError):

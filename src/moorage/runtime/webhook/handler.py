@@ -1,8 +1,4 @@
-"""AdmissionReview over HTTP.
-
-Enters: requests of an API server. Leaves: reviews; for anything else a clean refusal: 404 unknown path, 405 not POST, 413 too
-large, 408 too slow, 415 not JSON, 400 no AdmissionReview. It never redirects, and a bad request never ends the process (case B79).
-"""
+"""Serve AdmissionReview requests over HTTP. Invalid requests get a 4xx Status, never a redirect."""
 
 from __future__ import annotations
 
@@ -17,16 +13,16 @@ from moorage.schema.review import Admission
 
 from .review import Malformed, Siblings, Webhooks, no_siblings, utc_now
 
-MOST = 7 * 1024 * 1024
-"""Bytes of a review: two objects of at most 3 MiB and what goes with them."""
+BODY_LIMIT = 7 * 1024 * 1024
+"""Enough for two objects of 3 MiB each and their envelope."""
 
 Counted = Callable[[str, int], None]
 
 
 class _Refused(Exception):
-    def __init__(self, status: int, why: str) -> None:
-        super().__init__(why)
-        self.status, self.why = status, why
+    def __init__(self, status: int, message: str) -> None:
+        super().__init__(message)
+        self.status, self.message = status, message
 
 
 def serve(
@@ -36,21 +32,21 @@ def serve(
     now: Callable[[], datetime] = utc_now,
     counted: Counted = lambda _path, _status: None,
 ) -> Handler:
-    """The application of all webhooks, whose bodies may have MOST bytes; `counted` hears path and status of each review."""
-    answers = Webhooks(admissions, siblings, now).answers()
+    """Build the handler for all webhooks. `counted` receives each request's path and status."""
+    responders = Webhooks(admissions, siblings, now).responders()
 
     async def app(request: web.BaseRequest) -> web.Response:
         path = request.path
         try:
-            decide = answers.get(path)
+            decide = responders.get(path)
             if decide is None:
                 raise _Refused(404, "no webhook has this path")
             status, body = 200, wire.dumps(decide(await _read_review(request)))
         except Malformed as error:
             status, body = 400, _status(400, "BadRequest", str(error))
         except _Refused as error:
-            status, body = error.status, _status(error.status, "BadRequest", error.why)
-        counted(path if path in answers else "", status)
+            status, body = error.status, _status(error.status, "BadRequest", error.message)
+        counted(path if path in responders else "", status)
         return web.Response(status=status, body=body, content_type="application/json")
 
     return app
@@ -62,9 +58,9 @@ async def _read_review(request: web.BaseRequest) -> dict[str, object]:
     if request.headers.get("content-type", "").split(";")[0].strip() != "application/json":
         raise _Refused(415, "a review is application/json")
     try:
-        body = await read_body(request, MOST)
+        body = await read_body(request, BODY_LIMIT)
     except BodyTooLarge:
-        raise _Refused(413, f"the request body must be at most {MOST} bytes") from None
+        raise _Refused(413, f"the request body must be at most {BODY_LIMIT} bytes") from None
     except TimeoutError:
         raise _Refused(408, "timed out reading the request body") from None
     try:

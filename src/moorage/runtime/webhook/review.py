@@ -1,10 +1,7 @@
-"""AdmissionReview v1: defaulting and validation of our kinds, as answers to an API server.
+"""Default and validate objects for AdmissionReview v1.
 
-Enters: a decoded AdmissionReview, the rooms' Admissions, the siblings as a callable. Leaves: an AdmissionReview with all
-violations in one answer, worded as kube-apiserver words an invalid object. Terminating objects always pass, and so does
-what is stored already: a complaint that the stored object earns as well does not block an update (decisions Keystone 17,
-case B79). It reads no cluster and never logs an object.
-Source: k8s.io/api/admission/v1.
+All violations are reported at once, in kube-apiserver's wording. Terminating objects always pass, and a violation that
+the stored object already has does not block an update. This module sends no requests and never logs an object.
 """
 
 from __future__ import annotations
@@ -30,13 +27,13 @@ _log = structlog.get_logger("moorage.admission")
 
 
 class Malformed(Exception):
-    """The body is no AdmissionReview v1; the sentence says why."""
+    """The body is not a valid AdmissionReview v1."""
 
 
 class Siblings(Protocol):
-    """The objects of a kind in a namespace, as last seen; () when that is not known.
+    """Returns the cached objects of a kind in a namespace, or () if they are unknown.
 
-    `shared`: only those that have one of these values (`Admission.meets`); None means all.
+    `shared` restricts the result to objects with one of these index values.
     """
 
     def __call__(
@@ -45,12 +42,10 @@ class Siblings(Protocol):
 
 
 def no_siblings(_rt: ResourceType, _namespace: str, _shared: Collection[str] | None = None, /) -> Sequence[JsonObject]:
-    """For places where no other objects are known."""
     return ()
 
 
 def utc_now() -> datetime:
-    """The time, aware."""
     return datetime.now(UTC)
 
 
@@ -63,19 +58,21 @@ class Webhooks:
     now: Callable[[], datetime] = utc_now
 
     def handlers(self) -> Mapping[str, Handler]:
-        """A coroutine function for each path, for an API server in the same process."""
-        return {path: _async(answer) for path, answer in self.answers().items()}
+        """Return an async handler per path, for an in-process API server."""
+        return {path: _async(respond) for path, respond in self.responders().items()}
 
-    def answers(self) -> Mapping[str, Callable[[JsonObject], JsonObject]]:
-        """A function for each path: AdmissionReview in, AdmissionReview out. Raises Malformed."""
+    def responders(self) -> Mapping[str, Callable[[JsonObject], JsonObject]]:
+        """Return a function per path that maps a review to its response, or raises Malformed."""
         found: dict[str, Callable[[JsonObject], JsonObject]] = {}
         for item in self.admissions:
-            found[item.mutate_path] = self._answer("mutate", item)
-            found[item.validate_path] = self._answer("validate", item)
+            found[item.mutate_path] = self._responder("mutate", item)
+            found[item.validate_path] = self._responder("validate", item)
         return found
 
-    def _answer(self, mode: Literal["mutate", "validate"], admission: Admission) -> Callable[[JsonObject], JsonObject]:
-        def answer(body: JsonObject) -> JsonObject:
+    def _responder(
+        self, mode: Literal["mutate", "validate"], admission: Admission
+    ) -> Callable[[JsonObject], JsonObject]:
+        def respond(body: JsonObject) -> JsonObject:
             request = _request_of(body)
             try:
                 decided = (
@@ -83,7 +80,7 @@ class Webhooks:
                     if mode == "mutate"
                     else validate(request, admission, self.siblings, self.now())
                 )
-            except Exception:  # noqa: BLE001  a bug in a rule is an answer of its own, not a broken connection
+            except Exception:  # noqa: BLE001  report a bug in a rule as a denial
                 _log.exception("bug in admission", kind=admission.kind.kind, mode=mode)
                 decided = _denied(500, "InternalError", "a rule failed unexpectedly; see the log of moorage")
             return {
@@ -92,12 +89,12 @@ class Webhooks:
                 "response": {"uid": request["uid"], **decided},
             }
 
-        return answer
+        return respond
 
 
-def _async(answer: Callable[[JsonObject], JsonObject]) -> Handler:
+def _async(respond: Callable[[JsonObject], JsonObject]) -> Handler:
     async def handle(body: JsonObject) -> JsonObject:
-        return answer(body)
+        return respond(body)
 
     return handle
 
@@ -121,16 +118,16 @@ def _is_object(value: Any) -> bool:
     return isinstance(value, dict) and isinstance(value.get("metadata"), dict)
 
 
-def _passes(request: JsonObject) -> bool:
-    """Deletions, connections and terminating objects are never ours to refuse."""
+def _is_exempt(request: JsonObject) -> bool:
+    """Deletions, connections, subresources and terminating objects are always allowed."""
     if request.get("operation") not in ("CREATE", "UPDATE") or request.get("subResource"):
         return True
     return bool(request["object"]["metadata"].get("deletionTimestamp"))
 
 
 def mutate(request: JsonObject, admission: Admission) -> JsonObject:
-    """The response (without uid) of the defaulting webhook: allowed, with a JSON patch when something is filled in."""
-    if _passes(request):
+    """Build the mutating webhook's response (without uid), with a JSON patch if defaults were added."""
+    if _is_exempt(request):
         return {"allowed": True}
     before = request["object"]
     after = admission.complete(wire.loads(wire.dumps(before)), request.get("oldObject"))
@@ -142,10 +139,10 @@ def mutate(request: JsonObject, admission: Admission) -> JsonObject:
 
 
 def validate(request: JsonObject, admission: Admission, siblings: Siblings, now: datetime) -> JsonObject:
-    """The response (without uid) of the validating webhook: allowed or all violations, with warnings either way."""
-    if _passes(request):
+    """Build the validating webhook's response (without uid), with all violations and warnings."""
+    if _is_exempt(request):
         return {"allowed": True}
-    verdict = _judge(request, admission, siblings, now)
+    verdict = _run_rules(request, admission, siblings, now)
     response: JsonObject = {"allowed": True}
     if verdict.errors:
         response = _invalid(request, admission, verdict.errors)
@@ -154,7 +151,7 @@ def validate(request: JsonObject, admission: Admission, siblings: Siblings, now:
     return response
 
 
-def _judge(request: JsonObject, admission: Admission, siblings: Siblings, now: datetime) -> Verdict:
+def _run_rules(request: JsonObject, admission: Admission, siblings: Siblings, now: datetime) -> Verdict:
     obj, operation = request["object"], request["operation"]
     old = request["oldObject"] if operation == "UPDATE" else None
     others = _others(obj, request, admission, siblings)
@@ -169,11 +166,11 @@ def _others(obj: JsonObject, request: JsonObject, admission: Admission, siblings
 
 
 def _shared(request: JsonObject, admission: Admission) -> frozenset[str]:
-    """What the object and its stored form, which is judged beside it, may have in common with siblings."""
+    """Collect the index values of both the new and the stored object, since both are validated."""
     assert admission.meets is not None
     shared: set[str] = set()
     for obj in filter(None, (request["object"], request.get("oldObject"))):
-        # Either may not fit the schema. A malformed stored form must not hide the siblings of its repair.
+        # Either may violate the schema. A malformed stored object must not hide conflicts with its replacement.
         with suppress(KeyError, TypeError, AttributeError):
             shared.update(admission.meets(obj))
     return frozenset(shared)

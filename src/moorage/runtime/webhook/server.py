@@ -1,9 +1,8 @@
-"""The admission server: TLS whose certificate changes without a restart.
+"""The admission webhook server, which renews its certificate without a restart.
 
-Enters: an application, and either certificate files that somebody else renews (cert-manager) or our own authority. Leaves: a
-listener. With our own authority its key lives in the Secret `moorage-webhook-ca`, shared by all replicas; each replica issues
-its own server certificate, and the authority's certificate stands as caBundle in the webhook configurations. While the
-authority changes, both old and new are trusted. Conflicts between replicas are settled by resourceVersion.
+The certificate comes from files (cert-manager) or from a self-managed CA. Replicas share that CA through a Secret,
+issue their own certificates from it, and publish it as the webhooks' caBundle. During a CA rotation, both CAs are
+trusted. Conflicts between replicas are resolved by resourceVersion.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ import structlog
 from moorage.core.errors import InputError, MoorageError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.core.secret import SecretText
-from moorage.http.certificates import Pair, is_ageing, issue, live_bundle, make_authority
+from moorage.http.certificates import Pair, create_authority, issue, needs_renewal, unexpired_bundle
 from moorage.http.server import Handler
 from moorage.kube.client import Client
 from moorage.kube.errors import Conflict, NotFound
@@ -36,21 +35,19 @@ _log = structlog.get_logger("moorage.admission")
 
 
 class CertificateSource(Protocol):
-    """Where the server certificate comes from."""
-
     async def refresh(self) -> Pair:
-        """The certificate to serve from now on, whether it is a new one or not."""
+        """Return the certificate to serve, renewed if necessary."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class Files:
-    """`tls.crt` and `tls.key` in a folder, as cert-manager's Secret is mounted."""
+    """`tls.crt` and `tls.key` in a directory, such as a mounted cert-manager Secret."""
 
     folder: Path
 
     async def refresh(self) -> Pair:
-        """Raises InputError when the files cannot be read; a half-written pair is noticed when it is loaded."""
+        """Read the files, or raise InputError. A partly written pair is detected later, when it is loaded."""
         try:
             certificate = (self.folder / "tls.crt").read_text()
             key = (self.folder / "tls.key").read_text()
@@ -61,8 +58,8 @@ class Files:
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
-    """Where the webhook lives: its Service, the Secret of its authority, the name of the configurations that call it."""
+class WebhookLocation:
+    """The names of the webhook's Service, CA Secret and webhook configurations."""
 
     namespace: str = "moorage-system"
     service: str = "moorage-webhook"
@@ -72,39 +69,39 @@ class Place:
 
     @property
     def names(self) -> tuple[str, ...]:
-        """DNS names under which an API server may call it."""
+        """The DNS names that an API server may use to call the webhook."""
         base = f"{self.service}.{self.namespace}.svc"
         return (base, f"{base}.cluster.local", f"{self.service}.{self.namespace}", *self.extra_names)
 
 
-_PLACE = Place()
+_DEFAULT_LOCATION = WebhookLocation()
 
 
 @dataclass
-class OwnAuthority:
-    """Our own authority, in a Secret."""
+class SelfManagedCA:
+    """A CA that the operator manages in a Secret."""
 
     client: Client
-    place: Place = _PLACE
+    place: WebhookLocation = _DEFAULT_LOCATION
     now: Callable[[], datetime] = lambda: datetime.now(UTC)
     _issued: Pair | None = field(default=None, init=False)
     _issuer: str = field(default="", init=False)
 
     async def refresh(self) -> Pair:
-        """Renew what is ageing and see to the caBundle; a new certificate is served only when it is trusted."""
+        """Renew certificates that are due. The caBundle is updated before a new certificate is served."""
         authority, bundle = await self._authority()
         await self._inject(bundle)
-        if self._issued and self._issuer == authority.certificate and not is_ageing(self._issued, self.now()):
+        if self._issued and self._issuer == authority.certificate and not needs_renewal(self._issued, self.now()):
             return self._issued
         self._issued, self._issuer = issue(authority, self.place.names, self.now()), authority.certificate
         return self._issued
 
     async def _authority(self) -> tuple[Pair, str]:
-        """The authority and the bundle to trust, made or renewed when needed."""
+        """Return the CA and the trust bundle, creating or renewing the CA if necessary."""
         for _ in range(5):
             stored = await self._stored()
             pair = _pair_in(stored)
-            if stored is not None and pair is not None and not is_ageing(pair, self.now()):
+            if stored is not None and pair is not None and not needs_renewal(pair, self.now()):
                 return pair, _bundle_in(stored, pair, self.now())
             try:
                 await self._renew(stored, pair)
@@ -119,7 +116,7 @@ class OwnAuthority:
             return None
 
     async def _renew(self, stored: JsonObject | None, before: Pair | None) -> None:
-        fresh = make_authority("moorage-webhook", self.now())
+        fresh = create_authority("moorage-webhook", self.now())
         old = "" if stored is None or before is None else _bundle_in(stored, before, self.now())
         data = {"tls.crt": fresh.certificate, "tls.key": fresh.key.reveal(), "ca.crt": fresh.certificate + old}
         encoded = {name: base64.b64encode(text.encode()).decode() for name, text in data.items()}
@@ -151,7 +148,7 @@ class OwnAuthority:
         raise MoorageError(f"{rt.kind} {configuration['metadata']['name']}", "it changes all the time")
 
     def _changes(self, configuration: JsonObject, encoded: str) -> bool:
-        """Put the bundle into our webhooks of this configuration; whether that changed anything."""
+        """Set the caBundle of this operator's webhooks, and return whether anything changed."""
         changed = False
         for webhook in configuration.get("webhooks") or ():
             called = webhook["clientConfig"]
@@ -161,7 +158,7 @@ class OwnAuthority:
         return changed
 
     def _is_ours(self, called: JsonObject) -> bool:
-        """By our Service, or by a URL on one of our extra names (an operator outside the cluster)."""
+        """Match by Service, or by URL if the operator runs outside the cluster."""
         service = called.get("service") or {}
         if service:
             return (service.get("namespace"), service.get("name")) == (self.place.namespace, self.place.service)
@@ -177,7 +174,7 @@ def _pair_in(stored: JsonObject | None) -> Pair | None:
 
 
 def _bundle_in(stored: JsonObject, pair: Pair, now: datetime) -> str:
-    return live_bundle(_text(stored, "ca.crt"), now) or pair.certificate
+    return unexpired_bundle(_text(stored, "ca.crt"), now) or pair.certificate
 
 
 def _text(stored: JsonObject, name: str) -> str:
@@ -185,7 +182,7 @@ def _text(stored: JsonObject, name: str) -> str:
 
 
 class AdmissionServer:
-    """Serves webhooks over TLS and looks after its certificate every `period` seconds."""
+    """Serves webhooks over TLS and refreshes the certificate every `period` seconds."""
 
     def __init__(self, app: Handler, bind: str, source: CertificateSource, *, period: float = 10.0) -> None:
         self._source, self._period = source, period
@@ -198,7 +195,7 @@ class AdmissionServer:
 
     async def run(self) -> None:
         """Serve until cancelled."""
-        while not await self.renew():  # noqa: ASYNC110  files and Secrets tell nobody when they change
+        while not await self.renew():  # noqa: ASYNC110  certificate sources can only be polled
             await asyncio.sleep(self._period)
         await self.listener.start()
         self.serving = True
@@ -211,9 +208,9 @@ class AdmissionServer:
             await self.listener.stop()
 
     async def renew(self) -> bool:
-        """Take over a new certificate if there is one; False when none could be had. New connections get it.
+        """Load the current certificate for new connections. Return False if none is available.
 
-        A pair that does not fit together is tried on a context of its own first: it never breaks the one in use.
+        The pair is first loaded into a scratch context, so a mismatched key cannot break the live one.
         """
         try:
             pair = await self._source.refresh()
