@@ -25,6 +25,8 @@ from moorage.core.errors import EnvironmentError_
 from moorage.core.meta import JsonObject
 from moorage.core.selectors import LabelSelector, from_wire
 from moorage.http.connector import Connector
+from moorage.http.endpoint import read_response
+from moorage.http.errors import ResponseTooLarge
 from moorage.schema.cel.engine import Bindings, CelError, Program
 
 Handler = Callable[[JsonObject], Awaitable[JsonObject]]
@@ -195,11 +197,11 @@ class Caller:
                 aiohttp.ClientSession(connector=connector) as session,
                 session.post(url, json=review, allow_redirects=False) as answer,
             ):
-                body = await answer.content.read(_ANSWER_LIMIT)
+                body = (await read_response(answer, _ANSWER_LIMIT)).body
                 if answer.status != 200:
                     raise CallFailed(f"failed to call webhook: {_refused(answer.status)}")
                 return json.loads(body)
-        except (aiohttp.ClientError, OSError) as error:
+        except (aiohttp.ClientError, OSError, ResponseTooLarge) as error:
             raise CallFailed(f'failed to call webhook: Post "{url}": {error}') from error
         except ValueError as error:
             raise CallFailed(f"failed to call webhook: couldn't get version/kind; json parse error: {error}") from error
