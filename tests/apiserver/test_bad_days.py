@@ -54,7 +54,7 @@ async def test_a_full_disk_is_told_to_who_asks_and_the_server_stays_ready(
     """Also while nothing of ours wants to write: a Keystone on the same disk takes no new login."""
     assert (await client.ask("GET", "/readyz/disk")).body == {"full": False}
     with monkeypatch.context() as scarce:
-        scarce.setattr(serving, "_SCARCE", 1 << 62)
+        scarce.setattr(serving, "_MIN_FREE_BYTES", 1 << 62)
         told = await client.ask("GET", "/readyz/disk")
         assert (told.status, told.body["reason"]) == (507, "InsufficientStorage")
         assert told.body["message"].startswith("the disk of the data folder is full: ")

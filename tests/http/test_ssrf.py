@@ -192,7 +192,7 @@ async def test_loopback_is_refused_in_every_spelling(host: str) -> None:
     async with web() as server:
         why = await fails(f"http://{host}:{server.port}/", Guard())
         assert not server.connections
-    assert "is not open" in why or "canonical" in why
+    assert "is not allowed" in why or "canonical" in why
 
 
 @pytest.mark.case("S6")
@@ -204,7 +204,7 @@ async def test_every_address_that_a_name_has_is_judged_on_every_connection() -> 
         async with allowed:
             url = f"http://idp.example.org:{inner.port}/"
             assert await guard.fetch(url, limit=LIMIT) == b"{}"
-            assert "127.0.0.1 is not open" in await fails(url, guard)
+            assert "127.0.0.1 is not allowed" in await fails(url, guard)
             both = Guard(guard.allowed, Names(("127.0.0.1", "169.254.169.254", "::1", "127.0.0.10")))
             assert await both.fetch(url, limit=LIMIT) == b"{}"
         assert not inner.connections

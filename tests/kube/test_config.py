@@ -116,13 +116,13 @@ def test_impersonation_becomes_headers(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("make", "says"),
     [
-        (lambda folder: folder / "missing", "no kubeconfig there"),
+        (lambda folder: folder / "missing", "kubeconfig not found"),
         (lambda folder: _text(folder, "a: [\n"), r"k:2:1: not YAML"),
         (lambda folder: _text(folder, "- a\n"), "not a kubeconfig"),
         (lambda folder: _text(folder, "users: {a: b}\n"), "users is not a list of named users"),
         (lambda folder: _text(folder, "clusters: [{name: a, cluster: text}]\n"), "clusters is not a list of named"),
         (lambda folder: write(folder / "k", **{"current-context": ""}), "no current-context is set"),
-        (lambda folder: write(folder / "k", **{"current-context": "x"}), "context 'x' is not there; it has: a"),
+        (lambda folder: write(folder / "k", **{"current-context": "x"}), "context 'x' was not found; available: a"),
         (lambda folder: write(folder / "k", users=[]), "user 'u' is not there"),
         (lambda folder: write(folder / "k", clusters=[{"name": "c", "cluster": {}}]), "has no server"),
         (lambda folder: write(folder / "k", {"auth-provider": {"name": "gcp"}}), "Use an exec plugin"),
@@ -228,8 +228,8 @@ async def test_an_exec_plugin_hears_its_environment_and_cluster(tmp_path: Path) 
         ("exit 3\n", "failed with exit code 3"),
         ("echo nonsense\n", "printed no ExecCredential"),
         (answer(), "neither a token nor a certificate"),
-        (answer(token="s3cret-t0ken", expirationTimestamp="soon"), "is no RFC 3339 time"),
-        ("echo s3cret-t0ken; exec sleep 100\n", "gave no answer"),
+        (answer(token="s3cret-t0ken", expirationTimestamp="soon"), "is not an RFC 3339 time"),
+        ("echo s3cret-t0ken; exec sleep 100\n", "timed out"),
     ],
 )
 async def test_a_failing_plugin_is_named_and_its_output_never_shown(tmp_path: Path, script: str, says: str) -> None:

@@ -54,13 +54,11 @@ class App:
             response = await self._route(request, raw, peer)
         except StatusError as error:
             response = _plain(error) if isinstance(error, NoSuchPage) else _status_response(error)
-        except Exception:  # noqa: BLE001 - a bug in one request must not end the server
+        except Exception:  # noqa: BLE001 - a bug in one request must not stop the server
             log.error(
                 "request_failed", method=request.method, path=request.target.path, trace=traceback.format_exc(limit=-12)
             )
-            response = _status_response(
-                internal("the request failed for a reason of the server's own; its log has the cause")
-            )
+            response = _status_response(internal("the request failed unexpectedly; see the server's log"))
         seconds = perf_counter() - started
         self._audit.write(Audited(request, response.status, seconds))
         self._pages.count(request, response.status, seconds)

@@ -217,7 +217,7 @@ class Server:
             return
         self._reserve.give()
         await self.hub.store.compact(self.hub.revision)
-        log.warning("disk_full", what="history was given up to make room: watches list again, deleting works")
+        log.warning("disk_full", what="history was dropped to free space; watches will relist and deletes can proceed")
 
     def _disk_full(self) -> bool:
         """Return whether a write failed for lack of space, or free space is nearly exhausted."""

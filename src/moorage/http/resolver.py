@@ -66,7 +66,7 @@ class SystemResolver(AbstractResolver):
             except OSError as error:
                 failed = error
             except UnicodeError:
-                failed = OSError(None, f"{host} is no host name")
+                failed = OSError(None, f"{host} is not a valid host name")
             with suppress(RuntimeError):  # the loop is closed
                 loop.call_soon_threadsafe(settle, found, failed)
 

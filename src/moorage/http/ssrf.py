@@ -93,16 +93,16 @@ class Guard:
             session.get(url, allow_redirects=False) as response,
         ):
             if not 200 <= response.status < 300:
-                raise _Refused(f"it answered {response.status}")
+                raise _Refused(f"the server returned {response.status}")
             return await _body(response, limit)
 
     def _socket(self, info: aiohttp.AddrInfoType) -> socket.socket:
         """Check the address that aiohttp is about to connect to, and create its socket."""
         family, kind, protocol, _, address = info
         if family not in (socket.AF_INET, socket.AF_INET6):
-            raise PermissionError(f"address family {family} is not open")
+            raise PermissionError(f"address family {family} is not allowed")
         if why := refusal(str(address[0]), int(address[1]), self.allowed):
-            raise PermissionError(f"{address[0]} is not open: {why}")
+            raise PermissionError(f"{address[0]} is not allowed: {why}")
         return socket.socket(family, kind, protocol)
 
 
@@ -125,9 +125,9 @@ def unusable(url: str) -> str:
         target = URL(url)
         port = target.port
     except ValueError:
-        return "is no URL"
+        return "is not a URL"
     if target.scheme not in ("http", "https") or not target.host or port is None:
-        return "is no http or https URL"
+        return "is not an http or https URL"
     if target.user is not None or target.password is not None:
         return "must not hold user information"
     return port_refusal(port)

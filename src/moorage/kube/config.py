@@ -45,7 +45,7 @@ def in_cluster(account: Path = _ACCOUNT, environ: Mapping[str, str] | None = Non
     host, port = env.get("KUBERNETES_SERVICE_HOST"), env.get("KUBERNETES_SERVICE_PORT")
     token, authorities = account / "token", account / "ca.crt"
     if not host or not port or not token.exists():
-        raise InputError("in-cluster", "no service account is mounted here", "Give --kubeconfig outside a cluster")
+        raise InputError("in-cluster", "no service account is mounted here", "Pass --kubeconfig outside a cluster")
     namespace = account / "namespace"
     return Connection(
         server=f"https://{f'[{host}]' if ':' in host else host}:{port}",
@@ -66,7 +66,7 @@ def load_kubeconfig(
     merged, files = _merge(_paths(path, os.environ if environ is None else environ), explicit=path is not None)
     name = context or merged.current
     if not name:
-        raise InputError(files, "no current-context is set", "Give --context or set current-context")
+        raise InputError(files, "no current-context is set", "Pass --context or set current-context")
     entry = merged.entry("contexts", name, files)
     cluster = merged.entry("clusters", str(entry.get("cluster", "")), files)
     user = merged.entry("users", str(entry["user"]), files) if entry.get("user") else {}
@@ -95,7 +95,7 @@ class _Merged:
         found = self.maps[section].get(name)
         if found is None:
             known = ", ".join(sorted(self.maps[section])) or "none"
-            raise InputError(files, f"{section.removesuffix('s')} {name!r} is not there; it has: {known}")
+            raise InputError(files, f"{section.removesuffix('s')} {name!r} was not found; available: {known}")
         return found
 
 
@@ -110,8 +110,8 @@ def _merge(paths: Sequence[Path], *, explicit: bool) -> tuple[_Merged, str]:
     files = os.pathsep.join(map(str, paths))
     present = [item for item in paths if item.exists()]
     if not present:
-        fix = "" if explicit else "Give --kubeconfig or set KUBECONFIG"
-        raise InputError(files, "no kubeconfig there", fix)
+        fix = "" if explicit else "Pass --kubeconfig or set KUBECONFIG"
+        raise InputError(files, "kubeconfig not found", fix)
     merged = _Merged()
     for item in present:
         _merge_file(merged, item)

@@ -176,7 +176,7 @@ async def _output_of(process: asyncio.subprocess.Process, spec: ExecSpec) -> byt
         async with asyncio.timeout(spec.timeout):
             output, _ = await process.communicate()
     except TimeoutError as error:
-        raise WireError(spec.command, f"the credential plugin gave no answer in {spec.timeout:g}s") from error
+        raise WireError(spec.command, f"the credential plugin timed out after {spec.timeout:g}s") from error
     finally:
         # Kill the plugin and close the pipe. After `kill` alone, `wait` blocks while any child holds the pipe open.
         process._transport.close()  # type: ignore[attr-defined]
@@ -201,7 +201,7 @@ def _status_of(output: bytes, spec: ExecSpec) -> Mapping[str, Any]:
 def _credential_of(status: Mapping[str, Any], command: str) -> tuple[Credential, datetime | None]:
     token, certificate = status.get("token") or "", status.get("clientCertificateData") or ""
     if not token and not certificate:
-        raise WireError(command, "the credential plugin gave neither a token nor a certificate")
+        raise WireError(command, "the credential plugin returned neither a token nor a certificate")
     header = bearer(token) if token else SecretText("")
     credential = Credential(header, certificate, SecretText(status.get("clientKeyData") or ""))
     stamp = status.get("expirationTimestamp")
@@ -210,4 +210,4 @@ def _credential_of(status: Mapping[str, Any], command: str) -> tuple[Credential,
     try:
         return credential, datetime.fromisoformat(stamp)
     except ValueError as error:
-        raise WireError(command, f"expirationTimestamp {stamp!r} is no RFC 3339 time") from error
+        raise WireError(command, f"expirationTimestamp {stamp!r} is not an RFC 3339 time") from error

@@ -22,7 +22,7 @@ class ApiError(WireError):
     def __init__(self, status: int, reason: str, message: str, details: Mapping[str, Any] | None = None) -> None:
         self.status, self.reason, self.message = status, reason, message
         self.details: Mapping[str, Any] = details or {}
-        super().__init__(message or f"the API server answered {status} {reason}".rstrip())
+        super().__init__(message or f"the API server returned {status} {reason}".rstrip())
 
     @property
     def causes(self) -> tuple[Mapping[str, Any], ...]:

@@ -106,7 +106,7 @@ async def text_lines(transport: Transport, request: Request) -> AsyncGenerator[s
                 for line in lines:
                     yield line.decode(errors="replace")
     except TRANSPORT_ERRORS as error:
-        raise ConnectionFailed(transport.connection.server, str(error) or "the text ended early") from error
+        raise ConnectionFailed(transport.connection.server, str(error) or "the stream ended early") from error
     if rest:
         yield rest.decode(errors="replace")
 
@@ -116,7 +116,7 @@ def _event(line: bytes) -> WatchEvent:
         event = wire.loads(line)
         type_, obj = event["type"], event["object"]
     except (ValueError, KeyError, TypeError) as error:
-        raise Expired(410, "Expired", "the watch sent something that is no event") from error
+        raise Expired(410, "Expired", "the watch sent a malformed event") from error
     if type_ == "ERROR":
         raise Expired(int(obj.get("code") or 410), "Expired", str(obj.get("message") or "the watch ended in an error"))
     return WatchEvent(type_, obj)

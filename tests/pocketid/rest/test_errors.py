@@ -79,7 +79,7 @@ def test_fields_and_codes_are_told_and_nothing_else_of_them() -> None:
     assert (
         str(error)
         == f"{REQUEST}: Pocket-ID answered 400 validation_failed: callbackURLs[0] (callback_url_pattern), ? (?);"
-        " correct in the resource what is sent as these fields"
+        " correct these fields in the resource"
     )
 
 
@@ -150,7 +150,7 @@ async def test_a_redirect_is_not_followed(fake: Fake, pocketid: PocketID) -> Non
 
 async def test_a_page_is_no_answer(fake: Fake, pocketid: PocketID) -> None:
     fake.faults.add("page")
-    with pytest.raises(InvalidResponse, match="no JSON"):
+    with pytest.raises(InvalidResponse, match="not JSON"):
         await pocketid.get_oidc_client("app")
 
 

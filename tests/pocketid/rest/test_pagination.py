@@ -226,6 +226,6 @@ async def test_a_small_answer_that_would_fill_the_memory_is_not_decoded(
     monkeypatch.setattr(requests, "MAX_DECODED_SIZE", 1 << 20)
     decoded: list[int] = []
     monkeypatch.setattr(requests, "_decoded", lambda body: decoded.append(len(body)))
-    with pytest.raises(InvalidResponse, match="the answer would take more than 1 MiB of memory"):
+    with pytest.raises(InvalidResponse, match="the response would take more than 1 MiB of memory"):
         await pocketid.list_oidc_clients()
     assert decoded == []

@@ -112,17 +112,17 @@ class Caller:
             token = await self._token()
             response = await self._send(method, path, token=token, params=params, body=body, subject=subject)
         if _is_token_orphaned(token, path, response):
-            raise Unauthorized(f"{method} {path}", "Keystone does not find the administrator or project admin", 404)
+            raise Unauthorized(f"{method} {path}", "Keystone cannot find the administrator or project admin", 404)
         if response.status >= 400:
             raise error_of(f"{method} {path}", response.status, response.body, (*self._secrets(token), subject))
         if response.status >= 300:
             raise InvalidResponse(
-                f"{method} {path}", f"Keystone answered with a redirect ({response.status})", response.status
+                f"{method} {path}", f"Keystone responded with a redirect ({response.status})", response.status
             )
         if response.status == 204:
             return {}
         if not isinstance(response.body, dict):
-            raise InvalidResponse(f"{method} {path}", "the answer is no JSON object", response.status)
+            raise InvalidResponse(f"{method} {path}", "the response is not a JSON object", response.status)
         return response.body
 
     async def _send(
@@ -170,7 +170,7 @@ class Caller:
             raise error_of(request, response.status, response.body, self._secrets(None))
         text = response.headers.get("x-subject-token")
         if response.status != 201 or not text:
-            raise InvalidResponse(request, f"the answer ({response.status}) holds no token", response.status)
+            raise InvalidResponse(request, f"the response ({response.status}) contains no token", response.status)
         return Token(SecretText(text), _expiry(request, response.body), _owner_ids(response.body["token"]))
 
     def _credentials(self) -> JsonObject:
@@ -194,7 +194,7 @@ def member(response: JsonObject, name: str, *required: str) -> JsonObject:
     """Return the object under `name`. Raises InvalidResponse unless it has the `required` string fields."""
     item = response.get(name)
     if not isinstance(item, dict) or not all(isinstance(item.get(key), str) for key in required):
-        raise InvalidResponse(name, f"the answer holds no {name}")
+        raise InvalidResponse(name, f"the response contains no {name}")
     return item
 
 
@@ -221,7 +221,7 @@ def _expiry(request: str, body: Any) -> datetime:
         end = datetime.fromisoformat(body["token"]["expires_at"])
         return end if end.tzinfo else end.replace(tzinfo=UTC)
     except (KeyError, TypeError, ValueError, AttributeError):
-        raise InvalidResponse(request, "the answer does not say when the token ends") from None
+        raise InvalidResponse(request, "the response does not say when the token expires") from None
 
 
 def _decoded(body: bytes) -> Any:

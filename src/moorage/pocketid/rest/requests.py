@@ -167,10 +167,10 @@ class Caller:
             raise error_of(call.request, response.status, response.body, hidden=self._hidden(call), retry_after=wait)
         if response.status >= 300:
             raise InvalidResponse(
-                call.request, f"the server answered with a redirect ({response.status})", response.status
+                call.request, f"the server responded with a redirect ({response.status})", response.status
             )
         if response.status != 204 and response.body is None:
-            raise InvalidResponse(call.request, f"the answer ({response.status}) is no JSON", response.status)
+            raise InvalidResponse(call.request, f"the response ({response.status}) is not JSON", response.status)
 
     async def _send(self, call: Call) -> Answer:
         server = self._http_server(call)
@@ -187,13 +187,15 @@ class Caller:
         weight = decoded_size(response.body)
         if weight > MAX_DECODED_SIZE:
             raise TooLarge(
-                call.request, f"the answer would take more than {MAX_DECODED_SIZE >> 20} MiB of memory", response.status
+                call.request,
+                f"the response would take more than {MAX_DECODED_SIZE >> 20} MiB of memory",
+                response.status,
             )
         return Answer(response.status, response.headers, _decoded(response.body), weight)
 
     def _http_server(self, call: Call) -> calls.Server:
         if not _is_address(self.url):
-            raise InvalidResponse(call.request, "the server's address is no http or https URL")
+            raise InvalidResponse(call.request, "the server's address is not an http or https URL")
         ca = self._server.ca
         return self._http.server(self.url, None if ca is None else _trusted(ca, self._server.any_name))
 
@@ -208,7 +210,7 @@ class Caller:
         if not _sendable(self._server.api_key.reveal()):
             raise InvalidResponse(
                 "API key of the Pocket-ID",
-                "it is empty or holds characters that no header carries, such as a line end; put the key alone into the Secret that the instance names",
+                "it is empty or contains characters that are invalid in a header, such as a line end; store only the key in the instance's Secret",
             )
         if call.session is not None:
             return (("Authorization", f"Bearer {call.session.reveal()}"),)
@@ -271,7 +273,7 @@ def _trusted(ca: bytes, any_name: bool) -> ssl.SSLContext:
         context.check_hostname = not any_name
         return context
     except UnusableRoots:
-        raise InvalidResponse("CA bundle of the Pocket-ID", "it holds no certificate that can be read") from None
+        raise InvalidResponse("CA bundle of the Pocket-ID", "it contains no readable certificate") from None
 
 
 def _texts(body: Any) -> Iterator[str]:

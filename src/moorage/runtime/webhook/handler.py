@@ -54,9 +54,9 @@ def serve(
 
 async def _read_review(request: web.BaseRequest) -> dict[str, object]:
     if request.method != "POST":
-        raise _Refused(405, "a review is sent by POST")
+        raise _Refused(405, "the method must be POST")
     if request.headers.get("content-type", "").split(";")[0].strip() != "application/json":
-        raise _Refused(415, "a review is application/json")
+        raise _Refused(415, "Content-Type must be application/json")
     try:
         body = await read_body(request, BODY_LIMIT)
     except BodyTooLarge:

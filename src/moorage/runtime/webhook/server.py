@@ -52,7 +52,7 @@ class Files:
             certificate = (self.folder / "tls.crt").read_text()
             key = (self.folder / "tls.key").read_text()
         except (OSError, ValueError) as error:
-            why = getattr(error, "strerror", "") or "it is no text"
+            why = getattr(error, "strerror", "") or "it is not text"
             raise InputError(str(self.folder), f"the certificate cannot be read: {why}") from error
         return Pair(certificate, SecretText(key))
 
@@ -107,7 +107,9 @@ class SelfManagedCA:
                 await self._renew(stored, pair)
             except Conflict:
                 _log.info("another replica renewed the webhook authority")
-        raise MoorageError(f"Secret {self.place.namespace}/{self.place.secret}", "it changes all the time")
+        raise MoorageError(
+            f"Secret {self.place.namespace}/{self.place.secret}", "repeated updates failed with conflicts"
+        )
 
     async def _stored(self) -> JsonObject | None:
         try:
@@ -125,7 +127,7 @@ class SelfManagedCA:
             await self.client.create(SECRETS, {"metadata": meta, "type": "kubernetes.io/tls", "data": encoded})
         else:
             await self.client.replace(SECRETS, {**stored, "data": encoded})
-        _log.info("made a webhook authority", secret=self.place.secret)
+        _log.info("created a webhook CA", secret=self.place.secret)
 
     async def _inject(self, bundle: str) -> None:
         encoded = base64.b64encode(bundle.encode()).decode()
@@ -145,7 +147,7 @@ class SelfManagedCA:
                 return
             else:
                 return
-        raise MoorageError(f"{rt.kind} {configuration['metadata']['name']}", "it changes all the time")
+        raise MoorageError(f"{rt.kind} {configuration['metadata']['name']}", "repeated updates failed with conflicts")
 
     def _changes(self, configuration: JsonObject, encoded: str) -> bool:
         """Set the caBundle of this operator's webhooks, and return whether anything changed."""
