@@ -1,7 +1,6 @@
-"""Keystone: the kinds, their admissions, their controllers, what they may do.
+"""The Keystone and KeystoneIdentityBackend resources and their controllers.
 
-`KINDS`, `ADMISSIONS` and `RULES` are light; `CONTROLLERS` brings the HTTP stack. Each is made when first asked for, so that `moorage lint`
-stays quick.
+Exports load lazily, so that `moorage lint` does not import the HTTP stack.
 """
 
 from __future__ import annotations

@@ -1,8 +1,4 @@
-"""The key pair of the SAML service provider: made, read, and its rollover in two steps.
-
-Enters: data of Secrets, the time. Leaves: PEM texts and facts of a certificate; complaints never hold a value. It writes nothing; `make_pair`
-alone draws randomness and is called by `apply.py` only. Source: seed 000, SAMLSPSpec; spec/keystone.md 1.3, 3.6; ADR 0013.
-"""
+"""Generate and validate the SAML service provider's key pair (ADR 0013)."""
 
 from __future__ import annotations
 
@@ -40,7 +36,7 @@ class Pair:
 
 
 def make_pair(name: str, now: datetime) -> Pair:
-    """A fresh RSA-2048 key with a self-signed certificate, common name `name`, good from an hour ago for ten years."""
+    """Generate an RSA-2048 key and a self-signed certificate, valid from an hour ago for ten years."""
     key = rsa.generate_private_key(public_exponent=65537, key_size=_BITS)
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name[:64])])
     builder = (
@@ -58,9 +54,9 @@ def make_pair(name: str, now: datetime) -> Pair:
 
 
 def read_pair(data: Mapping[str, bytes]) -> Pair | str:
-    """The pair in the data of a Secret of type kubernetes.io/tls, or why there is none, in one phrase without a value.
+    """Return the pair in a TLS Secret's data, or an error message.
 
-    The first certificate of a chain counts; the key must be RSA, unencrypted, and the certificate's own.
+    The key must be unencrypted RSA and match the first certificate of the chain.
     """
     for name in (CERTIFICATE, KEY):
         if not data.get(name):
@@ -70,7 +66,7 @@ def read_pair(data: Mapping[str, bytes]) -> Pair | str:
 
 @lru_cache(maxsize=64)
 def _pair(certificate: bytes, key: bytes) -> Pair | str:
-    """Reading an RSA key costs a tenth of a second, since it is proven to be one; passes read the same pair again and again."""
+    """Cached, because validating an RSA key takes about 100 ms."""
     try:
         found = x509.load_pem_x509_certificates(certificate)[0]
     except ValueError:
@@ -92,7 +88,7 @@ def _public(key: object) -> bytes:
 
 
 def not_after(certificate: bytes) -> datetime | None:
-    """When a PEM certificate ends, UTC; None when it cannot be read."""
+    """Return a PEM certificate's expiry, or None if it is unreadable."""
     try:
         return x509.load_pem_x509_certificates(certificate)[0].not_valid_after_utc
     except ValueError:

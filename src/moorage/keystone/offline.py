@@ -1,8 +1,6 @@
-"""What the controllers would project from files, without a server: for `moorage render` and `moorage diff`.
+"""Render Keystones and backends from files, for `moorage render` and `moorage diff`.
 
-Enters: admitted Keystones and backends, the Secrets and ConfigMaps beside them, files that stand for fetched documents, the time. Leaves:
-every child that does not hold random keys, the files of projected bundles, and each backend that would be skipped with its reason. Domains
-are taken as ready: no server is asked. Same input, same bytes. Contract: spec/cli.md, `moorage render`.
+The output is deterministic. It assumes that all domains are ready, and omits children that contain random keys.
 """
 
 from __future__ import annotations
@@ -37,8 +35,6 @@ from moorage.render.bundle import Bundle
 
 @dataclass(frozen=True, slots=True)
 class Skipped:
-    """A resource from which nothing is projected, and why."""
-
     kind: str
     key: Key
     why: str
@@ -46,7 +42,7 @@ class Skipped:
 
 @dataclass(frozen=True, slots=True)
 class Rendered:
-    """Children as manifests, files of bundles as (namespace, base, key) to content, and what was skipped."""
+    """Child manifests, bundle files by (namespace, base name, key), and the skipped resources."""
 
     children: tuple[JsonObject, ...] = field(repr=False)
     files: Mapping[tuple[str, str, str], bytes] = field(repr=False)
@@ -55,18 +51,13 @@ class Rendered:
 
 @dataclass(frozen=True, slots=True)
 class Beside:
-    """What resources refer to: Secrets and ConfigMaps by kind and key, documents by URL.
-
-    Args:
-        now: a document that has ended by then is refused.
-    """
+    """Referenced Secrets and ConfigMaps by kind and key, and metadata documents by URL."""
 
     objects: Mapping[tuple[str, Key], JsonObject] = field(repr=False)
     documents: Mapping[str, bytes] = field(repr=False)
     now: datetime
 
     def secret(self, namespace: str, name: str | None) -> JsonObject | None:
-        """A Secret, None when it is not there."""
         return self.objects.get(("Secret", Key(namespace, name))) if name else None
 
 
@@ -76,13 +67,13 @@ def render(
     documents: Mapping[str, bytes] | None = None,
     now: datetime | None = None,
 ) -> Rendered:
-    """Everything that these objects call for.
+    """Render the children of the given resources.
 
     Args:
         objects: admitted Keystones and KeystoneIdentityBackends.
-        others: Secrets and ConfigMaps that they may refer to.
-        documents: content of what the operator would fetch, by URL.
-        now: for documents that end; the present by default.
+        others: Secrets and ConfigMaps that they may reference.
+        documents: the content that the operator would fetch, by URL.
+        now: the time at which to check document expiry.
     """
     held = {(obj["kind"], _key(obj)): _as_stored(obj) for obj in others}
     keystones = {_key(obj): obj for obj in objects if obj["kind"] == KEYSTONE.kind}
@@ -166,7 +157,6 @@ def _attached(obj: JsonObject, base: str, beside: Beside) -> Attached:
 def _document(
     backend: KeystoneIdentityBackend, secrets: Mapping[str, Data | None], beside: Beside
 ) -> Document | Fault | None:
-    """What is declared, or the file that stands for what the operator would fetch."""
     source = source_of(backend, secrets, beside.now)
     if not isinstance(source, Source):
         return source
@@ -192,13 +182,13 @@ def _key(obj: JsonObject) -> Key:
 
 
 def _identified(obj: JsonObject) -> JsonObject:
-    """With the uid that only a server gives, so that owner references have their shape."""
+    """Add a placeholder UID for owner references."""
     meta = {"uid": "00000000-0000-0000-0000-000000000000", **obj["metadata"]}
     return {**obj, "metadata": {**meta, "namespace": _key(obj).namespace}}
 
 
 def _as_stored(obj: JsonObject) -> JsonObject:
-    """A Secret as a server stores it: `stringData` moved into `data`."""
+    """Merge `stringData` into `data`, as the API server does."""
     plain = obj.get("stringData") or {}
     data = {name: base64.b64encode(str(value).encode()).decode() for name, value in plain.items()}
     return {**obj, "data": {**(obj.get("data") or {}), **data}}

@@ -1,7 +1,6 @@
-"""What stands in rendered files for what the operator draws at random: the passphrase and key pair of federation.
+"""Deterministic substitutes for the generated federation passphrase and key pair in offline rendering.
 
-Enters: nothing, or rendered files. Leaves: Secrets that are the same on every machine, so that names made from contents are too, and the files
-with every trace of the key pair replaced: a rendered file must not look as if somebody could sign with it. Anybody can compute this key.
+They keep content-hashed names the same on every machine. Anyone can compute the key, so it is masked in the output.
 """
 
 from __future__ import annotations
@@ -26,12 +25,12 @@ from .key_pair import CERTIFICATE, KEY
 PASSPHRASE: Final = "made-by-the-operator"  # noqa: S105 - of nobody
 TEXT: Final = "made by the operator\n"
 _OFFSETS: Final = ((b"moorage render: p", 152), (b"moorage render: q", 54))
-"""From the number that a label hashes to up to the next prime."""
+"""The distance from each label's hash to the next prime."""
 _CERTIFICATE: Final = re.compile(rb"<ds:X509Certificate>[^<]*</ds:X509Certificate>")
 
 
 def secrets(keystone: Key) -> Mapping[str, JsonObject]:
-    """The two Secrets that the operator would make, by name."""
+    """Return substitutes for the two generated Secrets, by name."""
     certificate, key = _pair()
     return {
         f"{keystone.name}-oidc-crypto-passphrase": _secret(
@@ -42,7 +41,7 @@ def secrets(keystone: Key) -> Mapping[str, JsonObject]:
 
 
 def without_pair(files: Mapping[str, bytes]) -> dict[str, bytes]:
-    """These files by name, the placeholder of the key pair replaced by a sentence; a pair that a person brought stays."""
+    """Mask the placeholder key pair. A user-supplied pair is kept."""
     return {name: _blotted(content) for name, content in files.items()}
 
 
@@ -81,5 +80,5 @@ def _pair() -> tuple[bytes, bytes]:
 
 
 def _number(label: bytes) -> int:
-    """A number of 1024 bits, odd, its two highest bits set."""
+    """Derive an odd 1024-bit number whose two highest bits are set."""
     return int.from_bytes(hashlib.shake_256(label).digest(128), "big") | (3 << 1022) | 1

@@ -1,8 +1,6 @@
-"""What of the Secrets that stand beside a backend in files will not do: for `moorage lint`.
+"""Warn about invalid CA bundles and SAML metadata in the Secrets given to `moorage lint`.
 
-Enters: admitted backends, the Secrets of the same files. Leaves: sentences, never a value. A Secret that is not among the files is nobody's
-fault: people keep them elsewhere. It says only what no server could make good: a bundle of authorities that holds no certificate, or metadata
-that are none, such as the placeholder of an example. Contract: spec/cli.md, `moorage lint`.
+Missing Secrets are not reported, because users often keep them elsewhere.
 """
 
 from __future__ import annotations
@@ -23,7 +21,7 @@ _DOCUMENT: Final = "idp-metadata.xml"
 
 
 def doubts(admitted: Iterable[JsonObject], others: Iterable[JsonObject]) -> Iterator[tuple[Key, str]]:
-    """The backend that names it, and what is wrong with a Secret."""
+    """Yield each warning with the key of the backend that references the Secret."""
     secrets = {_key(obj): obj for obj in others if obj["kind"] == "Secret"}
     for obj in admitted:
         if obj["kind"] == KIND.kind:
@@ -49,14 +47,13 @@ def _bundles(backend: KeystoneIdentityBackend, secrets: Mapping[Key, JsonObject]
 
 
 def _metadata(backend: KeystoneIdentityBackend, secrets: Mapping[Key, JsonObject]) -> Iterator[str]:
-    """The identity provider's document, as the controller will read it."""
     saml = backend.spec.saml
     ref = saml.idp_metadata.secret_ref if saml else None
     content = _content(secrets.get(Key(backend.metadata.namespace, ref.name)), _DOCUMENT) if ref else None
     if saml is None or ref is None or content is None:
         return
     from .backend.render_inputs import Fault
-    from .backend.saml import metadata as metadata_saml  # brings an XML parser, which other backends do without
+    from .backend.saml import metadata as metadata_saml  # load the XML parser only for SAML
 
     found = metadata_saml.parse(content, saml.idp_entity_id, now=None)
     if isinstance(found, Fault):
@@ -64,7 +61,7 @@ def _metadata(backend: KeystoneIdentityBackend, secrets: Mapping[Key, JsonObject
 
 
 def _content(secret: JsonObject | None, key: str) -> bytes | None:
-    """What a server would hold under the key, b"" without it; None: nothing is known."""
+    """Return a key's value, which is empty if the key is missing, or None if the Secret was not given."""
     if secret is None:
         return None
     plain = (secret.get("stringData") or {}).get(key)

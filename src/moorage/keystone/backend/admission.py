@@ -1,8 +1,4 @@
-"""Defaulting and validation of KeystoneIdentityBackend: all violations at once, none for what was stored already.
-
-Enters: an object, its stored form and its siblings. Leaves: the completed object, or a verdict. Pure; it must not fetch or
-look anything up. Source: seed 000, Immutability and Validation Summary; spec/keystone.md 2.3, 2.4; decisions, Admission.
-"""
+"""Default and validate a KeystoneIdentityBackend, without fetching or looking up anything."""
 
 from __future__ import annotations
 
@@ -43,9 +39,9 @@ _LOOPBACK: Final = frozenset({"localhost", "127.0.0.1", "::1"})
 
 
 def default(obj: JsonObject) -> JsonObject:
-    """A copy with the CRD's defaults and those that are derived: identityProviderName and the OIDC metadata URL.
+    """Return a copy with schema defaults, identityProviderName and the OIDC metadata URL filled in.
 
-    It takes objects that no schema has seen yet and leaves alone what it cannot read.
+    The object may not have passed schema validation yet, so malformed values are left alone.
     """
     done = copied(obj)
     spec = done.get("spec")
@@ -61,9 +57,9 @@ def default(obj: JsonObject) -> JsonObject:
 
 
 def revise(obj: JsonObject, old: JsonObject) -> JsonObject:
-    """The new object without a metadata URL that was derived from the stored issuer, when the issuer changes or endpoints come.
+    """Drop a derived metadata URL when the issuer changes or explicit endpoints are added.
 
-    A merge patch, or an apply by somebody who never wrote the URL, keeps it, though nobody wants it (spec/keystone.md 2.3).
+    A merge patch, or an apply by a manager that never set the URL, would otherwise keep the outdated value.
     """
     new, stored = _oidc_block(obj), _oidc_block(old)
     url, issuer = stored.get("providerMetadataURL"), stored.get("issuer")
@@ -94,7 +90,6 @@ def _derive_metadata_url(block: Any) -> None:
 
 
 def validate(review: Review) -> Verdict:
-    """All complaints and warnings."""
     try:
         found = list(_findings(review.object, review))
     except ValidationError as error:
@@ -129,7 +124,7 @@ def _stored_patterns(old: JsonObject | None) -> Collection[str]:
 
 
 def _shape(spec: Spec) -> Iterator[Finding]:
-    """What the CRD's own rules say, for servers where they did not run."""
+    """Repeat the CRD's rules, for API servers that did not run them."""
     if not spec.keystone_ref.name:
         yield required("spec.keystoneRef.name")
     if not spec.domain.name:
@@ -147,7 +142,7 @@ def _shape(spec: Spec) -> Iterator[Finding]:
 
 
 def _reach(spec: Spec, keystone: JsonObject | None) -> Iterator[str]:
-    """Keystone's public address: federation works behind some only, and browsers drop SAML's cookie without https (decisions, Keystone 21)."""
+    """Warn if the public endpoint cannot serve federation. Browsers drop the SAML cookie without https."""
     if spec.type == "LDAP" or keystone is None:
         return
     name, bootstrap = keystone["metadata"]["name"], keystone["spec"].get("bootstrap") or {}
@@ -160,7 +155,7 @@ def _reach(spec: Spec, keystone: JsonObject | None) -> Iterator[str]:
 
 
 def _conveyance(backend: KeystoneIdentityBackend) -> Iterator[FieldError]:
-    """What the sidecar could never serve: a name that its own files have, claims that anybody could forge (S2)."""
+    """Reject names that clash with the sidecar's files, and claims that a client could forge."""
     block = federation.federated(backend)
     if block is None:
         return
@@ -178,9 +173,9 @@ def _conveyance(backend: KeystoneIdentityBackend) -> Iterator[FieldError]:
         for number, rule in enumerate(backend.spec.mappings or ())
         for index, remote in enumerate(rule.remote)
     ]
-    if backend.spec.oidc or block.remote_id_attribute.startswith("HTTP_"):  # SAML has a rule of its own for that
+    if backend.spec.oidc or block.remote_id_attribute.startswith("HTTP_"):  # SAML checks the prefix itself
         keys.append((f"spec.{backend.spec.type.lower()}.remoteIDAttribute", block.remote_id_attribute))
-    spelled = [(path, key) for path, key in keys if federation.ID.fullmatch(key)]  # the others have their complaint
+    spelled = [(path, key) for path, key in keys if federation.ID.fullmatch(key)]  # the rest are rejected elsewhere
     faults = [(path, key, why) for path, key in spelled if (why := federation.claim_fault(key))]
     yield from (invalid(path, key, why) for path, key, why in faults)
     if not faults and (why := federation.crowd_fault(backend)):
@@ -189,7 +184,7 @@ def _conveyance(backend: KeystoneIdentityBackend) -> Iterator[FieldError]:
 
 
 def _annotations(backend: KeystoneIdentityBackend) -> Iterator[str]:
-    """Annotations that people write by hand and that say nothing as they stand."""
+    """Warn about annotations that have no effect."""
     spec, found = backend.spec, backend.metadata.annotations or {}
     adopt, rollover = found.get(ADOPT), found.get(ROLLOVER)
     if adopt is not None and spec.type == "LDAP":

@@ -1,8 +1,4 @@
-"""Performs one plan at Keystone and returns the snapshot with the answer in it.
-
-Enters: a snapshot with a logged-in client, and a plan. Leaves: the snapshot. It decides nothing: an error becomes
-`seen.failure`, an answer a fact. It must never enable a domain that is being deleted; it only performs what `decide` said.
-"""
+"""Apply a backend's plan in Keystone and record the result or the failure in the state."""
 
 from __future__ import annotations
 
@@ -19,7 +15,7 @@ from .state import BackendState, CreateDomain, DeleteDomain, DisableDomain, Fail
 
 
 async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> BackendState:
-    """Perform one plan; one that takes the domain away only if that is still wanted. The session of the client is fenced by leadership."""
+    """Apply one plan. Before disabling or deleting a domain, confirm that the deletion is still requested."""
     assert state.identity is not None, "decide plans nothing without a client"
     if isinstance(plan, DisableDomain | DeleteDomain) and (changed := await second_thoughts(ctx, state)):
         return changed
@@ -49,7 +45,7 @@ async def _perform(state: BackendState, identity: Identity, plan: Plan) -> Backe
 
 
 async def _create(state: BackendState, identity: Identity, plan: CreateDomain) -> BackendState:
-    """A conflict is looked into: the domain may be ours, from a pass that was cut short, or somebody else's."""
+    """On a conflict, look the domain up: an interrupted reconcile may have created it."""
     try:
         made = await identity.create_domain(plan.name, id=plan.id, description=plan.description)
     except Conflict as conflict:

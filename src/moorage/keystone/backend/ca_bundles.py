@@ -1,8 +1,7 @@
-"""CA bundles of people, as one file for several of them may hold them: of OIDC providers for the sidecar, of directories for Keystone.
+"""Validate and normalize user-supplied CA bundles.
 
-Enters: bytes that a person put into a Secret. Leaves: certificates, each one read by OpenSSL, which the sidecar's curl uses, and written anew;
-nothing else of the bytes. Readers refuse a whole file for one certificate that they cannot read, and one file serves all providers, or all directories:
-so what cannot be read must never come here. Pure; it opens no connection. Source: decisions, Keystone 10; spec/keystone.md 7 (P4).
+All OIDC providers share one CA file, and so do all directories. TLS libraries reject a whole file if one certificate is
+unreadable, so each certificate is parsed and re-encoded before it is added.
 """
 
 from __future__ import annotations
@@ -19,15 +18,15 @@ _MARK: Final = b"-----BEGIN "
 
 
 class UnusableBundle(ValueError):
-    """A bundle that the sidecar could not read; the text says which part and what to put there, never a value."""
+    """An unreadable CA bundle. The message never includes its content."""
 
 
 @lru_cache(maxsize=64)
 def certificates(bundle: bytes) -> tuple[bytes, ...]:
-    """PEM of each certificate, in the order of the bundle, none twice. Text around them is dropped.
+    """Return the distinct PEM certificates in order, without surrounding text.
 
     Raises:
-        UnusableBundle: there is none, one cannot be read, or something else than a certificate is among them.
+        UnusableBundle: the bundle is empty, or has a block that is not a readable certificate.
     """
     found = _BLOCK.findall(bundle)
     if not found:
@@ -38,13 +37,13 @@ def certificates(bundle: bytes) -> tuple[bytes, ...]:
 
 
 def blocks(bundle: bytes) -> bytes:
-    """The PEM certificates of a bundle, readable or not, without what stands around them."""
+    """Extract the PEM certificate blocks without parsing them."""
     return b"\n".join(found[0] for found in _BLOCK.finditer(bundle))
 
 
 @lru_cache(maxsize=256)
 def readable(bundle: bytes) -> tuple[bytes, ...]:
-    """PEM of each certificate that every TLS library reads, whatever else stands there: libldap has GnuTLS in Debian, which refuses what OpenSSL passes over."""
+    """Return the certificates that every TLS library accepts. Debian's libldap uses the stricter GnuTLS."""
     return tuple(found for block in _BLOCK.findall(bundle) for found in _readable(block))
 
 
@@ -57,7 +56,7 @@ def _readable(block: bytes) -> tuple[bytes, ...]:
 
 
 def _is_sound(content: bytes) -> bool:
-    """Whether it is one certificate and nothing behind it, and each part of it can be read."""
+    """Whether this is exactly one certificate, with every part readable."""
     import warnings
 
     from cryptography import x509
@@ -66,7 +65,7 @@ def _is_sound(content: bytes) -> bool:
 
     try:
         with warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # public authorities have a serial number of zero
+            warnings.simplefilter("ignore")  # some public CAs have the serial number zero
             found = x509.load_der_x509_certificate(content)
             parts = found.public_key(), found.extensions, found.subject, found.issuer, found.signature_hash_algorithm
             signed, lasts = found.tbs_certificate_bytes, found.not_valid_before_utc < found.not_valid_after_utc
@@ -75,13 +74,13 @@ def _is_sound(content: bytes) -> bool:
     except (ValueError, UnsupportedAlgorithm, x509.InvalidVersion, x509.DuplicateExtension):
         return False
     rest = content[content.index(signed) + len(signed) :]
-    agrees = rest[: 2 + rest[1]] in signed  # the algorithm of its signature, told outside and inside
+    agrees = rest[: 2 + rest[1]] in signed  # the outer and inner signature algorithms match
     whole = found.public_bytes(Encoding.DER) == content
     return bool(parts) and lasts and extended and numbered and agrees and whole
 
 
 def _certificate(block: bytes, number: int) -> bytes:
-    import ssl  # nothing of it but the parser is used
+    import ssl  # only its parser is used
 
     try:
         content = base64.b64decode(b"".join(block.split()), validate=True)

@@ -1,7 +1,4 @@
-"""The memory of the backend room: one for each World, empty after a restart, never needed for correctness.
-
-Enters: a world. Leaves: tokens, last probes of directories, names and looks of a moment ago.
-"""
+"""In-memory caches of the backend controller. Correctness does not depend on them."""
 
 from __future__ import annotations
 
@@ -19,8 +16,6 @@ from .ldap.probe import FRESH_MOUNTED, Probes
 
 @dataclass(frozen=True)
 class Memory:
-    """What outlives a pass."""
-
     tokens: Tokens
     probes: Probes = field(default_factory=Probes)
     mounted_probes: Probes = field(default_factory=lambda: Probes(fresh=FRESH_MOUNTED))
@@ -32,7 +27,6 @@ _MEMORIES: Final[WeakKeyDictionary[Sessions, Memory]] = WeakKeyDictionary()
 
 
 def memory_of(ctx: ReconcileContext) -> Memory:
-    """The memory that belongs to this world."""
     found = _MEMORIES.get(ctx.http)
     if found is None:
         found = _MEMORIES[ctx.http] = Memory(Tokens(ctx.now))

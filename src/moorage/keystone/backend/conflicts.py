@@ -1,8 +1,4 @@
-"""What several backends of one Keystone may not share.
-
-Enters: a backend and the other objects of its namespace. Leaves: complaints, on the object that comes later. Terminating
-siblings do not count. Source: seed 000, webhook rules; spec/keystone.md 2.4 "siblings"; decisions, Admission 1 and 2.
-"""
+"""Find conflicts between backends of the same Keystone. Terminating backends are ignored."""
 
 from __future__ import annotations
 
@@ -25,7 +21,7 @@ _SCHEME: Final = re.compile(r"^https?://")
 
 
 class Sibling(NamedTuple):
-    """What the rules need of another backend."""
+    """The fields of another backend that can conflict."""
 
     name: str
     type: str
@@ -37,11 +33,11 @@ class Sibling(NamedTuple):
     session_type: str
     state_input_headers: str
     bundle: str
-    """The Secret with authorities of its own, or none."""
+    """Name of its CA bundle Secret, if any."""
 
 
 def others(obj: JsonObject, candidates: Sequence[JsonObject]) -> list[JsonObject]:
-    """The backends of the same Keystone that are neither this one nor on their way out."""
+    """Return the other backends of the same Keystone that are not terminating."""
     keystone, name = obj["spec"]["keystoneRef"]["name"], obj["metadata"].get("name")
     return [
         other
@@ -53,8 +49,10 @@ def others(obj: JsonObject, candidates: Sequence[JsonObject]) -> list[JsonObject
 
 
 def meets(obj: JsonObject) -> Iterator[str]:
-    """What two backends share when a rule may speak of both: Keystone and domain, one's own or one that mapping rules put ephemeral users
-    into; or that both of a Keystone are federated."""
+    """Yield index keys that any two backends share if they can conflict.
+
+    The keys cover the backend's domain, the domains it maps ephemeral users into, and whether it is federated.
+    """
     spec = obj["spec"]
     keystone = spec["keystoneRef"]["name"]
     yield f"{keystone}/{spec['domain']['name'].lower()}"
@@ -64,7 +62,6 @@ def meets(obj: JsonObject) -> Iterator[str]:
 
 
 def check(backend: KeystoneIdentityBackend, found: Iterable[JsonObject]) -> Iterator[Finding]:
-    """All collisions of one backend with its siblings."""
     mine = _facts(backend.metadata.name, backend.spec)
     desired, is_ldap = mine.domain.lower(), mine.type == "LDAP"
     ldap_domains: dict[str, str] = {}
@@ -121,7 +118,7 @@ def _oidc(mine: Sibling, theirs: Sibling) -> Iterator[Finding]:
 
 
 def _pooled(mine: Sibling, federated: Iterable[Sibling]) -> Iterator[str]:
-    """The modules of the sidecar have one list of authorities, whoever brought them."""
+    """Warn that the sidecar trusts each CA bundle for every OIDC backend."""
     others = [theirs for theirs in federated if mine.type == theirs.type == "OIDC" and theirs.bundle != mine.bundle]
     what = [f"this one's for {_named(others)}"] if mine.bundle and others else []
     if bringing := [theirs for theirs in others if theirs.bundle]:
@@ -131,7 +128,6 @@ def _pooled(mine: Sibling, federated: Iterable[Sibling]) -> Iterator[str]:
 
 
 def _named(siblings: Sequence[Sibling]) -> str:
-    """Some of them by name: a warning is read at a terminal."""
     more = len(siblings) - _SHOWN
     shown = ", ".join(each.name for each in siblings[:_SHOWN])
     return f"backend{'s' if len(siblings) > 1 else ''} {shown}{f' and {more} more' if more > 0 else ''}"
@@ -142,7 +138,7 @@ def _comparable(remote_id: str) -> str:
 
 
 def _groups_in_directories(spec: Spec, directories: dict[str, str]) -> Iterator[str]:
-    """Ephemeral users cannot become members of groups that live in a directory (case B36)."""
+    """Warn that ephemeral users cannot join LDAP groups."""
     for rule_index, rule in enumerate(spec.mappings or ()):
         for index, local in enumerate(rule.local):
             domain = local.group.domain if local.group else local.domain
@@ -152,7 +148,7 @@ def _groups_in_directories(spec: Spec, directories: dict[str, str]) -> Iterator[
 
 
 def _mapped(rules: object) -> Iterator[str]:
-    """The domains, in small letters, into whose groups declared mapping rules put ephemeral users."""
+    """Yield the lowercase domains whose groups receive ephemeral users."""
     for local in chain.from_iterable(_items(value_at(rule, "local")) for rule in _items(rules)):
         name = text_at(value_at(local, "group") or local, "domain", "name")
         if name and text_at(local, "user", "type") != "local":

@@ -1,8 +1,4 @@
-"""The controller of KeystoneIdentityBackend: its doors and what wakes it.
-
-Enters: nothing. Leaves: ROOM. It performs nothing itself. Source: spec/keystone.md 4.6, and a watch on Deployments and
-Secrets besides, so that a finished rollout or a changed password is seen at once.
-"""
+"""The KeystoneIdentityBackend controller: its phases, watches and indices."""
 
 from __future__ import annotations
 
@@ -29,8 +25,8 @@ from .render import VARIANTS
 from .report import report
 from .state import BackendState, Plan
 
-BY_SECRET: Final = "backend-by-secret"  # noqa: S105  the name of an index
-BY_ADMIN_SECRET: Final = "keystone-by-admin-secret"  # noqa: S105  the name of an index
+BY_SECRET: Final = "backend-by-secret"  # noqa: S105  an index name
+BY_ADMIN_SECRET: Final = "keystone-by-admin-secret"  # noqa: S105  an index name
 
 
 def _own_name(obj: JsonObject) -> str:
@@ -38,7 +34,7 @@ def _own_name(obj: JsonObject) -> str:
 
 
 def _keystone_of_deployment(deployment: JsonObject) -> str:
-    """The Deployment has the name of its Keystone; the one that answers SAML has a suffix."""
+    """A Deployment is named after its Keystone, with a suffix if it handles SAML."""
     return _own_name(deployment).removesuffix(SAML_SUFFIX)
 
 
@@ -47,9 +43,7 @@ def _keystone_of(backend: JsonObject) -> Iterable[str]:
 
 
 def _secrets_of(backend: JsonObject) -> Iterable[str]:
-    """Secrets whose change matters to it, read from the object as it stands: each of our own writes asks anew, and a parse would
-    cost more than the rest of taking it in. What this version cannot read names none: its own pass tells, and the others go on.
-    """
+    """Yield the referenced Secrets from the raw object. This runs on every write, where parsing would be too slow."""
     spec, type_ = backend["spec"], str(backend["spec"].get("type"))
     block = spec.get(type_.lower()) if type_ in VARIANTS else None
     if not isinstance(block, dict):
@@ -62,7 +56,7 @@ def _secrets_of(backend: JsonObject) -> Iterable[str]:
 
 
 def _references(block: JsonObject) -> Iterator[str]:
-    """Every `...SecretRef` of a type's block, at any depth."""
+    """Yield the name in every Secret reference, at any depth."""
     for field, value in block.items():
         if isinstance(value, dict):
             if field.endswith("SecretRef") or field == "secretRef":
@@ -82,19 +76,19 @@ _OF_TWIN = by_index(KIND.resource, BY_KEYSTONE, _keystone_of_deployment)
 
 
 def _rolled(deployment: JsonObject, caches: Caches) -> Iterable[Key]:
-    """Backends of the Keystone that a Deployment belongs to; a Keystone may itself be called `x-saml`."""
+    """Try both readings of the name, because a Keystone may itself be called `x-saml`."""
     return {*_ATTACHED(deployment, caches), *_OF_TWIN(deployment, caches)}
 
 
 def _by_secret(secret: JsonObject, caches: Caches) -> Iterable[Key]:
-    """Backends that name the Secret, and those of a Keystone whose administrator's password it holds."""
+    """Yield the backends that reference the Secret, directly or as their Keystone's admin password."""
     yield from _REFERRING(secret, caches)
     for keystone in caches.list(KEYSTONE.resource, index=BY_ADMIN_SECRET, value=_own_name(secret)):
         yield from _ATTACHED(keystone, caches)
 
 
 def _keystone_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
-    """What a pass reads of a Keystone: its declaration, and whether its API can be asked. While pods roll it says much else, several times."""
+    """Ignore status changes that do not affect API availability. A rollout causes many of them."""
     return old is None or new is None or declared_change(old, new) or _answers(old) != _answers(new)
 
 
@@ -104,7 +98,7 @@ def _answers(keystone: JsonObject) -> list[tuple[object, ...]]:
 
 
 def _deployment_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
-    """What a pass reads of a Deployment: what its pods mount, and whether all run so; each look costs Keystone some requests, the counts between none."""
+    """Ignore intermediate replica counts, because each reconcile sends requests to Keystone."""
     return old is None or new is None or _runs(old) != _runs(new)
 
 
@@ -114,7 +108,7 @@ def _runs(deployment: JsonObject) -> tuple[object, ...]:
 
 
 def _reported(state: BackendState, outcome: Outcome) -> Report:
-    """The report, and the same in numbers."""
+    """Build the report and update the metrics."""
     said = report(state, outcome)
     metrics.ready(state.backend.key, any(item.type == READY and item.is_true for item in said.conditions))
     metrics.certificate(state.backend.key, state.aside.sp_ends)

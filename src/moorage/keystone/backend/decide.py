@@ -1,8 +1,7 @@
-"""The policy of a backend, read from top to bottom: each rule answers with a plan, an outcome, or None for "go on".
+"""Choose the next step for a backend.
 
-Enters: a snapshot. Leaves: the next plan, or what the pass came to. Pure. Each condition has a list of rules; the condition is what its
-list answers, so status and behaviour cannot differ. DomainReady is here; the others are in the `decide_*` files beside.
-Source: seed 000, Conditions and Deletion Semantics; spec/keystone.md 4.1 to 4.4; decisions, Keystone 1 to 5.
+Each condition has an ordered list of rules. A rule returns a plan, an outcome, or None to defer to the next rule. The
+report evaluates the same lists, so status and behavior cannot diverge.
 """
 
 from __future__ import annotations
@@ -24,12 +23,11 @@ from .state import DEFAULT_DOMAIN_ID, BackendState, CreateDomain, DomainPlan, Lo
 
 PROBE_POLL: Final = 60.0
 HEALTHY_POLL: Final = 120.0
-"""A directory that dies is seen within two minutes; a steady pass costs one read of Keystone."""
+"""Detects a directory outage within two minutes, at the cost of one Keystone request."""
 PENDING_POLL: Final = 10.0
 
 
 def decide(state: BackendState) -> Plan | Outcome | Finalized:
-    """The next plan, or what the pass came to."""
     if state.terminating:
         return first_answer(deletion_rules(state), state) or Done()
     if state.wanted_objects is None:
@@ -38,7 +36,7 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
 
 
 def _federated(state: BackendState) -> Plan | Outcome | Finalized:
-    """The next plan of either list; when there is none, what holds up most."""
+    """Return the first plan of any rule list, or else their combined outcome."""
     answers = [first_answer(rules, state) for rules in (OBJECT_RULES, MAPPING_RULES, CONFIG_RULES)]
     plan = next((answer for answer in answers if answer is not None and not isinstance(answer, Outcome)), None)
     if plan is not None and state.failure is None:
@@ -47,7 +45,7 @@ def _federated(state: BackendState) -> Plan | Outcome | Finalized:
 
 
 def _summed(outcomes: Iterable[Outcome]) -> Outcome:
-    """One outcome for several conditions: a failure first, else the first, looked at again as soon as any of them asks for."""
+    """Prefer a failure. Otherwise return the first outcome, with the shortest retry delay."""
     found = list(outcomes)
     if not found:
         return Done()
@@ -62,7 +60,7 @@ def _summed(outcomes: Iterable[Outcome]) -> Outcome:
 
 
 def _settled(state: BackendState) -> Done:
-    """All is well; the directory is asked again sooner than the resync, one that does not answer sooner still."""
+    """Schedule the next directory probe, sooner if the last one did not succeed."""
     if state.directory is None:
         return Done()
     if state.directory.status == "True":
@@ -74,7 +72,7 @@ def _settled(state: BackendState) -> Done:
 
 
 def keystone_exists(state: BackendState) -> Answer:
-    """The Keystone watch wakes us when it appears."""
+    """No polling is needed: the Keystone watch triggers a reconcile."""
     if state.keystone is not None:
         return None
     return Waiting(
@@ -83,14 +81,12 @@ def keystone_exists(state: BackendState) -> Answer:
 
 
 def keystone_stays(state: BackendState) -> Answer:
-    """Nothing is attached to a Keystone on its way out."""
     if state.keystone is None or not state.keystone.terminating:
         return None
     return Waiting("WaitingForKeystoneAPI", f"Keystone {state.keystone.name} is being deleted", keep=True)
 
 
 def keystone_answers(state: BackendState) -> Answer:
-    """The Keystone watch wakes us when its API is up."""
     if state.keystone is None or state.keystone.api_ready:
         return None
     why = f": {state.keystone.api_message}" if state.keystone.api_message else ""
@@ -98,12 +94,11 @@ def keystone_answers(state: BackendState) -> Answer:
 
 
 def admin_password_is_there(state: BackendState) -> Answer:
-    """Without it Keystone cannot be asked anything."""
     return Waiting("AdminSecretUnavailable", state.admin_fault, after=POLL, keep=True) if state.admin_fault else None
 
 
 def last_step_worked(state: BackendState) -> Answer:
-    """A refused or unanswered write ends the pass; the queue tries again."""
+    """A failed write ends the reconcile, and the queue retries it."""
     failed = state.failure
     if failed is None or not isinstance(failed.plan, DomainPlan):
         return None
@@ -111,14 +106,14 @@ def last_step_worked(state: BackendState) -> Answer:
 
 
 def lookup_worked(state: BackendState) -> Answer:
-    """A failed look is not a fact, and neither is none."""
+    """A failed or skipped lookup says nothing about the domain."""
     if isinstance(state.lookup, Lookup):
         return None
     return Failed("IdentityAPIError", state.lookup.message if state.lookup else "Keystone was not asked", keep=True)
 
 
 def adopted_domain_exists(state: BackendState) -> Answer:
-    """Adopt never creates, and never takes the domain of the service users under another name."""
+    """Adopt never creates a domain, and refuses the default domain even under another name."""
     if not state.adopts:
         return None
     if state.found is None:
@@ -132,7 +127,7 @@ def adopted_domain_exists(state: BackendState) -> Answer:
 
 
 def domain_is_ours(state: BackendState) -> Answer:
-    """Create the domain, or prove that it is ours; a foreign one of that name is never seized, and no watch tells when it goes."""
+    """Create the domain or verify ownership. Poll a foreign domain of the same name, since it cannot be watched."""
     if state.adopts or not isinstance(state.lookup, Lookup):
         return None
     foreign = state.lookup.named
@@ -140,7 +135,8 @@ def domain_is_ours(state: BackendState) -> Answer:
         message = f"domain {state.domain_name!r} (id {foreign.id}) was not created by this backend; attach to it with mode Adopt"
         return Waiting("DomainAlreadyExists", message, after=OBJECT_POLL)
     if state.lost and not state.backend.status.domain_lost:
-        # The status first: it comes back under the same id, so after a crash nothing else would tell that the pods must roll.
+        # Record the loss first. The domain returns with the same ID, so after a crash nothing else would show that the
+        # pods must restart.
         return Waiting(
             "DomainNotFound",
             f"domain {state.domain_name!r} was deleted or renamed, and is put back",
@@ -154,7 +150,7 @@ def domain_is_ours(state: BackendState) -> Answer:
 
 
 def domain_is_current(state: BackendState) -> Answer:
-    """Repair name, description and the enabled flag of our own domain; a description that is not declared is left alone."""
+    """Repair the name, description and enabled flag. An undeclared description is left alone."""
     found = state.found
     if state.adopts or found is None:
         return None
@@ -175,11 +171,11 @@ DOMAIN_RULES: Final[tuple[Rule, ...]] = (
 )  # fmt: skip
 
 
-# --- closing
+# --- Disabling logins
 
 
 def lost_domain_closes(state: BackendState) -> Answer:
-    """A domain that is gone, or is somebody else's, takes the identity provider with it before the status says so."""
+    """Disable the identity provider before reporting that its domain is missing or foreign."""
     if state.failure is not None:
         return None
     answer = first_answer(DOMAIN_RULES, state)

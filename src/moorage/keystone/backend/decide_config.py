@@ -1,7 +1,4 @@
-"""The policy for ConfigProjected: every replica runs exactly what is declared.
-
-Enters: a snapshot. Leaves: answers of rules. Pure. Source: seed 000, Conditions; spec/keystone.md 4.3 (defect C4).
-"""
+"""Rules for ConfigProjected: every replica runs exactly the declared configuration."""
 
 from __future__ import annotations
 
@@ -16,12 +13,12 @@ from .state import BackendState, Unknown
 
 
 def configuration_renders(state: BackendState) -> Answer:
-    """A backend that cannot be rendered is skipped; the Secret watches wake us."""
+    """Skip a backend that cannot be rendered. The Secret watch triggers a retry."""
     return Waiting("WaitingForProjection", state.wanted.message) if isinstance(state.wanted, Fault) else None
 
 
 def sidecar_is_declared(state: BackendState) -> Answer:
-    """Without its image nothing of a federated backend is projected: whoever took it away, or never named it, is told here too."""
+    """A federated backend cannot be projected without the sidecar image."""
     if state.wanted_objects is None or state.keystone is None or state.keystone.sidecar:
         return None
     message = f"spec.federation.proxyImage of Keystone {state.keystone.name} is not set, and there is no sidecar without it{_still_open(state)}"
@@ -29,7 +26,7 @@ def sidecar_is_declared(state: BackendState) -> Answer:
 
 
 def _still_open(state: BackendState) -> str:
-    """That the identity provider cannot be closed, although it should be: the Keystone's sidecar denies its paths as long."""
+    """Explain that the identity provider could not be disabled. The sidecar denies its paths meanwhile."""
     opened = state.stored(FEDERATION_OBJECTS_READY)
     if state.mount.carries or opened is None or not opened.is_true or not isinstance(state.lookup, Unknown):
         return ""
@@ -37,7 +34,6 @@ def _still_open(state: BackendState) -> str:
 
 
 def nobody_comes_first(state: BackendState) -> Answer:
-    """Of two that lay claim to the same one is served; the other waits and is told whose it is."""
     if state.mount.current or not state.rivals:
         return None
     names = ", ".join(rival.name for rival in state.rivals)
@@ -47,7 +43,7 @@ def nobody_comes_first(state: BackendState) -> Answer:
 
 
 def keystone_takes_it(state: BackendState) -> Answer:
-    """What is right by itself may not go together with its siblings: the Keystone's word for that is passed on, and may be a pass old."""
+    """Relay why the Keystone controller skipped this backend. The message may be one reconcile old."""
     if state.mount.carries or state.keystone is None or not state.keystone.skips:
         return None
     said = f"Keystone {state.keystone.name} last said: {state.keystone.skips}"
@@ -68,7 +64,6 @@ def change_is_accepted(state: BackendState) -> Answer:
 
 
 def configuration_is_mounted(state: BackendState) -> Answer:
-    """The pod template mounts these very contents; an older version of them does not count."""
     if state.mount.current:
         return None
     message = (
@@ -80,7 +75,7 @@ def configuration_is_mounted(state: BackendState) -> Answer:
 
 
 def domain_is_known_to_the_pods(state: BackendState) -> Answer:
-    """Keystone binds a file to the id of its domain once in a process, and passes over the file of a domain that is missing then."""
+    """Keystone binds a file to a domain ID once per process, and ignores the file if the domain is missing then."""
     if not (state.lost or state.renewed or state.backend.status.domain_lost):
         return None
     message = f"domain {state.domain_name!r} was deleted or renamed in Keystone; the pods roll once it exists again"
@@ -91,14 +86,14 @@ _NOT_REPLACED: Final = "replicas of the previous template still serve"
 
 
 def _not_ready(state: BackendState) -> str:
-    """The directory is suspected only where its probe failed."""
+    """Mention the directory only if its probe failed."""
     silent = state.directory is not None and state.directory.status == "False"
     hint = " (one may wait for the directory: see condition DirectoryReachable)" if silent else ""
     return f"every replica runs it, and not all are ready{hint}{state.keystone_says}"
 
 
 def every_replica_runs_it(state: BackendState) -> Answer:
-    """A pending rollout counts as not projected, also for a backend that was Ready."""
+    """A pending rollout counts as not projected, even if the backend was Ready."""
     if state.mount.rolled_out:
         return None
     return Waiting("WaitingForRollout", _not_ready(state) if state.mount.replaced else _NOT_REPLACED, after=POLL)
@@ -111,5 +106,4 @@ CONFIG_RULES: Final[tuple[Rule, ...]] = (
 
 
 def is_projected(state: BackendState) -> bool:
-    """Whether ConfigProjected is True."""
     return first_answer(CONFIG_RULES, state) is None

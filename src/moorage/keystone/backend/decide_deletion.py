@@ -1,7 +1,4 @@
-"""The policy of a backend that is being deleted: closed first, then out of the pods, then out of Keystone. It always ends.
-
-Enters: a snapshot. Leaves: answers of rules. Pure. Source: seed 000, Deletion Semantics; spec/keystone.md 4.4, 7 (S1, C18); decisions, Keystone 2.
-"""
+"""Rules for deleting a backend: disable logins, remove its files from the pods, then clean up in Keystone."""
 
 from __future__ import annotations
 
@@ -22,17 +19,16 @@ from .state import DEFAULT_DOMAIN_ID, BackendState, DeleteDomain, DisableDomain,
 
 
 def deletion_rules(state: BackendState) -> Sequence[Rule]:
-    """The rules for this type of backend."""
     return DELETION_RULES if state.wanted_objects is None else FEDERATED_RULES
 
 
 def nothing_of_ours(state: BackendState) -> Answer:
-    """Another controller holds the object, or this version never attached it."""
+    """Finish if our finalizer is gone or this version does not know the backend type."""
     return Finalized() if not state.holds_finalizer or state.backend.spec.type not in VARIANTS else None
 
 
 def keystone_is_gone(seen: BackendState) -> Answer:
-    """Stack teardown: never hold the backend hostage (case B80)."""
+    """Never block the teardown of the whole stack."""
     if seen.keystone is not None and not seen.keystone.terminating:
         return None
     state = "does not exist" if seen.keystone is None else "is being deleted"
@@ -40,10 +36,10 @@ def keystone_is_gone(seen: BackendState) -> Answer:
 
 
 def configuration_is_gone(state: BackendState) -> Answer:
-    """Keystone must never run with a file that points at a dead domain. Without a recorded domain none was projected."""
+    """Keystone must never run with the file of a deleted domain. Without a recorded domain, none was projected."""
     file = state.file
     if state.rivals and not _takes_the_domain(state):
-        return None  # the domain's file is that of the sibling that was served in this one's place
+        return None  # the mounted file belongs to the conflicting backend
     if state.mount.carries:
         return _leaving(f"waiting until the Keystone Deployment no longer mounts {file}{_held(state)}")
     if state.mount.exists and not state.mount.rolled_out and state.backend.status.domain_id:
@@ -52,7 +48,7 @@ def configuration_is_gone(state: BackendState) -> Answer:
 
 
 def _held(state: BackendState) -> str:
-    """Cause and way out, from the first poll on: the words of a Keystone in an ordinary roll are worth no write."""
+    """Explain a delay, but only after the first poll, so that a normal rollout causes no status writes."""
     if state.leaving < POLL:
         return ""
     cause = f"{state.keystone_says}. It goes on by itself once that is over" if state.keystone_says else ""
@@ -63,19 +59,18 @@ def _held(state: BackendState) -> str:
 
 
 def _takes_the_domain(state: BackendState) -> bool:
-    """Whether the domain that the file is named for will be deleted. A successor with the same file only seems to be served."""
+    """Whether the file's domain will be deleted, in which case no successor can really be using the file."""
     return (
         state.deletes_domain and not state.heirs and state.found is not None and state.found.name == state.domain_name
     )
 
 
 def domain_is_retained(state: BackendState) -> Answer:
-    """Retain and adopted domains are left as they are."""
     return None if state.deletes_domain else Finalized(state.tells(*_left_disabled(state)))
 
 
 def domain_is_inherited(state: BackendState) -> Answer:
-    """An adopted domain is always retained, also from the policy of the backend that made it."""
+    """Retain a domain that another backend adopts, whatever the deletion policy."""
     if not state.heirs or (isinstance(state.lookup, Lookup) and state.found is None):
         return None
     message = f"domain {state.domain_name!r} is retained in spite of deletionPolicy Delete: backend {', '.join(state.heirs)} adopts it"
@@ -83,19 +78,18 @@ def domain_is_inherited(state: BackendState) -> Answer:
 
 
 def admin_password_is_gone(state: BackendState) -> Answer:
-    """Fail open: without the credential the domain cannot be deleted, and the backend is not held for it."""
+    """Without the admin password the domain cannot be deleted, so release the backend."""
     return _kept(state, state.admin_fault) if state.admin_fault else None
 
 
 def deletion_step_worked(state: BackendState) -> Answer:
-    """Keep the finalizer, tell the cause, try again with back-off; the domain stays as it is (case B11)."""
+    """Keep the finalizer and retry with backoff. The domain is not re-enabled."""
     if state.failure is None:
         return None
     return _failed(state, state.failure.message)
 
 
 def keystone_answers_deletion(state: BackendState) -> Answer:
-    """Deleting anything needs the API."""
     if state.keystone is None or state.keystone.api_ready:
         return None
     what = f"domain {state.domain_name!r}" if state.wanted_objects is None else "the federation objects"
@@ -103,7 +97,7 @@ def keystone_answers_deletion(state: BackendState) -> Answer:
 
 
 def deletion_lookup_worked(state: BackendState) -> Answer:
-    """A failed look is not a fact, so the domain may still be there."""
+    """After a failed lookup, the domain may still exist."""
     if isinstance(state.lookup, Lookup):
         return None
     why = state.lookup.message if state.lookup else "Keystone was not asked"
@@ -111,11 +105,11 @@ def deletion_lookup_worked(state: BackendState) -> Answer:
 
 
 LANDING: Final = 90.0
-"""Seconds of a deletion in which an unanswered create may still land; a request lives 60 in Keystone unless `uwsgi.harakiri` says otherwise."""
+"""Seconds in which a timed-out create may still complete. Keystone aborts requests after 60 by default."""
 
 
 def no_create_is_under_way(state: BackendState) -> Answer:
-    """A domain that comes after its backend went is nobody's: look for it a while, then go and say so."""
+    """Wait for a pending create, which would leave an orphaned domain. Then finish with a warning."""
     if state.found is not None or not _create_in_doubt(state):
         return None
     doubt = f"a request to create domain {state.domain_name!r} (id {state.domain_id}) may still land"
@@ -127,7 +121,7 @@ def no_create_is_under_way(state: BackendState) -> Answer:
 
 
 def _create_in_doubt(state: BackendState) -> bool:
-    """No domain is recorded as existing, and the last pass failed, found Keystone down, or did not end."""
+    """Whether no domain is recorded and the last reconcile failed, found Keystone down, or was interrupted."""
     status, ready = state.backend.status, state.stored(DOMAIN_READY)
     if (status.domain_id and not status.domain_lost) or any(item.reason == "DomainDeleted" for item in state.happened):
         return False
@@ -135,12 +129,11 @@ def _create_in_doubt(state: BackendState) -> bool:
 
 
 def domain_is_gone(state: BackendState) -> Answer:
-    """No domain with an id of ours exists (any more)."""
     return Finalized(state.happened) if state.found is None else None
 
 
 def domain_is_removed(state: BackendState) -> Answer:
-    """Disable, then delete; never a same-named foreign domain, never the one of the service users."""
+    """Disable, then delete. Foreign domains and the default domain are never deleted."""
     if state.found is None:
         return None
     if state.found.id == DEFAULT_DOMAIN_ID:
@@ -155,20 +148,20 @@ DELETION_RULES: Final[tuple[Rule, ...]] = (
 
 
 def providers_are_closed(state: BackendState) -> Answer:
-    """Before anything else: nobody logs in through a path that is about to lose its protection (S1)."""
+    """Disable logins before the sidecar stops protecting their paths."""
     opened = next((item for item in owned_providers(state) if item.enabled), None)
     return CloseProvider(opened.id, "the backend is being deleted") if opened else None
 
 
 def objects_are_gone(state: BackendState) -> Answer:
-    """Protocol, mapping, identity provider, whatever becomes of the domain; what somebody else made stays."""
+    """Delete the protocol, mapping and identity provider that this backend owns, even if the domain is retained."""
     names = [item.name for item in applied_of(state.backend).identity_providers]
     names += [item.id for item in owned_providers(state)]
     return next((plan for name in dict.fromkeys(names) if (plan := teardown(state, name))), None)
 
 
 def nothing_was_applied(state: BackendState) -> bool:
-    """Nothing was ever put into Keystone: names are recorded before objects are made."""
+    """Names are recorded before objects are created, so an empty record is conclusive."""
     return not applied_of(state.backend).identity_providers and not state.backend.status.domain_id
 
 
@@ -180,7 +173,7 @@ def _unless_nothing_was_applied(rule: Rule) -> Rule:
 
 
 def _unless_locked_out(rule: Rule) -> Rule:
-    """Fail open: without the admin password nothing can be asked of Keystone, and nobody is held for it."""
+    """Skip a rule if the admin password is unavailable, so that deletion can finish."""
 
     def asked(state: BackendState) -> Answer:
         return None if state.admin_fault else rule(state)
@@ -195,11 +188,11 @@ FEDERATED_RULES: Final[tuple[Rule, ...]] = (
     providers_are_closed, configuration_is_gone, admin_password_is_gone, objects_are_gone,
     domain_is_retained, domain_is_inherited, no_create_is_under_way, domain_is_gone, domain_is_removed,
 )  # fmt: skip
-"""Of a federated backend; `providers_are_closed` finds nothing where Keystone could not be asked."""
+"""Deletion of a federated backend. No provider is disabled while Keystone cannot be queried."""
 
 
 def is_closed(state: BackendState) -> bool:
-    """Whether the pods may drop this backend: every identity provider of ours is known to be closed, or cannot be reached for good."""
+    """Whether the pods may drop this backend: its providers are disabled, or can never be reached."""
     if state.admin_fault or nothing_was_applied(state):
         return True
     return state.objects is not None and not any(item.enabled for item in owned_providers(state))
@@ -215,7 +208,7 @@ def _failed(state: BackendState, why: str) -> Failed:
 
 
 LASTING: Final = 300.0
-"""Seconds after which a deletion that does not get on is no matter of a Keystone that just restarts: then a person is told how to force it."""
+"""Seconds after which a stuck deletion explains how to force it. Longer than a Keystone restart."""
 
 
 def _way_out(state: BackendState) -> str:
@@ -227,7 +220,7 @@ def _way_out(state: BackendState) -> str:
 
 
 def _kept(state: BackendState, why: str) -> Finalized:
-    """Let go with a warning; domain and federation objects are retained."""
+    """Finish with a warning, retaining the domain and the federation objects."""
     domain = f"domain {state.domain_name!r} is retained"
     events = [
         Event(
@@ -251,7 +244,7 @@ def _kept(state: BackendState, why: str) -> Finalized:
 
 
 def _left_disabled(seen: BackendState) -> tuple[Event, ...]:
-    """Deletion never enables a domain (case B11), so one that was given up half-way says so. An unanswered request may still land."""
+    """Warn if an abandoned deletion may have disabled the domain. Deletion never re-enables it."""
     ready = seen.stored(READY)
     failed = ready is not None and ready.reason == "DomainDeleteFailed"
     unseen = seen.reconsidered and not isinstance(seen.lookup, Lookup)

@@ -1,7 +1,4 @@
-"""What an admission rule yields, and the complaints that all variants share.
-
-Enters: paths and values. Leaves: field errors, or plain sentences, which are warnings. Pure.
-"""
+"""The result type of admission rules, and checks shared by all backend types."""
 
 from __future__ import annotations
 
@@ -13,12 +10,12 @@ from moorage.keystone.types.secret import SecretRef
 from moorage.schema.fielderror import FieldError, invalid
 
 Finding: TypeAlias = FieldError | str
-"""A FieldError refuses the object; a str is a warning beside its admission."""
+"""A FieldError rejects the object, and a string is a warning."""
 _NOT_CONTROL: Final = "must not contain newline or carriage-return or any other control character"
 
 
 def control_characters(path: str, value: str | None) -> Iterator[FieldError]:
-    """A value that is rendered must stay one line of text (decisions, Admission 2)."""
+    """A rendered value must be a single line of text."""
     if value is not None and has_unseen(value):
         yield invalid(path, value, _NOT_CONTROL)
 
@@ -31,5 +28,5 @@ def fixed_keys(path: str, ref: SecretRef | None, *keys: str) -> Iterator[FieldEr
 
 
 def shown(name: str) -> str:
-    """A map key as a field path shows it: control characters escaped."""
+    """Escape a map key for use in a field path."""
     return escaped(name)

@@ -1,7 +1,4 @@
-"""Metrics of the backend room: for each backend whether it is Ready, how old its metadata is, when its certificate ends, calls of Keystone.
-
-Enters: what a pass saw and reported. Leaves: numbers in the process's registry. Labels hold names of objects, never content.
-"""
+"""Prometheus metrics of the backend controller."""
 
 from __future__ import annotations
 
@@ -47,7 +44,6 @@ CALLS: Final = Series(
 
 
 def ready(key: Key, is_ready: bool) -> None:
-    """What the status says now."""
     READY.set(_labels(key), 1 if is_ready else 0)
 
 
@@ -60,7 +56,7 @@ def directory(key: Key, result: Directory | None) -> None:
 
 
 def document(key: Key, found: Document | None, now: datetime) -> None:
-    """How old the metadata is; a declared one has no age."""
+    """Record the age of fetched metadata. A declared document has none."""
     if found is None or found.fetched is None:
         METADATA_AGE.drop(_labels(key))
     else:
@@ -68,7 +64,7 @@ def document(key: Key, found: Document | None, now: datetime) -> None:
 
 
 def certificate(key: Key, ends: str) -> None:
-    """When our certificate ends, RFC 3339; "" when there is none."""
+    """Record the certificate's RFC 3339 expiry, or drop the series if it is empty."""
     if ends:
         CERTIFICATE_EXPIRY.set(_labels(key), datetime.fromisoformat(ends).timestamp())
     else:
@@ -76,12 +72,10 @@ def certificate(key: Key, ends: str) -> None:
 
 
 def called(key: Key, method: str) -> None:
-    """One request to Keystone."""
     CALLS.inc(_labels(key), method)
 
 
 def forget(key: Key) -> None:
-    """The backend is gone; its numbers go with it."""
     for series in (READY, DIRECTORY_REACHABLE, METADATA_AGE, CERTIFICATE_EXPIRY, CALLS):
         series.drop(_labels(key))
 

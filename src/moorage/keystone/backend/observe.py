@@ -1,7 +1,7 @@
-"""Reads everything that one pass over a backend needs; writes nothing.
+"""Read the state of a backend.
 
-Enters: the world and a key. Leaves: a snapshot. Objects of Kubernetes come from the shared cache, so a steady pass sends few requests to
-Keystone (of an LDAP backend one: the domain by its id) and a login only when no token is left. Source: spec/keystone.md 4.1, 4.3.
+Kubernetes objects come from the cache. In the steady state, an LDAP backend needs one Keystone request, plus a login
+when the token expires.
 """
 
 from __future__ import annotations
@@ -36,11 +36,10 @@ from .render_inputs import Data
 from .state import BackendState, KeystoneFacts, Lookup, Unknown, own_ids
 
 USABLE: Final = ("KeystoneAPIReady", "BootstrapReady")
-"""Conditions of a Keystone that say whether it can be asked."""
+"""The conditions that show whether a Keystone can be queried."""
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> BackendState | None:
-    """The snapshot of one backend, None when it is gone."""
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         _forget(ctx, key)
@@ -69,9 +68,10 @@ async def observe(ctx: ReconcileContext, key: Key) -> BackendState | None:
 
 
 async def second_thoughts(ctx: ReconcileContext, state: BackendState) -> BackendState | None:
-    """The snapshot anew when the domain is to stay after all, None while it is still to be deleted.
+    """Return a fresh state if the domain must be kept after all, or None if it is still to be deleted.
 
-    The API server is asked, not the cache: Keystone may have taken long to answer, and a deleted domain does not come back.
+    This bypasses the cache, because the spec may have changed during slow Keystone requests and deletion is
+    irreversible.
     """
     was = state.backend
     obj = await ctx.refresh(KIND.resource, was.key)
@@ -128,7 +128,7 @@ def _skips(keystone: JsonObject, backend: KeystoneIdentityBackend) -> str:
 
 
 def _usable(stored: Sequence[Condition]) -> tuple[bool, str]:
-    """Whether the API answers and its administrator can log in: until the bootstrap Job ends every login is refused."""
+    """Check that the API is up and bootstrapped. Every login fails until the bootstrap Job completes."""
     api, bootstrap = (conditions.find(stored, name) for name in USABLE)
     if api is None or not api.is_true:
         return False, api.message if api else ""
@@ -141,7 +141,7 @@ def _usable(stored: Sequence[Condition]) -> tuple[bool, str]:
 
 
 def _with_identity(ctx: ReconcileContext, state: BackendState) -> BackendState:
-    """The client for this pass, or why there is no password for it."""
+    """Add the Identity client, or the reason why the admin password is unavailable."""
     keystone = state.keystone
     if keystone is None:
         return state
@@ -156,7 +156,7 @@ def _with_identity(ctx: ReconcileContext, state: BackendState) -> BackendState:
 
 
 def _password(data: Data | None, name: str) -> tuple[str, str]:
-    """The password, or what is wrong with the Secret."""
+    """Return the password and an error message, one of which is empty."""
     if data is None:
         return "", f"admin Secret {name} does not exist"
     try:
@@ -167,7 +167,6 @@ def _password(data: Data | None, name: str) -> tuple[str, str]:
 
 
 async def _asked(ctx: ReconcileContext, state: BackendState) -> BackendState:
-    """The snapshot with what Keystone says, when it can be asked and an answer is needed."""
     identity = state.identity
     if identity is None or not _can_be_asked(state):
         return state
@@ -186,7 +185,7 @@ async def _asked(ctx: ReconcileContext, state: BackendState) -> BackendState:
 
 
 def _can_be_asked(state: BackendState) -> bool:
-    """Of a backend on its way out only what is to be deleted is of interest, or was until an edit."""
+    """For a terminating backend, query Keystone only if something is, or recently was, to be deleted."""
     keystone = state.keystone
     if keystone is None or keystone.terminating or not keystone.api_ready or state.backend.spec.type not in VARIANTS:
         return False
@@ -194,10 +193,10 @@ def _can_be_asked(state: BackendState) -> bool:
 
 
 async def _domains(state: BackendState, identity: Identity) -> Lookup:
-    """By the ids that prove ownership first; the name is asked for only when that does not settle it.
+    """Look up the domain by the IDs that prove ownership, and by name only if necessary.
 
-    Of an LDAP backend that no pass has reported on yet nothing is asked: its domain is created at once, and a conflict, which leaves
-    Keystone as it was, is looked into (`apply`). A federated one has objects that are looked at anyway; there the name settles it.
+    A new LDAP backend skips the lookup: it tries to create the domain and handles a conflict. A new federated backend
+    looks it up by name.
     """
     ids = own_ids(state.backend)
     if state.adopts:

@@ -1,7 +1,6 @@
-"""Reads which sibling comes first to what this backend lays claim to: a domain, an issuer, a name; writes nothing.
+"""Find the backends that take priority over this one, or that adopt its domain.
 
-Enters: the world, a backend, what is mounted of it. Leaves: the siblings that are served in its place, in a few words each. From the shared
-cache; it asks no server. Admission refuses such backends, so there are none unless it was passed by. Source: spec/keystone.md 2.4, 4.5; B28.
+Admission rejects conflicts, so they exist only if it was bypassed.
 """
 
 from __future__ import annotations
@@ -21,11 +20,10 @@ from .state import Mount, Rival
 from .unparseable import without_spec
 
 BY_DOMAIN: Final = "backend-by-domain"
-"""Index of the backends of a Keystone that want the same domain, by namespace, Keystone and domain in small letters."""
+"""Index of backends by namespace, Keystone and lowercase domain name."""
 
 
 def domain_of(obj: JsonObject) -> Iterator[str]:
-    """The value under which BY_DOMAIN finds a backend."""
     spec = obj["spec"]
     yield f"{obj['metadata'].get('namespace', '')}/{spec['keystoneRef']['name']}/{spec['domain']['name'].lower()}"
 
@@ -33,7 +31,7 @@ def domain_of(obj: JsonObject) -> Iterator[str]:
 def rivals_of(
     ctx: ReconcileContext, backend: KeystoneIdentityBackend, obj: JsonObject, mount: Mount
 ) -> tuple[Rival, ...]:
-    """Siblings that come first. A backend whose files are mounted as declared has none, one on its way out only of its domain."""
+    """Return the conflicts that this backend loses. A mounted one has none; a terminating one only over its domain."""
     leaving = bool(backend.metadata.deletion_timestamp)
     if mount.current if not leaving else backend.spec.type != "LDAP":
         return ()
@@ -47,7 +45,7 @@ def rivals_of(
 
 
 def heirs_of(ctx: ReconcileContext, obj: JsonObject) -> tuple[str, ...]:
-    """Names of the siblings that adopt the domain of a backend on its way out, whether they have found it yet or not."""
+    """Return the backends that adopt a terminating backend's domain, even if they have not found it yet."""
     if not obj["metadata"].get("deletionTimestamp"):
         return ()
     (value,) = domain_of(obj)
@@ -56,7 +54,7 @@ def heirs_of(ctx: ReconcileContext, obj: JsonObject) -> tuple[str, ...]:
 
 
 def _candidates(ctx: ReconcileContext, backend: KeystoneIdentityBackend, obj: JsonObject) -> tuple[JsonObject, ...]:
-    """LDAP backends, of which there may be thousands, share nothing but a domain."""
+    """Use the narrow index for LDAP backends. There may be thousands, and only their domains can conflict."""
     if backend.spec.type == "LDAP":
         (value,) = domain_of(obj)
         return ctx.cache.list(KIND.resource, index=BY_DOMAIN, value=value)

@@ -1,8 +1,4 @@
-"""Reads what a backend's projection is made from: Secrets, the public address, the provider's metadata.
-
-Enters: the world and a backend. Leaves: Materials. From the shared cache and the memory of documents; it waits for no server. Both rooms
-call it, so that both render the same bytes.
-"""
+"""Read a backend's render inputs from the caches. Both controllers use this, so they render the same bytes."""
 
 from __future__ import annotations
 
@@ -22,7 +18,6 @@ from .render_inputs import Data, Document, Fault, Materials
 
 
 def materials_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Materials:
-    """All that `project` needs."""
     namespace = backend.metadata.namespace
     secrets = {name: data_of(ctx, namespace, name) for name in secret_names(backend)}
     if backend.spec.type == "LDAP":
@@ -31,7 +26,7 @@ def materials_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Mat
 
 
 def _base(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
-    """The public address without `/v3`; "" while the Keystone does not exist."""
+    """Return the public URL without `/v3`, or "" if the Keystone does not exist."""
     obj = ctx.cache.get(KEYSTONE.resource, Key(backend.metadata.namespace, backend.spec.keystone_ref.name))
     return "" if obj is None else KEYSTONE.parse(obj).public_base
 
@@ -39,7 +34,6 @@ def _base(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
 def _document(
     ctx: ReconcileContext, backend: KeystoneIdentityBackend, secrets: Mapping[str, Data | None]
 ) -> Document | Fault | None:
-    """A terminating backend fetches nothing any more."""
     if backend.metadata.deletion_timestamp:
         documents.forget(ctx, backend.key)
         return None
@@ -47,7 +41,7 @@ def _document(
 
 
 def _last_good(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> bytes | None:
-    """The document that the pods have mounted, for the time until the first answer after a restart."""
+    """Return the mounted document, which is used after a restart until the first fetch completes."""
     namespace = backend.metadata.namespace
     deployment = ctx.cache.get(DEPLOYMENTS, Key(namespace, backend.spec.keystone_ref.name))
     name = mounted_secret(deployment, VOLUMES[backend.spec.type]) if deployment else ""

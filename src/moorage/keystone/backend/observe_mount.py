@@ -1,6 +1,6 @@
-"""Reads what the pods of a Keystone run of a backend: Deployments and the Secrets behind their volumes.
+"""Read a backend's render inputs and mounted files from the caches.
 
-Enters: the world, a backend, what should be projected. Leaves: a Mount. From the shared cache; it asks no server. Source: spec/keystone.md 4.3.
+The backend and Keystone controllers both use this module, so they render the same bytes.
 """
 
 from __future__ import annotations
@@ -24,12 +24,12 @@ from .render_inputs import Data
 from .state import Mount
 
 VOLUMES: Final = {name: variant.volume for name, variant in VARIANTS.items()}
-"""Volume of the Keystone pods that holds the projected files, by type of backend."""
+"""The pod volume that contains the projected files, by backend type."""
 _NOTHING: Final = Mount(exists=False, carries=False, current=False, rolled_out=False)
 
 
 def mount_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend, desired: Projection) -> Mount:
-    """What the pods run, in both Deployments where SAML has one of its own: their template is the same (ADR 0012)."""
+    """Combine the state of the API Deployment and, if there is one, the SAML Deployment (ADR 0012)."""
     keystone, namespace = backend.spec.keystone_ref.name, backend.metadata.namespace
     deployment = ctx.cache.get(DEPLOYMENTS, Key(namespace, keystone))
     if deployment is None:
@@ -54,7 +54,7 @@ def _is_of(deployment: JsonObject, keystone: str) -> bool:
 
 
 def _twin_is_missing(backend: KeystoneIdentityBackend, deployment: JsonObject, twin: JsonObject | None) -> bool:
-    """With several replicas SAML is answered by a Deployment of its own (decisions, Keystone 22)."""
+    """With several replicas, SAML needs its own Deployment."""
     replicas = int((deployment.get("spec") or {}).get("replicas", 1))
     return twin is None and backend.spec.type == "SAML" and replicas > 1
 
@@ -72,34 +72,27 @@ def _mount(
 
 
 def _signs(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
-    """Data keys of which at least one is there while the backend is projected."""
+    """Return data keys of which at least one exists while the backend is projected."""
     if backend.spec.type == "LDAP":
         return (conf_key(backend.spec.domain.name),)
     return tuple(data_key(backend, name) for name in ("provider", "client", "conf", "idp-metadata.xml", "digest"))
 
 
 def mounted_secret(deployment: JsonObject, volume: str) -> str:
-    """Name of the Secret behind a volume of the template, "" when there is none."""
+    """Return the name of the Secret behind a pod volume, or ""."""
     for item in deployment["spec"]["template"]["spec"].get("volumes") or ():
         if item["name"] == volume:
             return str((item.get("secret") or {}).get("secretName", ""))
     return ""
 
 
-# --- Secrets
-
-
 def data_of(ctx: ReconcileContext, namespace: str, name: str, only: Iterable[str] | None = None) -> Data | None:
-    """The decoded data of a Secret, or these keys of it; None when there is none."""
+    """Decode a cached Secret, or return None if it is missing. `only` avoids decoding the files of every domain."""
     secret = ctx.cache.get(SECRETS, Key(namespace, name))
     return None if secret is None else decoded(secret, only)
 
 
 def decoded(secret: JsonObject, only: Iterable[str] | None = None) -> dict[str, bytes]:
-    """Secret data as bytes; a value that is no base64 is left out, as if its key were missing.
-
-    `only` limits it to these keys: a Secret with the files of many domains is not decoded whole for each of them.
-    """
     stored = secret.get("data") or {}
     found = {}
     for key, value in stored.items() if only is None else [(key, stored[key]) for key in only if key in stored]:

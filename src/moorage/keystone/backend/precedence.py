@@ -1,8 +1,6 @@
-"""Who comes first where not all backends of a Keystone can be served.
+"""Order the backends of a Keystone for resolving conflicts.
 
-Enters: a backend with its status. Leaves: a key to sort by, the same in both rooms. Pure. A name is nobody's merit, and neither is an edit:
-who is served as it stands comes before who was served before its last edit, so that nobody edits itself into the place of another.
-Source: decisions, Admission 1 (who comes later gives way); spec/keystone.md 4.5, 7 (C8, C9).
+A backend that is served as declared ranks above one that was edited since, so an edit cannot displace another backend.
 """
 
 from __future__ import annotations
@@ -17,22 +15,22 @@ from moorage.keystone.types.backend import (
 )
 
 SERVED: Final = 0
-"""The pods run this backend as it is declared, or are about to."""
+"""The pods run the declared configuration, or are rolling it out."""
 EDITED: Final = 1
-"""They run an earlier form of it, or people can still log in through it."""
+"""The pods run an earlier configuration, or logins are still enabled."""
 NEW: Final = 2
 
 Precedence: TypeAlias = tuple[int, bool, str, str]
 
 
 def precedence(backend: KeystoneIdentityBackend) -> Precedence:
-    """The lowest comes first: who is served, then whose domain is ready, then the oldest."""
+    """Return a sort key: served backends first, then those with a ready domain, then the oldest."""
     ready = any(item.type == DOMAIN_READY and item.status == "True" for item in backend.status.conditions)
     return standing(backend), not ready, backend.metadata.creation_timestamp or "", backend.metadata.name
 
 
 def standing(backend: KeystoneIdentityBackend) -> int:
-    """SERVED, EDITED or NEW; of one on its way out something may be mounted, whatever its status says."""
+    """Return SERVED, EDITED or NEW. A terminating backend may have mounted files, whatever its status."""
     found, generation = EDITED if backend.metadata.deletion_timestamp else NEW, backend.metadata.generation
     for item in backend.status.conditions:
         if item.type == CONFIG_PROJECTED and (item.status == "True" or item.reason == "WaitingForRollout"):

@@ -1,8 +1,7 @@
-"""What a backend projects into its Keystone: files for the pods, and its part of the sidecar when it is federated.
+"""Render the files and the sidecar configuration of one backend.
 
-Enters: a declared backend and what it is made from. Leaves: files and their digest, or the one reason why nothing may be projected. It
-must never put out a value that reads back as another one, nor a secret in a message. It is the last line of defence: it runs for
-resources that bypassed admission too. Both rooms call it and so agree on every byte. Source: seed 000; spec/keystone.md 3; decisions 6, 7.
+This also runs for resources that bypassed admission, so it refuses any value that would be read back differently.
+Messages never contain secrets.
 """
 
 from __future__ import annotations
@@ -27,24 +26,24 @@ from .variant import Rendered, Skip, Variant
 __all__ = ["SIZE_LIMIT", "VARIANTS", "Fault", "Projected", "Projection", "project", "secret_names"]
 
 SIZE_LIMIT: Final = 262144
-"""Bytes that one backend may project."""
+"""Most bytes that one backend may project."""
 _LINE: Final = 30
-"""Bytes of a line that strips a header, besides the header's name."""
+"""Size of a directive that strips a header, excluding the header name."""
 
 VARIANTS: Final[Mapping[str, Variant]] = {"LDAP": ldap.VARIANT, "OIDC": oidc.VARIANT, "SAML": saml.VARIANT}
-"""The types of backend. A further one is a file of its own, a line here, its block in types.py and its rules in admission.py."""
+"""The backend types. A new type also needs a block in the spec and rules in `admission`."""
 
 
 @dataclass(frozen=True)
 class Projected:
-    """Files of one backend by data key, and a digest of names and contents; `part` when it is federated."""
+    """A backend's files by data key, and their digest. Only federated backends have a `part`."""
 
     files: Mapping[str, bytes] = field(repr=False)
     digest: str
     part: Part | None = None
 
     def stands_in(self, data: Mapping[str, bytes]) -> bool:
-        """Whether `data` holds exactly these contents for this backend."""
+        """Whether `data` contains all of these files unchanged."""
         return all(data.get(name) == content for name, content in self.files.items())
 
 
@@ -52,7 +51,7 @@ Projection: TypeAlias = Projected | Fault
 
 
 def project(backend: KeystoneIdentityBackend, materials: Materials) -> Projection:
-    """The files of one backend, or why it has none; nothing is raised."""
+    """Return the backend's files, or the reason why it cannot be projected."""
     variant = VARIANTS.get(backend.spec.type)
     if variant is None:
         return Fault("UnsupportedType", "this version knows no such type of backend")
@@ -73,7 +72,7 @@ def project(backend: KeystoneIdentityBackend, materials: Materials) -> Projectio
 
 
 def _digest(backend: KeystoneIdentityBackend, files: Mapping[str, bytes], part: Part) -> Mapping[str, bytes]:
-    """One more file, for all that shapes the sidecar and stands in no file of this backend."""
+    """Build an extra file that changes with the backend's share of the common sidecar configuration."""
     shaping = {
         "fragment": part.fragment.encode(),
         "alone": part.alone.encode(),
@@ -88,19 +87,18 @@ def _digest(backend: KeystoneIdentityBackend, files: Mapping[str, bytes], part: 
 
 
 def _weight(backend: KeystoneIdentityBackend, part: Part | None) -> int:
-    """Bytes that this backend adds to the sidecar's configuration."""
+    """Count the bytes that the backend adds to the sidecar configuration."""
     if part is None:
         return 0
     return len(part.fragment) + len(part.alone) + len(part.authorities) + _lines(backend)
 
 
 def _lines(backend: KeystoneIdentityBackend) -> int:
-    """Bytes of the lines that strip its headers."""
     return sum(federation.spelled(name) * (len(name) + _LINE) for name in federation.stripped(backend))
 
 
 def _heaviest(backend: KeystoneIdentityBackend, found: Rendered) -> str:
-    """The field that brings most of it, and how much."""
+    """Name the field that contributes the most bytes."""
     sizes = {found.fields.get(name, "spec"): len(content) for name, content in found.files.items()}
     if found.part is not None:
         block = f"spec.{backend.spec.type.lower()}"
@@ -110,6 +108,6 @@ def _heaviest(backend: KeystoneIdentityBackend, found: Rendered) -> str:
 
 
 def secret_names(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
-    """Names of every Secret that this backend is made from, in its own namespace."""
+    """Return the names of the Secrets that the backend references."""
     variant = VARIANTS.get(backend.spec.type)
     return variant.secrets(backend) if variant else ()

@@ -1,7 +1,6 @@
-"""What a person reads about a backend: conditions, status fields, events.
+"""Build a backend's conditions, status fields and events.
 
-Enters: a snapshot and what the pass came to. Leaves: a Report. Pure. Transient reasons never turn a True condition into
-False: they say that a look failed, not that something was taken away. Source: seed 000, Conditions; spec/keystone.md 4.5.
+Transient failures never turn a True condition False, because a failed lookup does not mean that anything was lost.
 """
 
 from __future__ import annotations
@@ -46,7 +45,7 @@ _CONSEQUENCES: Final = frozenset(
         "IdentityProviderDisabled",
     }
 )
-"""Reasons that point at another condition: Ready names that one first."""
+"""Reasons caused by another condition, which Ready lists first."""
 _DISABLED: Final = "; it is disabled, and mode Adopt never changes that"
 
 REASONS: Final = {
@@ -70,7 +69,7 @@ REASONS: Final = {
     ),
     READY: ("AllReady", "NotAllReady", "DomainDisabled", "Deleting", "DomainDeleteFailed", "FederationTeardownFailed"),
 }  # fmt: skip
-"""Every reason by condition type, for the reference."""
+"""All reasons by condition type, for the generated reference."""
 
 EVENTS: Final = (
     "DomainCreated", "DomainUpdated", "DomainAdopted", "DomainDisabled", "DomainDeleted", "DomainDeleteFailed",
@@ -81,7 +80,7 @@ EVENTS: Final = (
     "ForeignFederationObject", "RemoteIDTaken", "MappingCaution", "RefusedByKeystone", "TooManySteps", "IdentityBackendSkipped",
     "MappingRetained", "DomainLeftDisabled", "DirectoryProbeFailed", CHANGE_HELD_BACK,
 )  # fmt: skip
-"""Every event reason, for the reference."""
+"""All event reasons, for the generated reference."""
 _TELLING: Final = frozenset(
     {
         "NoMappingRules",
@@ -92,11 +91,10 @@ _TELLING: Final = frozenset(
         "IdentityAPIError",
     }
 )
-"""Reasons of federated conditions that need a person's eye."""
+"""Reasons of federation conditions that also emit a warning event."""
 
 
 def report(state: BackendState, outcome: Outcome) -> Report:
-    """Conditions, status fields and events of one pass."""
     if state.terminating:
         return _leaving(state, outcome)
     domain = _domain(state)
@@ -118,12 +116,10 @@ def _rejection(state: BackendState) -> JsonObject:
 
 
 def _causes_first(found: Sequence[Condition]) -> Sequence[str]:
-    """Types of the conditions, those that merely follow from another one last."""
     return [item.type for item in sorted(found, key=lambda item: item.reason in _CONSEQUENCES)]
 
 
 def _domain(state: BackendState) -> Condition:
-    """DomainReady; a stored True outlives a failed look as it stands."""
     answer = first_answer(DOMAIN_RULES, state)
     if answer is None:
         if state.adopts:
@@ -142,7 +138,7 @@ def _adopted(state: BackendState) -> str:
 
 
 def _disabled(state: BackendState, domain: Condition) -> Condition | None:
-    """Ready of an adopted domain that is disabled. DomainReady stays True, so nothing is taken away, and outlives a failed look."""
+    """Report a disabled adopted domain in Ready only. DomainReady stays True, so that nothing is removed."""
     if not domain.message.endswith(_DISABLED):
         return None
     cure = f"openstack domain set --enable {state.domain_name}"
@@ -159,7 +155,7 @@ def _config(state: BackendState) -> Condition:
 
 
 def _stale(state: BackendState) -> str:
-    """That the provider does not answer: nothing is taken away for it, and people should know before they cannot log in."""
+    """Mention stale metadata, as an early warning that the provider is not responding."""
     document = state.aside.document
     return f", with the last good metadata of its provider: {document.why}" if document and document.stale else ""
 
@@ -168,7 +164,7 @@ def _stale(state: BackendState) -> str:
 
 
 def _federated(state: BackendState, domain: Condition) -> tuple[Condition, ...]:
-    """Of a federated backend only. While its domain is not known to be ready, a stored condition stands unless that is a fact."""
+    """Build the federation conditions. Stored ones are kept unless the domain is known not to be ready."""
     if state.wanted_objects is None:
         return ()
     answer = first_answer(DOMAIN_RULES, state)
@@ -201,7 +197,7 @@ def _judged(state: BackendState, type_: str, rules: Sequence[Rule], good: tuple[
 
 
 def _cautioned(state: BackendState, mappings: Condition) -> Condition:
-    """What about the rules will not work, although Keystone took them (case B36)."""
+    """Append warnings about rules that Keystone accepted but that will not work."""
     if not state.aside.cautions or not mappings.is_true:
         return mappings
     said = "; ".join(state.aside.cautions[:3])
@@ -223,7 +219,7 @@ def _mappings_say(state: BackendState) -> str:
 
 
 def _false(type_: str, answer: Answer) -> Condition:
-    """The condition of an answer; a plan that was not performed in this pass reads as an unfinished look."""
+    """Build a False condition. A plan that was not applied is reported as an API error."""
     if isinstance(answer, Waiting | Stalled | Failed):
         return conditions.false(type_, answer.reason, answer.message)
     return conditions.false(type_, "IdentityAPIError", "the pass ended before the domain was settled")
@@ -235,7 +231,7 @@ def _directory(state: BackendState) -> tuple[Condition, ...]:
 
 
 def _status(state: BackendState, domain: Condition) -> JsonObject:
-    """`domainID` is recorded once the domain is known to be the one; it is never taken back. A renewal is counted in the same write."""
+    """Record the confirmed domain ID, which is never cleared. A renewal is counted in the same write."""
     status = state.backend.status
     if state.found is None or state.lost or not domain.is_true:
         return {"domainLost": True} if state.lost else {}
@@ -245,7 +241,7 @@ def _status(state: BackendState, domain: Condition) -> JsonObject:
 
 
 def _aside(state: BackendState) -> JsonObject:
-    """What is shown of metadata and certificate; a field without a value goes."""
+    """Report metadata and certificate details. None removes a field."""
     if state.wanted_objects is None:
         return {}
     document, aside = state.aside.document, state.aside
@@ -264,7 +260,7 @@ def _aside(state: BackendState) -> JsonObject:
 
 
 def _applied(state: BackendState) -> JsonObject:
-    """Names and ids of what is, or is about to be, in Keystone because of us; unknown while Keystone was not asked."""
+    """Update `status.applied`, unless Keystone was not queried."""
     if state.wanted_objects is None or state.objects is None:
         return {}
     settled = first_answer(DOMAIN_RULES, state) is None
@@ -278,7 +274,7 @@ def _applied(state: BackendState) -> JsonObject:
 
 
 def _events(state: BackendState, outcome: Outcome, found: Sequence[Condition]) -> tuple[Event, ...]:
-    """What happened, and what needs a person's eye: failures, dead ends, and failed looks that no condition shows."""
+    """Return the changes made, and warnings that include failed lookups which no condition shows."""
     events = list(state.happened)
     domain = found[0]
     if state.adopts and domain.is_true and state.found is not None and not state.backend.status.domain_id:
@@ -312,7 +308,7 @@ def _warnings(state: BackendState, outcome: Outcome, found: Sequence[Condition])
 
 
 def _skipped(state: BackendState) -> str:
-    """Why nothing of this backend is projected, when that needs a person; "" otherwise."""
+    """Explain why the backend is not projected, if that needs user action."""
     if isinstance(state.wanted, Fault):
         return "" if state.wanted.pending else state.wanted.message
     answer = nobody_comes_first(state)
@@ -320,12 +316,12 @@ def _skipped(state: BackendState) -> str:
 
 
 def _is_hidden(outcome: Waiting, domain: Condition) -> bool:
-    """A failed look that a stored True outlives; a pass that ends to be taken up at once is no failure."""
+    """Whether a stored True condition hides a failed lookup. An immediate requeue is not a failure."""
     return outcome.keep and domain.is_true and outcome.after != 0.0
 
 
 def _leaving(state: BackendState, outcome: Outcome) -> Report:
-    """While deleting, what was reached stays as it was and Ready says what deletion waits for."""
+    """During deletion, keep the stored conditions and report progress in Ready."""
     events = list(state.happened)
     kept = tuple(item for item in _closing(state) if item.type != READY)
     if isinstance(outcome, Waiting | Failed):
@@ -338,7 +334,7 @@ def _leaving(state: BackendState, outcome: Outcome) -> Report:
 
 
 def _closing(state: BackendState) -> Sequence[Condition]:
-    """That the identity provider is closed is told at once: the Keystone's controller waits for it before it changes the pods."""
+    """Report a disabled provider immediately, because the Keystone controller waits for it before changing pods."""
     if state.wanted_objects is None or not is_closed(state):
         return state.stored_conditions
     closed = conditions.false(FEDERATION_OBJECTS_READY, "IdentityProviderDisabled", "nobody can log in any more")

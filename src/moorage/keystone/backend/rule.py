@@ -1,7 +1,4 @@
-"""What the rules of a backend have in common: their answers, how they are asked, how long a look may wait.
-
-Enters: rules and a snapshot. Leaves: the first answer. Pure.
-"""
+"""Types and polling intervals shared by a backend's rules."""
 
 from __future__ import annotations
 
@@ -14,17 +11,16 @@ from moorage.runtime.spec import Finalized
 from .state import BackendState, Failure, Plan
 
 Answer: TypeAlias = Plan | Outcome | Finalized | None
-"""The next plan, what a condition came to, or None for "go on"."""
+"""A plan, an outcome, or None to defer to the next rule."""
 Rule: TypeAlias = Callable[[BackendState], Answer]
 
 POLL: Final = 15.0
-"""Seconds until another look where no watch wakes us reliably."""
+"""Seconds between reconciles when no watch covers the awaited change."""
 OBJECT_POLL: Final = 30.0
-"""Seconds until another look at what only Keystone knows: domains, roles, projects, objects of others."""
+"""Seconds between checks of objects in Keystone."""
 
 
 def first_answer(rules: Sequence[Rule], state: BackendState) -> Answer:
-    """What the first rule says that says anything."""
     for rule in rules:
         if (answer := rule(state)) is not None:
             return answer
@@ -32,7 +28,7 @@ def first_answer(rules: Sequence[Rule], state: BackendState) -> Answer:
 
 
 def failed(failure: Failure) -> Failed | Stalled:
-    """What a write of a federation object came to: a broken wire is no fact, a refusal of the content is one."""
+    """Stall if Keystone rejected the request's content. Retry any other failed write."""
     if failure.refused:
         return Stalled("RefusedByKeystone", failure.message)
     return Failed("IdentityAPIError", failure.message, keep=True)

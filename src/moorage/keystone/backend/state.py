@@ -1,8 +1,4 @@
-"""The snapshot of one pass over a backend, and the plans that change the world.
-
-Enters: what `observe.py` read, and what `apply.py` was answered. Leaves: frozen values that decide and report look at. It
-reads nothing itself and holds no password.
-"""
+"""The observed state of a backend, and the plans that change its domain."""
 
 from __future__ import annotations
 
@@ -32,12 +28,12 @@ DEFAULT_DOMAIN_ID: Final = "default"
 
 @dataclass(frozen=True, slots=True)
 class KeystoneFacts:
-    """What a backend needs to know of its Keystone.
+    """The state of a backend's Keystone.
 
     Args:
-        sidecar: it declares an image for the sidecar.
-        trouble: why it is not Ready, in its own words.
-        skips: why it leaves this backend out, as it is declared now; "" when it does not say.
+        sidecar: whether it declares a sidecar image.
+        not_ready_message: the message of its Ready condition, if that is not True.
+        skip_message: why it skips the current generation of this backend, if it does.
     """
 
     name: str
@@ -54,7 +50,7 @@ class KeystoneFacts:
 
 @dataclass(frozen=True, slots=True)
 class Lookup:
-    """Domains found in Keystone: by the ids that prove ownership, and by the wanted name."""
+    """The domains found by an owned ID and by the desired name."""
 
     own: Domain | None
     named: Domain | None
@@ -62,21 +58,19 @@ class Lookup:
 
 @dataclass(frozen=True, slots=True)
 class Unknown:
-    """A look that failed; it is not a fact about the domain."""
-
     message: str
 
 
 @dataclass(frozen=True, slots=True)
 class Mount:
-    """What the Keystone Deployment runs.
+    """The state of a backend's files in the Keystone Deployments.
 
     Args:
-        exists: there is a Deployment.
-        carries: its template mounts a file of this backend, or mounts something that cannot be read now.
-        current: what it mounts is exactly what is wanted.
-        rolled_out: every replica runs the template and is ready, and none an older one; of a federated backend, in every Deployment of the sidecar.
-        replaced: the same, whether they are ready or not.
+        exists: the Deployment exists.
+        carries: it mounts a file of this backend, or a Secret that cannot be read.
+        current: the mounted files are the desired ones.
+        rolled_out: every replica runs the current template and is ready.
+        replaced: every replica runs the current template, ready or not.
     """
 
     exists: bool
@@ -88,7 +82,7 @@ class Mount:
 
 @dataclass(frozen=True, slots=True)
 class Rival:
-    """A sibling that comes first to what this backend lays claim to as well; `why` names the fields."""
+    """A conflicting backend that takes priority. `why` names the fields."""
 
     name: str
     why: str
@@ -125,7 +119,7 @@ class Hold:
 
 @dataclass(frozen=True, slots=True)
 class CreateDomain:
-    """Create the domain with an id that proves whose it is."""
+    """Create the domain with an ID that proves ownership."""
 
     name: str
     id: str
@@ -134,7 +128,7 @@ class CreateDomain:
 
 @dataclass(frozen=True, slots=True)
 class UpdateDomain:
-    """Repair drift of our own domain; `changes` holds drifted attributes only."""
+    """Repair the drifted attributes in `changes`."""
 
     id: str
     changes: Mapping[str, str | bool]
@@ -142,15 +136,13 @@ class UpdateDomain:
 
 @dataclass(frozen=True, slots=True)
 class DisableDomain:
-    """First half of deletion: Keystone refuses to delete an enabled domain."""
+    """Precedes deletion, because Keystone refuses to delete an enabled domain."""
 
     id: str
 
 
 @dataclass(frozen=True, slots=True)
 class DeleteDomain:
-    """Second half of deletion."""
-
     id: str
 
 
@@ -160,7 +152,7 @@ Plan: TypeAlias = DomainPlan | ObjectPlan
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A plan that Keystone refused or did not answer. `refused`: what it was sent can never be taken, so a person must change it."""
+    """A failed plan. `refused` means that the request is invalid, so a retry cannot succeed."""
 
     plan: Plan
     message: str
@@ -169,13 +161,12 @@ class Failure:
 
 @dataclass(frozen=True, slots=True)
 class Aside:
-    """What is shown of a federated backend and decides nothing.
+    """Informational status of a federated backend.
 
     Args:
-        document: the provider's metadata, when there is any.
-        sp_metadata: name of the Secret with our SAML metadata; "" while there is none.
-        sp_ends: end of our SAML certificate, RFC 3339; "" when it cannot be told.
-        cautions: what about the mapping rules will not work, a sentence each.
+        sp_metadata: name of the service provider metadata Secret, once it exists.
+        sp_expiry: RFC 3339 expiry of the service provider certificate, if known.
+        cautions: warnings about the mapping rules.
     """
 
     document: Document | None = None
@@ -186,18 +177,17 @@ class Aside:
 
 @dataclass(frozen=True)
 class BackendState(Snapshot):
-    """One pass. The backend stays the same in it, and so does what was made of it, but for `observe.second_thoughts`.
+    """The state of one reconcile. Only `observe.recheck_deletion` replaces `backend`.
 
     Args:
-        admin_fault: why the admin password cannot be read; "" when it can.
-        lookup: None when Keystone was not asked.
-        objects: federation objects; None when Keystone was not asked, or the backend has none.
-        wanted: what should be projected, or why nothing can be.
-        rivals: siblings that are served in this backend's place; none while it is served itself.
-        heirs: names of the siblings that adopt its domain; none while it is not being deleted.
-        leaving: seconds since deletion was asked for; 0 while it was not.
-        happened: events of this pass, in order.
-        identity: the logged-in client, for `apply` only.
+        desired: the files to project, or why there are none.
+        admin_fault: why the admin password is unavailable, if it is.
+        lookup: None if Keystone was not queried.
+        objects: None if Keystone was not queried or the backend is not federated.
+        conflicting: the backends that are served instead of this one.
+        successors: the backends that adopt the domain of this terminating backend.
+        deletion_age: seconds since deletion was requested.
+        identity: the Keystone client, for `apply` only.
     """
 
     backend: KeystoneIdentityBackend
@@ -220,74 +210,71 @@ class BackendState(Snapshot):
 
     @property
     def name(self) -> str:
-        """Name of the backend."""
         return self.backend.metadata.name
 
     @property
     def domain_name(self) -> str:
-        """The wanted domain name."""
         return self.backend.spec.domain.name
 
     @property
     def adopts(self) -> bool:
-        """Whether the domain belongs to somebody else and is only used."""
         return self.backend.spec.domain.mode == "Adopt"
 
     @property
     def deletes_domain(self) -> bool:
-        """Whether deleting this backend deletes its domain."""
         return not self.adopts and self.backend.spec.domain.deletion_policy == "Delete"
 
     @property
     def terminating(self) -> bool:
-        """Whether deletion was requested."""
         return bool(self.backend.metadata.deletion_timestamp)
 
     @property
     def reconsidered(self) -> bool:
-        """Whether the policy may have been Delete earlier in this deletion: DomainReady is of before it, and deleting counts one generation."""
+        """Whether the spec was edited during deletion, so that the policy may have been Delete before.
+
+        DomainReady predates the deletion, which itself adds one generation.
+        """
         ready = self.stored(DOMAIN_READY)
         edited = ready is not None and self.backend.metadata.generation > ready.observed_generation + 1
         return edited and not self.adopts and bool(self.backend.status.domain_id)
 
     @property
     def holds_finalizer(self) -> bool:
-        """Whether our finalizer still holds the object."""
         return FINALIZER in self.backend.metadata.finalizers
 
     @cached_property
     def wanted_objects(self) -> Wanted | None:
-        """The federation objects that are declared; None for a backend that has none by its type."""
+        """The desired federation objects, or None if the backend is not federated."""
         return wanted_of(self.backend)
 
     @property
     def file(self) -> str:
-        """A file by whose presence people see that the backend is projected."""
+        """The file that represents this backend in messages."""
         return VARIANTS[self.backend.spec.type].sign(self.backend)
 
     @property
     def domain_id(self) -> str:
-        """Id of the domain, as far as it is known; "" before an adopted one was found."""
+        """The domain's ID, or "" until an adopted domain is found."""
         if self.found is not None:
             return self.found.id
         return "" if self.adopts else domain_id_of(self.backend.metadata.uid)
 
     @property
     def found(self) -> Domain | None:
-        """The domain that this backend provides, as Keystone has it; None when it has none or was not asked."""
+        """The backend's domain, or None if it is missing or Keystone was not queried."""
         if not isinstance(self.lookup, Lookup):
             return None
         return self.lookup.named if self.adopts else self.lookup.own
 
     @property
     def lost(self) -> bool:
-        """Whether the managed domain of a directory existed and is known to be missing under its name."""
+        """Whether an LDAP backend's managed domain was deleted or renamed."""
         missing = isinstance(self.lookup, Lookup) and (self.found is None or self.found.name != self.domain_name)
         return missing and not self.adopts and self.wanted_objects is None and bool(self.backend.status.domain_id)
 
     @property
     def renewed(self) -> bool:
-        """Whether the domain of a directory was made anew, and the status has not counted that yet."""
+        """Whether an LDAP backend's domain was recreated and the status has not counted that yet."""
         status = self.backend.status
         if self.found is None or self.wanted_objects is not None or not status.domain_id:
             return False
@@ -295,17 +282,15 @@ class BackendState(Snapshot):
 
     @property
     def keystone_says(self) -> str:
-        """Why the Keystone is not Ready, to end a sentence with; "" when it does not say so."""
+        """A message suffix that explains why the Keystone is not Ready, or ""."""
         keystone = self.keystone
         return f"; Keystone {keystone.name} is not Ready: {keystone.trouble}" if keystone and keystone.trouble else ""
 
     def stored(self, type_: str) -> Condition | None:
-        """A condition as it stands in the status."""
         return conditions.find(self.stored_conditions, type_)
 
     @cached_property
     def stored_conditions(self) -> tuple[Condition, ...]:
-        """The conditions of the status."""
         return tuple(
             Condition(
                 item.type,
@@ -319,16 +304,15 @@ class BackendState(Snapshot):
         )
 
     def tells(self, *events: Event) -> tuple[Event, ...]:
-        """What happened so far, and these."""
         return (*self.happened, *events)
 
 
 def domain_id_of(uid: str) -> str:
-    """The id of the domain that a backend creates: its uid without dashes (decisions, Keystone 5)."""
+    """Derive a managed domain's ID from the backend's UID."""
     return uid.replace("-", "").lower()
 
 
 def own_ids(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
-    """Domain ids that prove ownership in Manage mode: the recorded one, and the one made from our uid."""
+    """Return the domain IDs that prove ownership in Manage mode: the recorded and the derived one."""
     ids = (backend.status.domain_id or "", domain_id_of(backend.metadata.uid))
     return tuple(dict.fromkeys(item for item in ids if item))

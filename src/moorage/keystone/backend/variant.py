@@ -1,8 +1,4 @@
-"""What a type of backend is to the renderer: which Secrets it names, and how it is rendered.
-
-Enters: nothing. Leaves: the shape that ldap.py, oidc.py and saml.py fill, one each, and the words they share for Secrets. It knows no
-type by name and reads nothing itself.
-"""
+"""The interface that each backend type implements, and rendering helpers that raise `Skip` on bad input."""
 
 from __future__ import annotations
 
@@ -20,7 +16,7 @@ from .render_inputs import Data, Document, Fault, Materials
 
 
 class Skip(Exception):
-    """Ends a rendering with its fault."""
+    """Aborts rendering with a Fault."""
 
     def __init__(self, reason: str, message: str, *, pending: bool = False) -> None:
         self.fault = Fault(reason, message, pending)
@@ -29,7 +25,7 @@ class Skip(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Rendered:
-    """Files of one backend by data key; `part` is what only federated backends have, `fields` where each file comes from."""
+    """A backend's files by data key. `fields` names the spec field behind each file."""
 
     files: Mapping[str, bytes] = field(repr=False)
     part: Part | None = None
@@ -37,14 +33,14 @@ class Rendered:
 
 
 class Variant(NamedTuple):
-    """One type of backend.
+    """A backend type.
 
     Args:
-        secrets: names of every Secret that a backend of this type names, without repetition.
-        render: its files; raises Skip when this backend cannot be projected.
-        volume: volume of the Keystone pods that holds its files.
-        sign: data key of a file by whose presence people see that the backend is projected.
-        document: what the provider's metadata document is called there; "" for a type without one.
+        secrets: returns the distinct names of the referenced Secrets.
+        render: returns the files, or raises Skip.
+        volume: the pod volume that contains the files.
+        main_file: returns the data key that represents the backend in messages.
+        document: data key suffix of the provider metadata, if any.
     """
 
     secrets: Callable[[KeystoneIdentityBackend], tuple[str, ...]]
@@ -55,42 +51,30 @@ class Variant(NamedTuple):
 
 
 class Wanted(NamedTuple):
-    """A Secret as a variant speaks of it: `what` it is in a sentence, and the reason when it is not usable."""
+    """A referenced Secret. `what` describes it in messages, and `reason` is reported if it is unusable."""
 
     what: str
     name: str
     reason: str
 
     def data(self, materials: Materials) -> Data:
-        """Its data.
-
-        Raises:
-            Skip: it does not exist.
-        """
         found = materials.secrets.get(self.name)
         if found is None:
             raise Skip(self.reason, f"{self.what} {self.name} does not exist")
         return found
 
     def content(self, materials: Materials, key: str) -> bytes:
-        """The bytes under a key.
-
-        Raises:
-            Skip: the Secret or its key does not exist, or holds nothing.
-        """
+        """Return a key's value, which must not be empty."""
         content = self.data(materials).get(key)
         if not content:
             raise Skip(self.reason, f"key {key} of {self.what} {self.name} is missing or empty")
         return content
 
     def line(self, materials: Materials, key: str, *, empty: str = "") -> str:
-        """One line of text; line ends at its end are the `--from-file` habit and are dropped (decisions, Keystone 6).
+        """Return a single line of text, without the trailing newline that `--from-file` often leaves.
 
         Args:
-            empty: said after "is empty", why that cannot be.
-
-        Raises:
-            Skip: the Secret or its key does not exist, is empty, is no text, holds a control character.
+            empty: appended to the message for an empty value.
         """
         where = f"key {key} of {self.what} {self.name}"
         data = self.data(materials)
@@ -107,15 +91,11 @@ class Wanted(NamedTuple):
         return text
 
 
-# --- what the federated ones share
+# --- federated backends
 
 
 def public(backend: KeystoneIdentityBackend, materials: Materials) -> Base:
-    """The public address that redirect URI and endpoints are made from.
-
-    Raises:
-        Skip: it is not known, or no federation works behind it.
-    """
+    """Return the public URL from which redirect URIs and endpoints are built."""
     if not materials.base:
         raise Skip("PublicEndpointUnknown", "the public address of the Keystone is not known yet", pending=True)
     base = federation.base_of(materials.base)
@@ -126,11 +106,6 @@ def public(backend: KeystoneIdentityBackend, materials: Materials) -> Base:
 
 
 def document(materials: Materials) -> Document:
-    """The provider's metadata.
-
-    Raises:
-        Skip: there is none; the fault says why.
-    """
     found = materials.document
     if isinstance(found, Document):
         return found
@@ -139,11 +114,7 @@ def document(materials: Materials) -> Document:
 
 
 def checked(backend: KeystoneIdentityBackend, complaints: Iterable[FieldError]) -> None:
-    """The names that a federated backend gives to files, paths and headers, and whatever its own check found.
-
-    Raises:
-        Skip: one of them cannot be used.
-    """
+    """Skip the backend if it has errors, or names that are unsafe in files, paths or headers."""
     for complaint in complaints:
         raise Skip("UnsafeValue", f"{complaint.path}: {complaint.detail}")
     block, name = federation.federated(backend), backend.metadata.name

@@ -1,8 +1,4 @@
-"""Claims from a person: JSON, `NAME: value` lines, or `NAME=VALUE` words.
-
-Leaves: claim name to value as it was written. Input that cannot be read is an InputError that never shows a value. Contract: spec/cli.md,
-`moorage mapping test`.
-"""
+"""Read claims from JSON, `NAME: value` lines or `NAME=VALUE` arguments. Errors never include values."""
 
 from __future__ import annotations
 
@@ -17,11 +13,7 @@ _SHAPE = "Give a JSON object of claims, or lines such as `preferred_username: al
 
 
 def claims_of(path: str | None, words: Iterable[str]) -> dict[str, Any]:
-    """All claims; words take the place of a claim of the same name in the file, and several words of one name are its values.
-
-    Raises:
-        InputError: the file or a word is not of these forms.
-    """
+    """Merge claims. Arguments override the file, and repeating a name gives it several values."""
     said: dict[str, list[str]] = {}
     for word in words:
         name, equals, value = word.partition("=")
@@ -37,7 +29,7 @@ def _file(path: str) -> dict[str, Any]:
 
 
 def _json(path: str, text: str) -> dict[str, Any]:
-    """A token's claims; a decoded token may hold them beside its header, as `payload`."""
+    """Read a JSON object of claims, or the `payload` of a decoded token."""
     try:
         found = json.loads(text)
     except (ValueError, RecursionError) as error:

@@ -1,8 +1,7 @@
-"""Keystone's mapping engine (attribute mapping schema 1.0): what rules make of one login, and why.
+"""Evaluate and explain Keystone mapping rules (attribute mapping schema 1.0).
 
-Enters: mapping rules in Keystone's own JSON form, the claims as Keystone's environ holds them. Leaves: a frozen `Mapped`, never an
-exception. It asks no server, so it cannot say whether a group, a project or a local user exists. Written from what Keystone 30's
-RuleProcessor answers; the suite holds both against each other. Source: spec/keystone.md 3.2; decisions, Keystone 14; cases B31, B33.
+Tests compare the results with Keystone 30's RuleProcessor. The engine is offline, so it cannot check that groups,
+projects or local users exist.
 """
 
 from __future__ import annotations
@@ -19,13 +18,13 @@ from .matching import EntryTrace, Search, Values, found, look
 
 FailureKind: TypeAlias = Literal["Unmatched", "OutOfRange", "Invalid", "Unusable", "NoUser", "OtherProvider"]
 NO_ANSWER: Final = 502
-"""Keystone breaks off without an answer, which the sidecar in front of it reports as 502."""
+"""The sidecar's status when Keystone drops the connection."""
 _NAMED: Final = ("name", "id")
 
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """Why nobody is logged in: the status that Keystone answers with, and a sentence."""
+    """A failed login, with the HTTP status that Keystone would return."""
 
     kind: FailureKind
     code: int
@@ -34,7 +33,7 @@ class Failure:
 
 @dataclass(frozen=True, slots=True)
 class RuleTrace:
-    """How one rule fared. `values` are what its placeholders stand for, in order."""
+    """The result of one rule. `values` fill its placeholders, in order."""
 
     index: int
     matched: bool
@@ -44,9 +43,9 @@ class RuleTrace:
 
 @dataclass(frozen=True, slots=True)
 class Mapped:
-    """The outcome. The first five fields are as Keystone's RuleProcessor gives them; with a failure they hold what was reached.
+    """The result of a mapping. The first five fields match RuleProcessor's, and may be partial after a failure.
 
-    `ignored` are users that later entries name: Keystone takes the first that is not empty.
+    `ignored` lists users from later entries, since Keystone takes the first non-empty one.
     """
 
     matched: tuple[int, ...] = ()
@@ -60,7 +59,7 @@ class Mapped:
 
 
 class _Stop(Exception):
-    """Ends the evaluation with its failure."""
+    """Aborts evaluation with a failure."""
 
     def __init__(self, kind: FailureKind, code: int, message: str) -> None:
         self.failure = Failure(kind, code, message)
@@ -68,12 +67,12 @@ class _Stop(Exception):
 
 
 def process(rules: Sequence[JsonObject], claims: Mapping[str, object], search: Search = found) -> Mapped:
-    """What RuleProcessor makes of the claims.
+    """Evaluate rules as RuleProcessor does.
 
     Args:
-        rules: rules that Keystone's mapping schema accepts.
-        claims: environ key to text; several values of one claim are joined by `;`. What is no text does not count.
-        search: how regular expressions are searched for; the plain search may take for ever, as it does in Keystone.
+        rules: must satisfy Keystone's mapping schema.
+        claims: environ entries, with multiple values joined by `;`. Non-strings are ignored.
+        search: the regex search. Like Keystone's, the default has no time limit.
     """
     asserted = {name: text.split(";") for name, text in claims.items() if isinstance(text, str)}
     traces: list[RuleTrace] = []
@@ -95,7 +94,7 @@ def process(rules: Sequence[JsonObject], claims: Mapping[str, object], search: S
 
 
 def login(rules: Sequence[JsonObject], claims: Mapping[str, object], search: Search = found) -> Mapped:
-    """As `process`, and what Keystone then refuses without asking anybody: a user that nothing identifies."""
+    """Run `process`, then apply the user checks that Keystone makes without its database."""
     mapped = process(rules, claims, search)
     if mapped.failure:
         return mapped
@@ -114,7 +113,7 @@ def _refusal(user: JsonObject, remote_user: str) -> Failure | None:
 
 
 def _trace(index: int, rule: JsonObject, asserted: Mapping[str, Values], search: Search) -> RuleTrace:
-    """Every entry is looked at, for the explanation; the first that fails decides, as for Keystone."""
+    """Evaluate every entry for the explanation. As in Keystone, the first mismatch decides."""
     seen: list[EntryTrace] = []
     for position, entry in enumerate(rule["remote"]):
         place = sum(item.values is not None for item in seen)
@@ -125,13 +124,13 @@ def _trace(index: int, rule: JsonObject, asserted: Mapping[str, Values], search:
 
 
 def _broken(trace: RuleTrace) -> EntryTrace | None:
-    """The entry at which Keystone fails instead of going on to the next rule."""
+    """Return the entry at which Keystone would fail instead of trying the next rule."""
     first = next((item for item in trace.remote if not item.matched), None)
     return first if first and first.broken else None
 
 
 def _shown(values: Values) -> str | list[str]:
-    """One value stands for itself; several, or none, for a list in Python's notation."""
+    """Keystone substitutes a single value as is, and any other number as a Python list."""
     return values[0] if len(values) == 1 else values
 
 
@@ -141,7 +140,7 @@ def _locals(trace: RuleTrace, rule: JsonObject) -> Iterator[JsonObject]:
 
 
 def _filled(node: Any, trace: RuleTrace, path: str) -> Any:
-    """A copy of the local entry with every text's placeholders replaced."""
+    """Copy a local entry with its placeholders substituted."""
     if isinstance(node, dict):
         return {name: _filled(child, trace, f"{path}.{name}") for name, child in node.items()}
     if isinstance(node, list):
@@ -178,7 +177,7 @@ def _assemble(entries: Sequence[JsonObject]) -> Mapped:
 
 
 def _groups(entries: Sequence[JsonObject]) -> tuple[tuple[JsonObject, ...], tuple[Any, ...]]:
-    """Named groups, and ids. Entry by entry: the first that cannot be used decides, as for Keystone."""
+    """Collect group names and IDs entry by entry, so that the first error is the same as Keystone's."""
     by_domain: dict[Any, dict[str, JsonObject]] = {}
     names: list[JsonObject] = []
     ids: dict[Any, None] = {}
@@ -189,7 +188,7 @@ def _groups(entries: Sequence[JsonObject]) -> tuple[tuple[JsonObject, ...], tupl
 
 
 def _named(entry: JsonObject, by_domain: dict[Any, dict[str, JsonObject]]) -> Iterator[JsonObject]:
-    """Named groups of one entry. A named `group` tells again of all those so far, one of a name in a domain, the latest one."""
+    """Yield an entry's named groups. Like Keystone, a `group` repeats all earlier ones, deduplicated per domain."""
     group = entry.get("group")
     if group is not None and "id" not in group:
         domain = group["domain"]
@@ -215,9 +214,9 @@ def _ids(entry: JsonObject) -> dict[Any, None]:
 
 
 def _listed(text: str) -> list[Any]:
-    """What a text means as a list: a list in Python's notation is one, be it from several values or from the claim itself."""
+    """Parse a Python list literal, even one that the claim itself contains. Other text is a single item."""
     try:
-        with warnings.catch_warnings():  # of an escape such as \{, which Python reads all the same
+        with warnings.catch_warnings():  # Python warns about invalid escapes but accepts them
             warnings.simplefilter("ignore")
             found = ast.literal_eval(text)
     except (ValueError, SyntaxError):

@@ -1,8 +1,4 @@
-"""One remote entry of a mapping rule against the values of its claim.
-
-Enters: an entry in Keystone's JSON form, the values that were asserted. Leaves: whether it matches, what it gives, a sentence.
-Source: spec/keystone.md 3.2; what Keystone 30's RuleProcessor answers.
-"""
+"""Match one remote entry of a mapping rule against a claim, as Keystone 30 does."""
 
 from __future__ import annotations
 
@@ -21,32 +17,28 @@ _FILTERS: Final = ("blacklist", "whitelist")
 
 
 class NotAPattern(Exception):
-    """A text is no regular expression; the sentence says why."""
+    """The regular expression does not compile."""
 
 
 class TooSlow(Exception):
-    """A search was given up; the sentence names the expression."""
+    """A regex search exceeded its time limit."""
 
 
 Search: TypeAlias = Callable[[re.Pattern[str], str], bool]
-"""Whether an expression matches somewhere in a value. It may raise TooSlow."""
+"""Searches a value for a pattern. May raise TooSlow."""
 
 
 def found(pattern: re.Pattern[str], value: str) -> bool:
-    """The search as Keystone does it, which may take for ever."""
+    """Search without a time limit, as Keystone does."""
     return pattern.search(value) is not None
 
 
 @lru_cache(maxsize=1024)
 def compiled(pattern: str) -> re.Pattern[str]:
-    """A regular expression as Keystone's Python reads it.
-
-    Raises:
-        NotAPattern: it cannot be read.
-    """
+    """Compile a regex, or raise NotAPattern."""
     try:
         with warnings.catch_warnings():
-            warnings.simplefilter("ignore")  # Python's hints on style are no business of who logs in
+            warnings.simplefilter("ignore")  # style warnings do not affect matching
             return re.compile(pattern)
     except (re.error, OverflowError, RecursionError) as error:
         raise NotAPattern(str(error)) from error
@@ -54,12 +46,12 @@ def compiled(pattern: str) -> re.Pattern[str]:
 
 @dataclass(frozen=True, slots=True)
 class EntryTrace:
-    """How one entry fared.
+    """The result of one remote entry.
 
     Args:
-        values: what a placeholder stands for; None when the entry gives none.
-        asserted: the values of the claim, None when it is absent.
-        broken: it can be neither true nor false; Keystone fails here.
+        values: the placeholder's values, or None if the entry provides none.
+        asserted: the claim's values, or None if it is absent.
+        broken: Keystone would fail while evaluating the entry.
     """
 
     index: int
@@ -72,18 +64,12 @@ class EntryTrace:
 
     @property
     def value(self) -> str | Values | None:
-        """What the claim holds: one text, or a list where several values were asserted."""
+        """The claim as a string, or as a list if it has several values."""
         return self.asserted[0] if self.asserted and len(self.asserted) == 1 else self.asserted
 
 
 def look(index: int, entry: JsonObject, asserted: Values | None, place: int, search: Search = found) -> EntryTrace:
-    """Judge one entry.
-
-    Args:
-        asserted: the claim's values, None when it is absent.
-        place: the number of the placeholder that this entry would fill.
-        search: how regular expressions are searched for; one that it gives up breaks the entry.
-    """
+    """Evaluate an entry. `asserted` is None for an absent claim, and `place` is the next placeholder index."""
     kind = entry["type"]
     if asserted is None:
         return EntryTrace(index, kind, False, "the claim is absent")
@@ -116,10 +102,7 @@ def _judge(index: int, entry: JsonObject, asserted: Values, place: int, search: 
 
 
 def _matches(desired: Sequence[str], asserted: Values, search: Search | None) -> Values:
-    """The asserted values that are wanted, sorted where Keystone leaves their order to chance (a set).
-
-    A regular expression matches anywhere in a value unless it is anchored. Without `search` the list holds plain texts.
-    """
+    """Return the matching values, sorted where Keystone uses a set. Without `search`, match literally."""
     if search is None:
         return sorted(set(desired) & set(asserted))
     return [value for value in asserted if any(search(compiled(pattern), value) for pattern in desired)]

@@ -1,8 +1,6 @@
-"""Searches for regular expressions that end, whatever the expression is.
+"""Run regex searches under a CPU time limit, so that `moorage mapping test` cannot hang.
 
-Enters: an expression and a value. Leaves: whether it matches, or TooSlow. The limit is a time of the processor, so that a busy machine changes
-nothing. It holds in the main thread of a process, as every command has it: Python's search looks for signals while it goes on.
-Source: spec/cli.md, `moorage mapping test`: it never hangs, although Keystone does.
+CPU time is independent of machine load. The limit uses a signal, so it works only in the main thread.
 """
 
 from __future__ import annotations
@@ -16,24 +14,18 @@ from typing import Final
 from moorage.keystone.mapping.matching import TooSlow, found
 
 ONE: Final = 1.0
-"""Seconds of the processor that one search may take."""
 ALL: Final = 4.0
-"""Seconds that all searches of a command may take together."""
 _SHOWN: Final = 80
 
 
 class Patience:
-    """What is left of the time for one command."""
+    """The CPU time left for the searches of one command."""
 
     def __init__(self, one: float = ONE, together: float = ALL) -> None:
         self._one, self._left = one, together
 
     def search(self, pattern: re.Pattern[str], value: str) -> bool:
-        """Whether it matches somewhere in the value.
-
-        Raises:
-            TooSlow: the time was over first.
-        """
+        """Search the value, or raise TooSlow when the time limit expires."""
         limit = min(self._one, self._left)
         if limit <= 0:
             raise TooSlow(f"{pattern.pattern!r} was not tried: the expressions before it took too long")

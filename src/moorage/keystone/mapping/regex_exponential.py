@@ -1,13 +1,10 @@
-"""Regular expressions that can take for ever: found by their structure, without a search.
+"""Detect regexes with exponential backtracking, which can block a Keystone worker indefinitely.
 
-Enters: an expression. Leaves: a part of it that matches one text in more and more ways, or nothing. Such an expression keeps a worker of
-Keystone busy for as long as a value that almost matches is long: 2^n steps for n characters. Python's own parser gives the tree; from it an
-automaton is made whose states are the places of the expression, and whose steps count in how many ways they can be taken. Two different ways
-from a place back to itself over the same text, behind which a match can still fail, are what is looked for (exponential ambiguity).
+The analysis builds a position automaton from Python's parse tree. A regex is exponential if two different paths lead
+from a position back to itself on the same input, and the match can still fail afterwards.
 
-No judgement is made of what is no regular language (references, look-arounds, conditions), of word boundaries, of what never tries again
-(atomic groups, possessive repetitions), and of more places than are counted below. Slow but not exponential expressions: `mapping_slowness`.
-Source: decisions, Keystone 14.
+It skips regexes with backreferences, lookarounds, conditionals, word boundaries, atomic groups or possessive
+quantifiers, and those beyond the size limits below. See also `regex_polynomial`.
 """
 
 from __future__ import annotations
@@ -23,26 +20,26 @@ from typing import Any, Final
 from .matching import compiled
 
 MANY: Final = 10
-"""From as many repetitions on a bounded loop is as bad as an endless one."""
+"""A bounded repetition of at least this many counts as a loop."""
 KNOT: Final = 60
-"""Places that lie on loops together, at most."""
+"""Largest strongly connected component to analyze."""
 PLACES: Final = 600
-"""Places of an expression, repetitions written out, at most."""
+"""Most positions to analyze, after unrolling repetitions."""
 UNBOUNDED: Final = 1000
-"""From as many repetitions on a loop is as long as the value."""
+"""A repetition of at least this many counts as unbounded."""
 _END: Final = "the end"
-"""Stands for a character that only `$` matches."""
+"""A pseudo-character that only `$` matches."""
 _SAMPLES: Final = "azAZmM0959_ \n\t-.,;:@/+!~#éÉß٣漢\u2003"
 _parser: Final[Any] = import_module("re._parser")
 
 
 class _Unjudged(Exception):
-    """Holds what this analysis does not know."""
+    """The regex is beyond this analysis."""
 
 
 @dataclass
 class _Piece:
-    """A part of the expression: in how many ways it matches nothing, and where it can begin and end, each in how many ways (2: more than one)."""
+    """A subexpression's number of ways to match nothing, and to start or end at each position, capped at 2."""
 
     empty: int = 0
     first: Counter[int] = field(default_factory=Counter)
@@ -51,11 +48,7 @@ class _Piece:
 
 @lru_cache(maxsize=1024)
 def endless(pattern: str) -> bool:
-    """Whether a value of a few dozen characters can keep the search busy for ever; False also where that cannot be told.
-
-    Raises:
-        NotAPattern: it is no regular expression.
-    """
+    """Whether the regex is known to backtrack exponentially. Raises NotAPattern if it does not compile."""
     flags = compiled(pattern).flags
     try:
         tree = _parser.parse(pattern)
@@ -66,12 +59,14 @@ def endless(pattern: str) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Graph:
-    """An expression as places: which characters each one matches, the steps between them, where a search can begin and a match can end.
+    """A position automaton.
 
     Args:
-        loops: steps that lead back without a bound.
-        anywhere: the search begins at every character, not only at the first.
-        characters: all that are looked at.
+        matches: the characters that each position accepts.
+        steps: the successors of each position.
+        loops: the back edges of unbounded repetitions.
+        anywhere: a match may start at any offset.
+        characters: the sample alphabet.
     """
 
     matches: Sequence[frozenset[str]]
@@ -83,18 +78,14 @@ class Graph:
     characters: frozenset[str]
 
     def ends(self, place: int) -> bool:
-        """Whether nothing need follow this place, or only the end of the value."""
+        """Whether a match can end at this position, possibly followed by `$`."""
         return place in self.last or any(
             self.matches[step] == {_END} and step in self.last for step in self.steps[place]
         )
 
 
 def graph(pattern: str) -> Graph | None:
-    """The places of an expression, None when it is not judged.
-
-    Raises:
-        NotAPattern: it is no regular expression.
-    """
+    """Build the automaton, or return None if the regex cannot be analyzed."""
     flags = int(compiled(pattern).flags)
     try:
         tree = _parser.parse(pattern)
@@ -105,7 +96,7 @@ def graph(pattern: str) -> Graph | None:
 
 
 def _is_fixed(tree: Any, flags: int) -> bool:
-    """Whether every match begins at the first character of the value."""
+    """Whether the regex is anchored at the start."""
     for op, arg in tree:
         if str(op) == "AT":
             return str(arg) == "AT_BEGINNING_STRING" or (str(arg) == "AT_BEGINNING" and not flags & re.MULTILINE)
@@ -120,7 +111,7 @@ def _samples(tree: Any) -> frozenset[str]:
 
 
 def _written(tree: Any) -> Iterator[set[str]]:
-    """Characters that the expression names, their neighbours, and both cases of them."""
+    """Yield the regex's literal characters and their neighbors, in both cases."""
     for op, arg in _walk(tree):
         codes = arg if op == "RANGE" else (arg,) if op in ("LITERAL", "NOT_LITERAL") else ()
         near = {chr(code + step) for code in codes for step in (-1, 0, 1) if 0 <= code + step < 0x110000}
@@ -128,7 +119,6 @@ def _written(tree: Any) -> Iterator[set[str]]:
 
 
 def _walk(node: Any) -> Iterator[tuple[str, Any]]:
-    """Every operation of a tree with its argument."""
     for op, arg in node:
         yield str(op), arg
         for child in _children(str(op), arg):
@@ -149,8 +139,6 @@ def _children(op: str, arg: Any) -> Iterable[Any]:
 
 
 class _Automaton:
-    """Places with what they match, and the steps between them."""
-
     def __init__(self, samples: frozenset[str], flags: int) -> None:
         self._samples, self._flags = samples, flags
         self._matches: list[frozenset[str]] = []
@@ -159,14 +147,13 @@ class _Automaton:
         self._unbounded: set[tuple[int, int]] = set()
 
     def graph(self, tree: Any, samples: frozenset[str], *, anywhere: bool) -> Graph:
-        """What was made of the tree."""
         whole = self._sequence(tree, self._flags)
         steps = [frozenset(counted) for counted in self._steps]
         ends = (frozenset(whole.first), frozenset(whole.last))
         return Graph(self._matches, steps, *ends, frozenset(self._unbounded), anywhere, samples)
 
     def explodes(self, tree: Any) -> bool:
-        """Whether some knot of loops is ambiguous at a place behind which the match can still fail."""
+        """Whether a loop is ambiguous at a position after which the match can still fail."""
         whole = self._sequence(tree, self._flags)
         for knot in knots({place: list(steps) for place, steps in enumerate(self._steps)}):
             endless = any(step in self._loops for step in _inside(knot, self._steps))
@@ -174,7 +161,7 @@ class _Automaton:
                 return True
         return False
 
-    # --- from the tree
+    # --- construction
 
     def _sequence(self, tree: Any, flags: int) -> _Piece:
         found = _Piece(empty=1)
@@ -223,7 +210,7 @@ class _Automaton:
         return found
 
     def _repeated(self, arg: Any, flags: int) -> _Piece:
-        """Few repetitions, or a fixed number of them, are written out; others are a loop."""
+        """Unroll small or fixed repetitions, and turn the rest into loops."""
         least, most, tree = arg
         if int(most) >= MANY and least != most:
             body = self._sequence(tree, flags)
@@ -246,10 +233,10 @@ class _Automaton:
             for start, more in starts.items():
                 self._steps[end][start] = _capped(self._steps[end][start] + ways * more)
 
-    # --- to the judgement
+    # --- analysis
 
     def _ambiguous(self, knot: frozenset[int]) -> Iterator[int]:
-        """Places of a knot from which two ways over one text lead back."""
+        """Yield the positions to which two different paths return on the same input."""
         for place in knot:
             if any(ways > 1 and other in knot and self._matches[other] for other, ways in self._steps[place].items()):
                 yield place
@@ -259,7 +246,7 @@ class _Automaton:
                 yield from equal
 
     def _pairs(self, knot: frozenset[int]) -> Mapping[tuple[int, int], list[tuple[int, int]]]:
-        """Steps of two ways that go on together over the same characters."""
+        """Build the product automaton of two paths that read the same input."""
         found: dict[tuple[int, int], list[tuple[int, int]]] = {}
         todo = [(place, place) for place in knot]
         while todo:
@@ -274,7 +261,6 @@ class _Automaton:
 
 
 def _matches(op: str, arg: Any, char: str, flags: int) -> bool:
-    """Whether one item of the tree matches a character."""
     cases = {char, char.lower(), char.upper()} if flags & re.IGNORECASE else {char}
     match op:
         case "LITERAL":
@@ -315,7 +301,7 @@ def _inside(knot: frozenset[int], steps: list[Counter[int]]) -> Iterator[tuple[i
 
 
 def knots(steps: Mapping[Any, list[Any]]) -> Iterator[frozenset[Any]]:
-    """Sets of places that can all be reached from each other, by at least one step (strongly connected components, after Tarjan)."""
+    """Yield the strongly connected components that contain a cycle, using Tarjan's algorithm."""
     order: dict[Any, int] = {}
     low: dict[Any, int] = {}
     stack: list[Any] = []

@@ -1,9 +1,7 @@
-"""Regular expressions that are slow on long values: by which power of a value's length a search for one can take.
+"""Estimate the polynomial degree of a regex search's running time.
 
-Enters: an expression. Leaves: a number. Two loops in a row that can match one text between them share it in as many ways as it has characters, three
-loops in as many as its square; a search that begins at every character is a loop more. Python's search tries them all when what follows does not match.
-What can take for ever is `mapping_patterns`, whose places and limits are used here.
-Source: A. Weber, H. Seidl, On the degree of ambiguity of finite automata (1991), criterion IDA; decisions, Keystone 14.
+Each consecutive loop that can match the same text adds one degree, as does an unanchored start. This is criterion IDA
+in Weber and Seidl, "On the degree of ambiguity of finite automata" (1991).
 """
 
 from __future__ import annotations
@@ -16,22 +14,18 @@ from typing import Final
 from .regex_exponential import Graph, graph, knots
 
 SLOW: Final = 3
-"""From this power on a value of some thousand characters takes minutes; the square of the longest claim is a few seconds."""
+"""From this degree on, a few thousand characters take minutes. Quadratic searches take seconds at most."""
 TRIPLES: Final = 50_000
-"""Places looked at together, at most; an expression that needs more is not judged."""
+"""Most position triples to visit before giving up."""
 
 
 class _Unjudged(Exception):
-    """Too much to look at."""
+    """The regex is too large to analyze."""
 
 
 @lru_cache(maxsize=1024)
 def power(pattern: str) -> int:
-    """The power of a value's length by which a search grows, at least 1; 1 also where that cannot be told.
-
-    Raises:
-        NotAPattern: it is no regular expression.
-    """
+    """Return the degree, or 1 if it is unknown. Raises NotAPattern if the regex does not compile."""
     found = graph(pattern)
     if found is None:
         return 1
@@ -42,7 +36,7 @@ def power(pattern: str) -> int:
 
 
 def _searched(given: Graph) -> Graph:
-    """The same with the search's own loop over where a match begins."""
+    """Add the implicit loop over start offsets."""
     if not given.anywhere:
         return given
     here = len(given.matches)
@@ -56,13 +50,11 @@ def _searched(given: Graph) -> Graph:
 
 @dataclass
 class _Loops:
-    """The loops of an expression and how they share texts."""
-
     of: Graph
     _looked: int = field(default=0, init=False)
 
     def power(self) -> int:
-        """One for the last loop, and one for each before it that shares a text with a later one."""
+        """Return the length of the longest chain of overlapping loops."""
         steps = self.of.steps
         everything = list(knots({place: sorted(after) for place, after in enumerate(steps)}))
         loops = [knot for knot in reversed(everything) if self._is_endless(knot)]
@@ -79,7 +71,7 @@ class _Loops:
         return any((one, other) in self.of.loops for one in knot for other in self.of.steps[one] & knot)
 
     def _can_fail(self, knot: frozenset[int]) -> bool:
-        """Whether a value can go on so that nothing matches: not behind a loop that takes every character to the end."""
+        """Whether the match can fail after this loop. It cannot if the loop accepts everything up to the end."""
         everything = self.of.characters - {"\n"}
         return not any(self.of.ends(place) and everything <= self.of.matches[place] for place in knot) and any(
             place not in self.of.last for place in knot
@@ -94,7 +86,7 @@ class _Loops:
         return frozenset(found)
 
     def _share(self, one: frozenset[int], other: frozenset[int], between: frozenset[int]) -> bool:
-        """Whether some text leads from a place of one loop to itself, to a place of the other, and from that to itself."""
+        """Whether one input can cycle in the first loop, lead to the second, and cycle there."""
         return any(self._shares(start, end, (one, between, other)) for start in one for end in other)
 
     def _shares(self, start: int, end: int, inside: Sequence[frozenset[int]]) -> bool:
@@ -113,7 +105,7 @@ class _Loops:
         return False
 
     def _together(self, places: tuple[int, ...], inside: Sequence[frozenset[int]]) -> Iterator[tuple[int, ...]]:
-        """Steps of three ways over one character."""
+        """Advance three paths by the same character."""
         matches = self.of.matches
         first, second, third = (self.of.steps[place] & within for place, within in zip(places, inside, strict=True))
         for a in first:

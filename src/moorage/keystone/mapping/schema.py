@@ -1,8 +1,4 @@
-"""Whether a value has the form of Keystone's mapping rules (attribute mapping schema 1.0).
-
-Enters: decoded JSON. Leaves: the first fault in words, or nothing. Rules that come from a declared backend need no such check: they were
-admitted. Source: the API reference of Keystone, OS-FEDERATION mappings; the suite holds it against Keystone's own schema.
-"""
+"""Validate raw JSON against Keystone's attribute mapping schema 1.0. Tests compare this with Keystone's validator."""
 
 from __future__ import annotations
 
@@ -15,7 +11,7 @@ _Check = Callable[[Any, str], Iterator[str]]
 
 
 def fault(rules: Any) -> str:
-    """The first fault with its place, "" when the rules are well-formed."""
+    """Return the first error with its path, or "" if the rules are valid."""
     return next(_list(_rule, least=1)(rules, "rules"), "")
 
 

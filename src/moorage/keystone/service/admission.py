@@ -1,9 +1,4 @@
-"""Admission of a Keystone: defaults that no schema can give, and rules that no CEL can say.
-
-Enters: one object. Leaves: the completed object, or all complaints at once, worded as kube-apiserver words them. An update that leaves
-a stored value as it was never fails for that value, and a terminating object never fails (decisions, Keystone 17, Admission 5).
-Source: spec/keystone.md 1.1.
-"""
+"""Default and validate a Keystone beyond what its schema and CEL rules can express."""
 
 from __future__ import annotations
 
@@ -32,11 +27,10 @@ from .pods import selector
 _CONTROL: Final = "must not contain newline, carriage-return or other control characters"
 _MAX_DASHBOARD: Final = 512
 TOKEN_LIFE: Final = 3600
-"""Seconds that a token lives unless extraConfig says otherwise."""
+"""Default token lifetime, in seconds."""
 
 
 def default(obj: JsonObject) -> JsonObject:
-    """The object with the defaults of the webhook: replicas, port, credentials mode, TLS mode, trust flush."""
     whole = copied(obj)
     spec = whole.get("spec")
     if not isinstance(spec, dict):
@@ -61,14 +55,12 @@ def _default_database(database: JsonObject) -> None:
 
 
 def validate(review: Review) -> Verdict:
-    """All complaints about a Keystone, and what is admitted with a warning."""
     keystone = KIND.parse(review.object)
     errors = (error for rule in RULES for error in rule(keystone))
     return Verdict(tuple(errors), (*_warnings(keystone, review.now), *_taken_away(keystone, review.old)))
 
 
 def fixed_keys(keystone: Keystone) -> Iterator[FieldError]:
-    """The data keys of referenced Secrets are fixed."""
     spec = keystone.spec
     refs = {
         "spec.database.secretRef.key": spec.database.secret_ref,
@@ -81,14 +73,13 @@ def fixed_keys(keystone: Keystone) -> Iterator[FieldError]:
 
 
 def replicas(keystone: Keystone) -> Iterator[FieldError]:
-    """An embedded database serves one pod; the CEL rule says so too, for schemas with other defaults."""
+    """Repeat the CEL rule, in case the installed schema has other defaults."""
     spec = keystone.spec
     if spec.database.embedded is not None and spec.replicas != 1:
         yield invalid("spec.deployment.replicas", spec.replicas, "an embedded database needs exactly one replica")
 
 
 def quantities(keystone: Keystone) -> Iterator[FieldError]:
-    """Quantities are quantities, and no request exceeds its limit."""
     resources = keystone.spec.pods.resources
     parsed: dict[tuple[str, str], Decimal] = {}
     for block in ("requests", "limits"):
@@ -116,7 +107,6 @@ def _storage(size: str) -> Iterator[FieldError]:
 
 
 def strategy(keystone: Keystone) -> Iterator[FieldError]:
-    """Recreate has no rolling parameters; another type does not exist."""
     desired = keystone.spec.pods.strategy
     if desired is None:
         return
@@ -128,7 +118,6 @@ def strategy(keystone: Keystone) -> Iterator[FieldError]:
 
 
 def spread(keystone: Keystone) -> Iterator[FieldError]:
-    """A constraint that selects other pods than ours would spread nothing."""
     desired = {"matchLabels": selector(keystone.metadata.name)}
     for i, item in enumerate(keystone.spec.pods.topology_spread_constraints or ()):
         path = f"spec.deployment.topologySpreadConstraints[{i}]"
@@ -143,7 +132,7 @@ def spread(keystone: Keystone) -> Iterator[FieldError]:
 
 
 def stopping(keystone: Keystone) -> Iterator[FieldError]:
-    """A request that may outlive the pod would be cut off."""
+    """A request must time out before its pod is killed."""
     harakiri, pods = keystone.spec.uwsgi.harakiri, keystone.spec.pods
     if harakiri is not None and harakiri >= pods.grace - pods.pre_stop:
         yield invalid(
@@ -152,14 +141,13 @@ def stopping(keystone: Keystone) -> Iterator[FieldError]:
 
 
 def endpoint(keystone: Keystone) -> Iterator[FieldError]:
-    """The public endpoint is a URL with a host."""
     url = keystone.spec.bootstrap.public_endpoint
     if url is not None and (why := url_fault(url)):
         yield invalid("spec.bootstrap.publicEndpoint", without_user(url), why)
 
 
 def names(keystone: Keystone) -> Iterator[FieldError]:
-    """Text that becomes arguments and configuration holds no control characters."""
+    """Check text that becomes command arguments or configuration."""
     settings = keystone.spec.bootstrap
     for path, text in (("adminUser", settings.admin_user), ("region", settings.region)):
         if _controls(text):
@@ -170,7 +158,6 @@ def names(keystone: Keystone) -> Iterator[FieldError]:
 
 
 def dashboards(keystone: Keystone) -> Iterator[FieldError]:
-    """Trusted dashboards are URLs, each once, and not set twice."""
     federation = keystone.spec.federation
     trusted = (federation.trusted_dashboards if federation else None) or ()
     for i, url in enumerate(trusted):
@@ -189,7 +176,6 @@ def dashboards(keystone: Keystone) -> Iterator[FieldError]:
 
 
 def extra_config(keystone: Keystone) -> Iterator[FieldError]:
-    """Section and option names that the release knows, values of one line."""
     for section, keys in sorted((keystone.spec.extra_config or {}).items()):
         for key, value in sorted(keys.items()):
             if _controls(section + key + value):
@@ -206,7 +192,6 @@ def extra_config(keystone: Keystone) -> Iterator[FieldError]:
 
 
 def plugins(keystone: Keystone) -> Iterator[FieldError]:
-    """One plugin a section, one filter a name, values of one line."""
     sections: set[str] = set()
     for i, plugin in enumerate(keystone.spec.plugins or ()):
         if plugin.config_section in sections:
@@ -228,7 +213,6 @@ def _lines(path: str, config: dict[str, str] | None) -> Iterator[FieldError]:
 
 
 def policy(keystone: Keystone) -> Iterator[FieldError]:
-    """Policy rules have names and values."""
     overrides = keystone.spec.policy_overrides
     if overrides is None:
         return
@@ -277,18 +261,18 @@ def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
 
 
 def _unserved(keystone: Keystone) -> Iterator[str]:
-    """A public endpoint behind which no federated backend works, of a Keystone that is to have some."""
+    """Warn if federation is configured behind a public endpoint that cannot serve it."""
     url = keystone.spec.bootstrap.public_endpoint
     if keystone.spec.federation is None or url is None or url_fault(url):
         return
-    from moorage.keystone.backend.federation.sidecar import endpoint_doubt  # brings the types of backends
+    from moorage.keystone.backend.federation.sidecar import endpoint_doubt  # defers loading the backend models
 
     if why := endpoint_doubt(url):
         yield f"spec.bootstrap.publicEndpoint: {why}: OIDC and SAML backends are not served, those that are attached get closed"
 
 
 def _taken_away(keystone: Keystone, old: JsonObject | None) -> Iterator[str]:
-    """What an update ends: without the sidecar's image nobody logs in through a federated backend any more."""
+    """Warn that removing the sidecar image disables federated logins."""
     had = value_at(old, "spec", "federation", "proxyImage")
     if had and (keystone.spec.federation is None or keystone.spec.federation.proxy_image is None):
         yield (
@@ -298,7 +282,7 @@ def _taken_away(keystone: Keystone, old: JsonObject | None) -> Iterator[str]:
 
 
 def _short_rotation(keystone: Keystone, now: datetime) -> Iterator[str]:
-    """Tokens die early when their key is dropped before they expire."""
+    """Warn if keys would be dropped before their tokens expire."""
     spec = keystone.spec
     if spec.fernet.suspend or unsupported.cron_fault(spec.fernet.rotation_schedule):
         return

@@ -1,8 +1,4 @@
-"""Everything a pass over a Keystone writes: one plan at a time, and the answers into the snapshot.
-
-Enters: the world, the snapshot, a plan. Leaves: the snapshot with the answers. It decides nothing: what the server refuses becomes a
-Refusal that the next decision sees. Fresh keys are made here and nowhere else.
-"""
+"""Apply a Keystone's plan and record the results in the state. All keys are generated here."""
 
 from __future__ import annotations
 
@@ -47,8 +43,6 @@ _KEY_BYTES: Final = 32
 
 @dataclass
 class _Answers:
-    """What the actions of one plan came to."""
-
     written: dict[tuple[str, str], JsonObject | None] = field(default_factory=dict)
     health: Health | None = None
     notes: list[Note] = field(default_factory=list)
@@ -58,12 +52,7 @@ class _Answers:
 
 
 async def apply(memory: observe.Memory, ctx: ReconcileContext, state: KeystoneState, plan: Plan) -> KeystoneState:
-    """Perform a plan.
-
-    Raises:
-        Conflict: a child was changed meanwhile; the pass is run again.
-        MoorageError: a wire broke.
-    """
+    """Apply a plan. A refused write is recorded in the state, while conflicts and transport errors are raised."""
     started, answers = time.monotonic(), _Answers()
     try:
         for action in plan.actions:
@@ -83,7 +72,7 @@ async def apply(memory: observe.Memory, ctx: ReconcileContext, state: KeystoneSt
 
 
 def _informed(state: KeystoneState) -> KeystoneState:
-    """With what was just written among the inputs: what is made from a Secret follows in the same pass."""
+    """Render again with newly written Secrets, so that their dependents follow in the same reconcile."""
     inputs = federation_secrets.renewed(state)
     return state if inputs is state.inputs else replace(state, inputs=inputs, wanted=wanted(inputs))
 
@@ -129,7 +118,7 @@ async def _perform(ctx: ReconcileContext, state: KeystoneState, action: Action, 
 
 
 async def _create(ctx: ReconcileContext, action: Create) -> JsonObject:
-    """The created object; one that a pass before made, whose answer was lost, is taken when it is ours."""
+    """Create a child, or accept an existing one if this Keystone controls it."""
     try:
         return await ctx.create(action.resource, action.manifest)
     except AlreadyExists:
@@ -143,7 +132,6 @@ async def _create(ctx: ReconcileContext, action: Create) -> JsonObject:
 
 
 async def _remove(ctx: ReconcileContext, action: Remove, answers: _Answers) -> None:
-    """Delete; what finalizers hold stays in the snapshot, marked as ending."""
     key = key_of(action.live)
     await ctx.delete(action.resource, action.live, propagation=action.propagation)
     left = ctx.cache.get(action.resource, key)
@@ -154,18 +142,16 @@ async def _remove(ctx: ReconcileContext, action: Remove, answers: _Answers) -> N
 
 
 def _fresh() -> str:
-    """A new key: 32 random bytes, URL-safe base64, 44 characters."""
     return base64.urlsafe_b64encode(secrets.token_bytes(_KEY_BYTES)).decode()
 
 
 async def _make_keys(ctx: ReconcileContext, state: KeystoneState, name: str, answers: _Answers) -> None:
-    """Create the repository, never over one that exists."""
     data = repository.initial(_fresh(), _fresh())
     await _make_once(ctx, manifests.secret(state.keystone, name.removeprefix(f"{state.name}-"), data), answers)
 
 
 async def _make_once(ctx: ReconcileContext, manifest: JsonObject, answers: _Answers) -> None:
-    """Create a Secret of random content; one that is there already is taken as it is."""
+    """Create a Secret with generated content. An existing Secret is never overwritten."""
     try:
         made = await ctx.create(SECRET, manifest)
     except AlreadyExists:
@@ -177,7 +163,7 @@ async def _make_once(ctx: ReconcileContext, manifest: JsonObject, answers: _Answ
 
 
 async def _switch(ctx: ReconcileContext, action: SwitchPair, answers: _Answers) -> None:
-    """The staged pair becomes the present one. Killed in between, both Secrets hold it, and the next pass removes the staged one."""
+    """Activate the staged pair. After a crash both Secrets contain it, and the next reconcile removes the staged one."""
     present, staged = action.present, action.staged
     if present["data"] != staged["data"]:
         body = {**present, "apiVersion": "v1", "kind": "Secret", "data": staged["data"]}

@@ -1,8 +1,4 @@
-"""Which options a release of Keystone knows, for the check of extraConfig.
-
-Enters: a declared Keystone. Leaves: the names that its release does not know; an unknown release is not judged. `catalogue.json` is
-made from the option lists of keystone 30.0.0 and its oslo libraries. Source: spec/keystone.md 1.1, extraConfig.
-"""
+"""Check extraConfig against `catalogue.json`, the options of Keystone 30.0.0 and its oslo libraries."""
 
 from __future__ import annotations
 
@@ -14,9 +10,9 @@ from typing import Final
 from moorage.keystone.types.service import Keystone
 
 RELEASES: Final = ("30",)
-"""Major releases that the catalogue holds for."""
+"""The major releases that the catalog covers."""
 _ANY_SECTION: Final = frozenset({"remote_id_attribute"})
-"""Options that stand in sections named by people: one for each federation protocol."""
+"""Options that are valid in any section, because each federation protocol has its own."""
 _OURS: Final = {
     "DEFAULT": frozenset({"keystone_group", "keystone_user"}),
     "oslo_policy": frozenset({"enforce_scope"}),
@@ -24,17 +20,16 @@ _OURS: Final = {
     "paste_deploy": frozenset({"config_file"}),
     "credential": frozenset({"max_active_keys"}),
 }
-"""Written by the operator though this release does not read them."""
+"""Options that the operator writes although this release ignores them."""
 
 
 def release_known(keystone: Keystone) -> bool:
-    """Whether the catalogue can judge this Keystone's image."""
     tag = keystone.spec.image.tag
     return tag is not None and tag.split(".")[0] in RELEASES
 
 
 def unknown_options(keystone: Keystone) -> tuple[str, ...]:
-    """Options of extraConfig that the release does not know, each as `[section] key`; () for an unknown release."""
+    """List unknown options as `[section] key`. Releases outside the catalog are not checked."""
     extra = keystone.spec.extra_config or {}
     if not extra or not release_known(keystone):
         return ()

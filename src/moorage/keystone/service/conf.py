@@ -1,8 +1,4 @@
-"""keystone.conf and the files beside it.
-
-Enters: a declared Keystone, the ConfigMap of its policy, whether LDAP domains and federated backends are projected. Leaves: files by data key.
-No secret enters: the database comes by environment. Source: spec/keystone.md 3.2; decisions, Keystone 7; cases B27, B28.
-"""
+"""Render keystone.conf and its companion files. They contain no secrets."""
 
 from __future__ import annotations
 
@@ -28,10 +24,10 @@ PASTE_FILE: Final = "api-paste.ini"
 LOGGING_FILE: Final = "logging.conf"
 CALLBACK_FILE: Final = "sso_callback_template.html"
 NO_DATABASE: Final = "mysql+pymysql://placeholder"
-"""Stands in the file so that nobody reads a default; the real connection comes by OS_DATABASE__CONNECTION."""
+"""Overrides oslo.db's default. The real URL comes from OS_DATABASE__CONNECTION."""
 
 REQUEST_CACHE: Final = "dogpile.cache.null"
-"""Keeps nothing; but only with caching enabled does Keystone remember, for the length of one request, what it has looked up (ADR 0011)."""
+"""Stores nothing, but enabling any backend turns on per-request caching (ADR 0011)."""
 
 _QUIET: Final = {
     "dogpile.core.dogpile": "INFO", "iso8601": "WARNING", "keystoneauth": "WARNING", "keystonemiddleware": "WARNING",
@@ -39,23 +35,23 @@ _QUIET: Final = {
     "sqlalchemy": "WARNING", "stevedore": "WARNING", "urllib3.connectionpool": "WARNING",
     "urllib3.util.retry": "WARNING",
 }  # fmt: skip
-"""What oslo.log keeps quiet by itself; a list option replaces all of it, so it is said again under the user's levels."""
+"""oslo.log's default levels. Setting the option replaces the whole list, so they must be repeated."""
 
 
 class ConfigFault(ValueError):
-    """The configuration cannot be written: which field and why, never a value."""
+    """The configuration cannot be rendered. The message names the field but not its value."""
 
 
 @dataclass(frozen=True, slots=True)
 class FederationFacts:
-    """What federated backends want of keystone.conf: by section, the key of the environment that holds the asserted remote id."""
+    """The WSGI key of the asserted remote ID, by keystone.conf section."""
 
     remote_ids: Mapping[str, str]
 
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """What shapes the configuration besides the spec."""
+    """The configuration inputs besides the spec."""
 
     policy: JsonObject | None = None
     domains: bool = False
@@ -63,11 +59,7 @@ class Facts:
 
 
 def config_files(keystone: Keystone, facts: Facts) -> dict[str, bytes]:
-    """All files of /etc/keystone/keystone.conf.d/ by name.
-
-    Raises:
-        ConfigFault: a value cannot be written, or the policy cannot be read.
-    """
+    """Render the configuration directory. Raises ConfigFault for an unsafe value or an unreadable policy."""
     spec = keystone.spec
     rules = policy_rules(keystone, facts.policy)
     try:
@@ -87,7 +79,7 @@ def config_files(keystone: Keystone, facts: Facts) -> dict[str, bytes]:
 
 
 def sections(keystone: Keystone, facts: Facts) -> dict[str, dict[str, str | tuple[str, ...]]]:
-    """keystone.conf; later wins: plugins, our own, extraConfig, the policy file, the trusted dashboards."""
+    """Merge, in rising priority: plugins, operator settings, extraConfig, the policy file and trusted dashboards."""
     spec = keystone.spec
     merged: dict[str, dict[str, str | tuple[str, ...]]] = {}
     for plugin in spec.plugins or ():
@@ -105,13 +97,13 @@ def sections(keystone: Keystone, facts: Facts) -> dict[str, dict[str, str | tupl
 
 
 def owned(keystone: Keystone, facts: Facts) -> dict[str, dict[str, str]]:
-    """What the operator sets by itself; extraConfig may override it and is then reported."""
+    """Return the operator's settings. extraConfig may override them, which is reported."""
     spec = keystone.spec
     return {
         "DEFAULT": {"keystone_user": "", "keystone_group": "", "use_stderr": "true", **_logging_options(spec.logging)},
         "token": {"provider": "fernet"},
         "fernet_tokens": {"key_repository": FERNET_KEYS, "max_active_keys": str(spec.fernet.max_active_keys)},
-        # Receipts have a key repository of their own; unset, each worker dies at load (spec/keystone.md 3.2).
+        # Workers fail to start unless receipts also have a key repository.
         "fernet_receipts": {"key_repository": FERNET_KEYS},
         "credential": {"key_repository": CREDENTIAL_KEYS, "max_active_keys": str(spec.credential_keys.max_active_keys)},
         **_cache(spec.cache),
@@ -125,8 +117,10 @@ def owned(keystone: Keystone, facts: Facts) -> dict[str, dict[str, str]]:
 
 
 def _federation(facts: FederationFacts) -> dict[str, dict[str, str]]:
-    """A list option replaces all of Keystone's own, so the methods are said in full; a protocol that Keystone does not know stays out: it could
-    not start with it, and who has a plugin for it says so in extraConfig."""
+    """List all authentication methods, because the option replaces Keystone's default.
+
+    Unknown protocols are omitted, since they would prevent startup. Plugins can be enabled through extraConfig.
+    """
     further = sorted(_STOCK_METHODS & set(facts.remote_ids))
     return {
         "auth": {"methods": ",".join([*_METHODS, *further])},
@@ -137,7 +131,7 @@ def _federation(facts: FederationFacts) -> dict[str, dict[str, str]]:
 
 _METHODS: Final = ("external", "password", "token", "oauth1", "mapped", "application_credential", "openid")
 _STOCK_METHODS: Final = frozenset({"saml2", "x509"})
-"""Methods of Keystone for federation that are not in _METHODS."""
+"""Built-in federation methods that are enabled only on demand."""
 _CALLBACK: Final = """\
 <!DOCTYPE html>
 <html lang="en">
@@ -151,11 +145,11 @@ _CALLBACK: Final = """\
 </body>
 </html>
 """
-"""What a browser gets after its login: it hands the token to the dashboard. Keystone fills in host and token."""
+"""The page that posts the token to the dashboard after login. Keystone fills in the host and token."""
 
 
 def trusted_dashboard(url: str) -> str:
-    """A dashboard as Keystone compares it: scheme and host in lower case, everything else as it was written (case B27)."""
+    """Lowercase only the scheme and host, as Keystone does before comparing URLs."""
     scheme, mark, rest = url.partition("://")
     host = re.split(r"[/?#]", rest, maxsplit=1)[0]
     return f"{scheme.lower()}{mark}{host.lower()}{rest[len(host) :]}"
@@ -165,7 +159,7 @@ _DOMAIN_OPTIONS: Final = {"domain_specific_drivers_enabled": "true", "domain_con
 
 
 def overridden(keystone: Keystone, facts: Facts) -> tuple[str, ...]:
-    """Options of ours that extraConfig overrides, each as `[section] key`, sorted."""
+    """List the operator's options that extraConfig overrides, as `[section] key`."""
     ours = owned(keystone, facts)
     extra = keystone.spec.extra_config or {}
     return tuple(
@@ -177,11 +171,7 @@ def overridden(keystone: Keystone, facts: Facts) -> tuple[str, ...]:
 
 
 def policy_rules(keystone: Keystone, config_map: JsonObject | None) -> dict[str, str]:
-    """The policy rules: those of the ConfigMap, inline ones over them.
-
-    Raises:
-        ConfigFault: the ConfigMap is missing, or its policy.yaml is no mapping of names to rules.
-    """
+    """Merge inline rules over the ConfigMap's. Raises ConfigFault if the ConfigMap is missing or invalid."""
     overrides = keystone.spec.policy_overrides
     if overrides is None:
         return {}
@@ -233,7 +223,7 @@ def _logging_options(logging: Logging) -> dict[str, str]:
 
 
 def _logging_sections(logging: Logging) -> dict[str, dict[str, str]]:
-    """The file that `log_config_append` names, as logging.config.fileConfig reads it."""
+    """Build the `log_config_append` file, in the format of logging.config.fileConfig."""
     levels = {**_QUIET, **(logging.per_logger_levels or {})}
     names = sorted(levels)
     form = "JSONFormatter" if logging.format == "json" else "ContextFormatter"
@@ -263,7 +253,7 @@ _FACTORIES: Final = {
 
 
 def _paste(middleware: tuple[Middleware, ...]) -> str:
-    """api-paste.ini. Stock Keystone has not read it since Stein; images that carry paste do."""
+    """Render api-paste.ini for images that use Paste. Stock Keystone has ignored it since Stein."""
     before = [item.name for item in middleware if item.position == "before"]
     after = [item.name for item in middleware if item.position == "after"]
     pipeline = " ".join([*before, *_FILTERS, *after, "admin_service"])
@@ -274,7 +264,7 @@ def _paste(middleware: tuple[Middleware, ...]) -> str:
 
 
 def _plain_section(name: str, keys: Mapping[str, str]) -> str:
-    """One section as configparser reads it: values stand as they are, so what cannot stand is refused."""
+    """Render a section for configparser. It has no escaping, so control characters are refused."""
     for key, value in keys.items():
         if any(ord(char) < 32 or ord(char) == 127 for char in key + value):
             raise UnsafeValue(name, key.encode("unicode_escape").decode())

@@ -1,4 +1,4 @@
-"""The Keystone room: its doors put together."""
+"""The Keystone controller."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from .state import KeystoneState
 
 
 def room() -> ControllerSpec[KeystoneState, Plan]:
-    """A controller for Keystones with a memory of its own. It has no finalizer: children go by garbage collection."""
+    """Build a controller with its own health cache. Children are garbage collected, so it needs no finalizer."""
     memory = Memory()
     return ControllerSpec(
         name="keystone",
@@ -33,4 +33,3 @@ def room() -> ControllerSpec[KeystoneState, Plan]:
 
 
 CONTROLLER: Final[ControllerSpec[KeystoneState, Plan]] = room()
-"""The controller of this process."""

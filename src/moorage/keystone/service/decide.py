@@ -1,9 +1,10 @@
-"""The policy of a Keystone, read from top to bottom: groups of rules, each rule one part of the service.
+"""Choose the next step for a Keystone from ordered groups of rules.
 
-A rule answers Met, the next plan, or why it has to wait. Rules of a group do not wait for each other; a group waits for those
-above it. `decide` gives the first plan, `report` asks the same rules for the conditions: one sentence, one place.
-Enters: the snapshot. Leaves: a plan or an outcome. Source: spec/keystone.md 1.2; ADR 0010 for the keys.
-Bootstrap runs beside the first rollout, not after it: a backend that sees the API before there is an administrator fails and backs off.
+A rule returns Satisfied, a plan or a reason to wait. Rules within a group are independent, and each group waits for the
+earlier ones. The report evaluates the same rules to build the conditions.
+
+Bootstrap runs in parallel with the first rollout, because a backend that reaches the API before the administrator
+exists would fail and back off.
 """
 
 from __future__ import annotations
@@ -48,16 +49,16 @@ from .state import (
 Answer: TypeAlias = Satisfied | Plan | Outcome
 RETAIN: Final = 3
 CONFIDENTIAL: Final = (".client", "sp-key.pem")
-"""Ends of the data keys of the sidecar's files that hold a client secret or a private key."""
+"""Suffixes of the sidecar files that contain a client secret or private key."""
 HEALTHY_FOR: Final = 30.0
-"""Seconds for which a good answer of the API counts; then it is asked again."""
+"""Seconds for which a successful health check is reused."""
 SHOWN: Final = 20
-"""Backends that a message names; the rest is counted."""
+"""Most backends to name in a message."""
 
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """One part of the service: the condition it shows in, and the question. `blocking`: later groups wait for it."""
+    """A check and the condition that reports it. Later groups wait for a `blocking` rule."""
 
     condition: str
     ask: Callable[[KeystoneState], Answer]
@@ -65,13 +66,12 @@ class Rule:
 
 
 def supported(state: KeystoneState) -> Answer:
-    """What this release cannot do is refused here too: the webhook may have been down."""
+    """Reject unsupported fields again, in case the webhook was down."""
     found = unsupported.complaints(state.keystone)
     return Stalled("ConfigError", "; ".join(found)) if found else Satisfied("SecretsAvailable")
 
 
 def secrets(state: KeystoneState) -> Answer:
-    """The credentials that a person brings."""
     if isinstance(state.wanted.connection, SecretFault):
         return Waiting("WaitingForDBCredentials", str(state.wanted.connection), after=15)
     if state.child(DEPLOYMENT, state.name) is None:
@@ -80,25 +80,23 @@ def secrets(state: KeystoneState) -> Answer:
 
 
 def administrator(state: KeystoneState) -> Answer:
-    """The administrator's password. Without it nothing is begun; what runs already goes on, since pods take nothing from it: above all
-    a backend that is being deleted has to lose its place in them."""
+    """A missing admin password blocks only the first deployment.
+
+    Running pods do not need it, and deleted backends must still be removed from them.
+    """
     if isinstance(state.wanted.password, SecretFault) and state.wanted.password.missing:
         return Waiting("WaitingForAdminCredentials", str(state.wanted.password), after=15)
     return Satisfied("SecretsAvailable")
 
 
 def connection(state: KeystoneState) -> Answer:
-    """The Secrets that pods take their environment from."""
     return _ensured(state, "DBConnectionSecret", base_children(state.keystone, state.wanted)) or Satisfied(
         "SecretsAvailable"
     )
 
 
 def identity_backends(state: KeystoneState) -> Answer:
-    """Which backends are projected, and whether every replica runs just that. It stops nothing.
-
-    Source: spec/keystone.md 4.5; both directions wait for the rollout.
-    """
+    """Report whether every replica runs exactly the projected backends. This blocks nothing."""
     found = state.wanted
     stale = "".join(f"; {text}" for text in found.stale[:SHOWN])
     if held := sorted(item.name for item in state.inputs.backends if item.held is not None):
@@ -120,7 +118,7 @@ def identity_backends(state: KeystoneState) -> Answer:
 
 
 def _not_rolled_out(seen: KeystoneState) -> str:
-    """What keeps the pods from running just what is projected; "" when nothing does."""
+    """Explain why the pods do not run the current projection yet, or return ""."""
     files, live = seen.wanted, seen.child(DEPLOYMENT, seen.name)
     desired = {"domains": files.domain_files, "federation": files.federation_files}
     for what, volume in (("domains", "domains"), ("federation", CONFIG_VOLUME)):
@@ -139,7 +137,6 @@ def _not_rolled_out(seen: KeystoneState) -> str:
 
 
 def _saml_not_rolled_out(state: KeystoneState) -> str:
-    """The same of the Deployment that answers SAML for all replicas."""
     name, files = state.name + SAML_SUFFIX, state.wanted.federation_files
     live = state.child(DEPLOYMENT, name)
     if not _forwards(state):
@@ -154,7 +151,7 @@ def _forwards(state: KeystoneState) -> bool:
 
 
 def waiting_for(state: KeystoneState) -> str:
-    """The sentence that names every backend that is left out, and why."""
+    """List the skipped backends with their reasons."""
     reasons = [str(left) for left in state.wanted.left]
     return f"Waiting for identity backends: {_listed(reasons, '; ')}"
 
@@ -165,9 +162,7 @@ def _listed(names: Sequence[str], between: str = ", ") -> str:
 
 
 def gathered(state: KeystoneState) -> Answer:
-    """Backends that are attached at once roll the pods once: who is ready first waits a moment for those that come with it. One that
-    leaves is closed before its files do.
-    """
+    """Wait briefly so that backends added together cause one rollout, and deleted ones are disabled first."""
     if not (wait := pause(state)):
         return Satisfied("BackendsGathered")
     leaving = _listed(closing(state))
@@ -176,14 +171,12 @@ def gathered(state: KeystoneState) -> Answer:
 
 
 def config(state: KeystoneState) -> Answer:
-    """Configuration and domain files under content-hashed names."""
     if isinstance(state.wanted.config, ValueError):
         return Stalled("ConfigError", str(state.wanted.config))
     return _ensured(state, "Config", bundles(state.keystone, state.wanted)) or Satisfied("SecretsAvailable")
 
 
 def network(state: KeystoneState) -> Answer:
-    """The NetworkPolicy, and its removal."""
     live = state.child(NETWORK_POLICY, state.name)
     kept = allowed_ports(live) if live and state.inputs.held_federation else frozenset()
     desired = network_policy(state.keystone, state.inputs.backends, Serving(_ports(state), _forwards(state), kept))
@@ -195,7 +188,7 @@ def network(state: KeystoneState) -> Answer:
 
 
 def _ports(state: KeystoneState) -> tuple[int, ...]:
-    """Numbers at which pods serve: until a roll between plain and federated pods has ended, those of both."""
+    """Return the serving ports. A rollout that adds or removes the sidecar needs both."""
     desired = pods.PORT if state.wanted.sidecar else PORT
     live = state.child(DEPLOYMENT, state.name)
     same = (mounted(live, CONFIG_VOLUME) is not None) == (state.wanted.sidecar is not None)
@@ -203,13 +196,12 @@ def _ports(state: KeystoneState) -> tuple[int, ...]:
 
 
 def database(state: KeystoneState) -> Answer:
-    """The schema, brought up to date by a Job."""
     job = db_sync(state.keystone, state.wanted.mounts.config)
     return job_step(state, "Database", job, ("DBSyncInProgress", "DBSyncFailed", 30)) or Satisfied("DatabaseSynced")
 
 
 def serving(state: KeystoneState) -> Answer:
-    """Service, Deployment and disruption budget, until every replica runs the newest template."""
+    """Apply the workload and wait until every replica runs the current template."""
     if plan := _ensured(state, "Deployment", workload(state.keystone, state.wanted)):
         return plan
     live = state.child(DEPLOYMENT, state.name)
@@ -232,7 +224,7 @@ def serving(state: KeystoneState) -> Answer:
 
 
 def single(state: KeystoneState) -> Answer:
-    """The workload that answers SAML for all replicas: it runs, or it goes once no pod hands anything on to it."""
+    """Wait for the SAML Deployment, or remove it once no pod forwards to it."""
     said = f"{state.keystone.spec.replicas} replicas run"
     if _forwards(state):
         if why := _saml_not_rolled_out(state):
@@ -246,10 +238,10 @@ def single(state: KeystoneState) -> Answer:
 
 
 def pruned(state: KeystoneState) -> Answer:
-    """Older generations: three stay; of a type that is not projected any more none does, since they hold secrets (B08).
+    """Keep three old generations of each bundle, or none if it is unused, because they contain secrets.
 
-    Of the sidecar's files a generation with another client secret or another private key goes at once (S8): a roll back to it could not
-    log anybody in, and a secret that was changed because it leaked is not to be read here.
+    A generation with an outdated client secret or private key is deleted immediately. Rolling back to it could not
+    work, and the secret may have been changed because it leaked.
     """
     found = state.wanted
     if _forwards(state) and _saml_not_rolled_out(state):
@@ -264,7 +256,7 @@ def pruned(state: KeystoneState) -> Answer:
 
 
 def api(state: KeystoneState) -> Answer:
-    """Whether the Identity API answers. The first time it also waits for the administrator: nobody could log in before."""
+    """Check the API's health. The first check waits for bootstrap, since logins fail until then."""
     before = find(state.stored, "KeystoneAPIReady")
     if (before is None or not before.is_true) and not isinstance(bootstrapped(state), Satisfied):
         return Waiting("EndpointNotReady", "the administrator is not made yet", after=10)
@@ -277,7 +269,6 @@ def api(state: KeystoneState) -> Answer:
 
 
 def bootstrapped(state: KeystoneState) -> Answer:
-    """Administrator, region and endpoints, made by a Job that may run again."""
     held, password = state.child(SECRET, f"{state.name}-bootstrap"), state.wanted.password
     if isinstance(password, SecretFault) and not (password.missing and held):
         return Stalled("AdminSecretInvalid", str(password))
@@ -289,7 +280,6 @@ def bootstrapped(state: KeystoneState) -> Answer:
 
 
 def trusts(state: KeystoneState) -> Answer:
-    """The CronJob that removes expired trusts, and its removal."""
     desired = trust_flush(state.keystone, state.wanted.mounts.config)
     live = state.child(CRON_JOB, f"{state.name}-trust-flush")
     if desired is not None:
@@ -323,9 +313,8 @@ GROUPS: Final = (
 
 
 def decide(state: KeystoneState) -> Plan | Outcome:
-    """The next plan of this pass, or what it came to."""
     if state.keystone.metadata.deletion_timestamp or state.namespace_ends:
-        return Done()  # garbage collection takes the children; nothing new is made
+        return Done()  # garbage collection deletes the children
     if state.refusal is not None:
         return Failed(state.refusal.reason, state.refusal.message)
     open_: list[Outcome] = []
@@ -344,7 +333,7 @@ def decide(state: KeystoneState) -> Plan | Outcome:
 
 
 def answers(state: KeystoneState) -> Iterator[tuple[Rule, Answer | None]]:
-    """What each rule says of a snapshot; None for the rules that the pass does not reach."""
+    """Yield each rule with its result, or with None if an earlier group blocks it."""
     reached = True
     for group in GROUPS:
         found = [(rule, rule.ask(state) if reached else None) for rule in group]
@@ -353,7 +342,7 @@ def answers(state: KeystoneState) -> Iterator[tuple[Rule, Answer | None]]:
 
 
 def _urgency(outcome: Outcome) -> float:
-    """Seconds until the outcome wants another look; a failure first, a stall last."""
+    """Return the seconds until a retry, so that failures sort first and stalls last."""
     match outcome:
         case Failed():
             return 0.0

@@ -1,7 +1,6 @@
-"""The projection of all attached backends into one set of domain files.
+"""Combine the LDAP backends of a Keystone into one set of domain files.
 
-Enters: the backends that name a Keystone, with their Secrets. Leaves: files, and for each backend that is left out the reason.
-One bad backend never harms a sibling; the order of the backends never matters. Source: spec/keystone.md 4.5; decisions, Keystone 6.
+An invalid backend never affects the others, and the input order does not matter.
 """
 
 from __future__ import annotations
@@ -23,14 +22,14 @@ from .federation.collisions import collisions, ranked
 from .state import Attached
 
 AUTHORITIES: Final = "authorities.pem"
-"""Data key of the authorities of all directories, where they differ; no domain's file is called so."""
+"""Data key of the combined CA bundle. It cannot clash with a domain's files."""
 BUDGET: Final = 1024 * 1024
-"""Bytes of data that one Secret may hold."""
+"""Size limit of a Secret, in bytes."""
 
 
 @dataclass(frozen=True, slots=True)
 class Left:
-    """A backend that is not projected. `fault`: a person must mend it, so an event says so; `reason`: that of the fault, if any."""
+    """A backend that is not projected. A `fault` needs user action and emits an event."""
 
     name: str
     why: str
@@ -43,11 +42,11 @@ class Left:
 
 @dataclass(frozen=True, slots=True)
 class Domains:
-    """What is projected: files by data key, the backends behind them, and those that are left out.
+    """The projected files by data key, with the attached and skipped backends.
 
     Args:
-        paths: where the files stand in the pods, with the data key of each; empty: each stands where its key says.
-        trusts_the_system: a directory is proven by the image's own authorities, beside others that are not.
+        paths: data keys by mount path, or empty if each file is mounted under its key.
+        trusts_the_system: some directories use the system CAs and others use a bundle.
     """
 
     files: Mapping[str, bytes] = field(default_factory=dict, repr=False)
@@ -59,7 +58,7 @@ class Domains:
 
 
 def project_all(backends: Iterable[Attached]) -> Domains:
-    """The projection of these backends, by name; terminating ones are left out silently."""
+    """Project the LDAP backends, ignoring terminating ones."""
     everyone = ranked(backends)
     ours = [item for item in everyone if item.backend.spec.type == "LDAP" and not item.terminating]
     clashes = collisions(everyone) if ours else {}
@@ -93,14 +92,13 @@ def project_all(backends: Iterable[Attached]) -> Domains:
 
 @dataclass
 class _Files:
-    """The files of all domains, and one with the authorities of all directories where these differ.
+    """Collects domain files, and combines their CA bundles if they differ.
 
-    The TLS library makes up its mind once in a process: whoever logs in first would fix whose authority counts for all directories, and the users of
-    the others would be refused by that worker for as long as it lives. So each domain finds all authorities where it looks for its own. It keeps
-    its own data key, by which it is known to be projected.
+    libldap loads CAs once per process, so the first login would otherwise lock out the users of other directories. Each
+    domain's CA path therefore points to the combined bundle. Its own data key remains, to show that it is projected.
 
     Args:
-        public: some directory is proven by the authorities of the image.
+        public: some directory uses the system CAs.
     """
 
     public: bool
@@ -114,29 +112,26 @@ class _Files:
         self._bundles |= _bundles(files)
 
     def size_with(self, files: Mapping[str, bytes]) -> int:
-        """Bytes, with these files."""
         shared = self._shared(self._bundles | _bundles(files))
         return self._own + sum(map(len, files.values())) + len(shared)
 
     @property
     def mixes_public(self) -> bool:
-        """Whether the authorities of the image count beside others."""
         return self.public and bool(self._bundles)
 
     def whole(self) -> Mapping[str, bytes]:
-        """Contents by data key."""
         if not self._differ(self._bundles):
             return self._found
         return {**self._found, AUTHORITIES: self._shared(self._bundles)}
 
     def paths(self) -> Mapping[str, str]:
-        """Data keys by path in the pods; empty where each path is a key."""
+        """Return data keys by mount path, or nothing if they are the same."""
         if not self._differ(self._bundles):
             return {}
         return {name: AUTHORITIES if name.endswith(CA_SUFFIX) else name for name in (*self._found, AUTHORITIES)}
 
     def _shared(self, bundles: set[bytes]) -> bytes:
-        """The authorities of all, each once; nothing where they do not differ."""
+        """Combine the distinct certificates, or return nothing if the bundles do not differ."""
         return (
             b"".join(sorted({one for bundle in bundles for one in readable(bundle)})) if self._differ(bundles) else b""
         )
@@ -150,18 +145,18 @@ def _bundles(files: Mapping[str, bytes]) -> set[bytes]:
 
 
 def _verifies(item: Attached) -> bool | None:
-    """Whether the directory must prove itself; None where nothing is proven, since there is no TLS."""
+    """Whether the directory's certificate is verified, or None without TLS."""
     spec = item.backend.spec
     extra = spec.extra_options or {}
     return is_proven(extra) if spec.ldap and is_secured(spec.ldap, extra) else None
 
 
 _TRUSTING: Final = "spec.extraOptions[tls_req_cert] would count for backend {} as well, whose directory proves itself: leave it out, and name the authority in spec.ldap.tls"
-"""The TLS library makes up its mind once in a process: one directory that needs no proof could make all others need none."""
+"""libldap has one TLS context per process, so one unverified directory could disable verification for all."""
 
 
 def _misfits(served: Sequence[Attached]) -> Mapping[str, str]:
-    """Why backends are left out whose ways of trust do not fit into one process. Who is mounted stays; among equals, who trusts in the ordinary way."""
+    """Explain which backends have incompatible TLS trust. Mounted backends win, then those with standard settings."""
     mounted = {item.name for item in served if item.mounted}
     ways = {item.name: way for item in served if (way := _own_trust(item)) or _verifies(item) is not None}
     first = min(ways, key=lambda name: (name not in mounted, bool(ways[name])), default="")
@@ -198,7 +193,7 @@ def _one(item: Attached, clashes: Mapping[str, str]) -> Mapping[str, bytes] | Le
 
 
 def data_of(secret: JsonObject | None) -> Mapping[str, bytes] | None:
-    """The decoded data of a Secret; None when it does not exist, a value that is no base64 is left out."""
+    """Decode a Secret that may not exist."""
     if secret is None:
         return None
     decoded: dict[str, bytes] = {}

@@ -1,10 +1,4 @@
-"""How pods of a Keystone end without losing a request: nobody sends any more, what was sent is answered, then the servers are told to stop.
-
-Enters: a declared Keystone. Leaves: commands of preStop hooks. A server that is told to stop drops whoever waits in its queue: uWSGI lost 16 of 20
-logins (measured), and the queue is long where the machine is busy, as it is while pods roll. So a hook ends when nobody waits any more, within a
-bound. A node may say that no endpoint leads to the pod any more (POD_DRAINED); everywhere else that takes the declared seconds.
-Source: spec/keystone.md 1.3; C19.
-"""
+"""preStop hooks for federated pods: Apache finishes its requests first, then uWSGI stops."""
 
 from __future__ import annotations
 
@@ -13,9 +7,9 @@ from typing import Final
 from moorage.keystone.types.service import KeystoneSpec
 
 SHARED: Final = "/run/keystone"
-"""A folder of the pod that both containers of a federated pod see."""
+"""A directory that both containers mount."""
 _DRAINING: Final = f"{SHARED}/draining"
-"""Locked by the sidecar's hook for as long as that lives: the kernel lets the lock go also when Apache ends first and takes its hook along."""
+"""Locked while the sidecar's hook runs. The kernel releases the lock even if the hook is killed."""
 _PYTHON: Final = ("python3", "-I", "-S", "-c")
 _PAUSE: Final = """\
 import errno, fcntl, os, socket, sys, time
@@ -38,7 +32,7 @@ while asked() and time.monotonic() < end:
     time.sleep(0.1)
 """
 )
-"""Connections to this address and port, queued ones among them, as the kernel lists them: established, or ended by the client only."""
+"""Waits while the port has connections in ESTABLISHED or CLOSE_WAIT, including queued ones."""
 _HANDED_OVER: Final = (
     _PAUSE
     + f"""\
@@ -60,34 +54,38 @@ while not drained() and time.monotonic() < end:
     time.sleep(0.1)
 """
 )
-"""A sidecar that never told of its end and refuses connections has handed over all that it will: its pod is ended before it has begun. One whose
-queue is full refuses nobody, it does not answer; and one that begins to end between the two looks has told of it by the third."""
+"""Waits for the sidecar's lock.
+
+A sidecar without a lock file that refuses connections never started; one with a full queue would time out instead. The
+file is checked twice, in case draining begins in between.
+"""
 _DRAIN: Final = (
     f"rm -f {_DRAINING}; (: >{_DRAINING}.new) && exec 9>{_DRAINING}.new && flock 9 && mv {_DRAINING}.new {_DRAINING}; "
     '[ -n "$POD_DRAINED" ] || sleep "$1"; kill -WINCH 1; '
     'while [ "$(grep -ls "(apache2) [^Z]" /proc/[0-9]*/stat | wc -l)" -gt 1 ]; do sleep 0.1; done'
 )
-"""First nobody sends any more (endpoints drain), then Apache stops to listen and its workers finish. SIGTERM would cut them off, so
-the hook lasts as long as there are workers; one that has ended (Z) waits for Apache's look of once a second, we do not."""
+"""Waits for endpoints to drain, then stops Apache gracefully.
+
+SIGTERM would cut off workers, so the hook runs until they exit. It ignores zombies, which Apache reaps only once per
+second.
+"""
 MERCY: Final = 2
-"""Seconds for uWSGI's workers at the very end, and as many to spare: what was asked before has been answered by then, or takes too long."""
+"""Seconds that uWSGI workers get after SIGTERM. The same amount is kept in reserve."""
 
 
 def seconds(spec: KeystoneSpec) -> int:
-    """For how many seconds after the pause a hook waits for answers at most; the rest of the grace is the workers' mercy."""
     return max(0, spec.pods.grace - spec.pods.pre_stop - 2 * MERCY)
 
 
 def alone(spec: KeystoneSpec, port: int) -> list[str]:
-    """Of uWSGI that people reach themselves: until every connection to its port has ended."""
     return [*_PYTHON, _ANSWERED, str(spec.pods.pre_stop), str(seconds(spec)), str(port)]
 
 
 def behind(spec: KeystoneSpec, port: int) -> list[str]:
-    """Of uWSGI behind the sidecar on this port: until that one has handed over its last request. One that cannot say so is waited for a while only."""
+    """Return uWSGI's hook, which waits a limited time for the sidecar on `port` to finish."""
     return [*_PYTHON, _HANDED_OVER, str(spec.pods.pre_stop), str(seconds(spec)), str(port)]
 
 
 def proxy(spec: KeystoneSpec) -> list[str]:
-    """Of the sidecar."""
+    """Return the sidecar's hook."""
     return ["sh", "-c", _DRAIN, "drain", str(spec.pods.pre_stop)]

@@ -1,8 +1,4 @@
-"""Manifests of the children of a Keystone, apart from the content-hashed bundles.
-
-Enters: a declared Keystone and the names that belong to this pass. Leaves: wire objects, owned by the Keystone. Pure.
-Source: spec/keystone.md 1.3; decisions, Keystone 11, 19, 22.
-"""
+"""Build the manifests of a Keystone's children, except for the content-hashed bundles."""
 
 from __future__ import annotations
 
@@ -22,12 +18,10 @@ from .federation import pods as federated_pods
 from .federation.sp_metadata import SpMetadata
 
 GATE: Final = "cobaltcore.c5c3.io/pod-spec-hash"
-"""Annotation of a Job: what it was run for. A Job of another gate is deleted and made anew."""
 BASE_LABEL: Final = "cobaltcore.c5c3.io/config-base"
 
 
 def connection_url(keystone: Keystone, user: str = "", password: str = "") -> str:
-    """The SQLAlchemy URL of the database; a secret, for the connection Secret only."""
     database = keystone.spec.database
     if database.embedded is not None:
         return f"sqlite:///{pods.STATE}/keystone.sqlite"
@@ -39,7 +33,6 @@ def connection_url(keystone: Keystone, user: str = "", password: str = "") -> st
 
 
 def database_name(keystone: Keystone) -> str:
-    """The database as messages name it."""
     database = keystone.spec.database
     if database.embedded is not None:
         return "the SQLite file on its volume"
@@ -47,26 +40,23 @@ def database_name(keystone: Keystone) -> str:
 
 
 def secret(keystone: Keystone, suffix: str, data: Mapping[str, str]) -> JsonObject:
-    """A Secret `<ks>-<suffix>` with these texts."""
     encoded = {key: base64.b64encode(data[key].encode()).decode() for key in sorted(data)}
     return {**child(keystone, "v1", "Secret", f"-{suffix}"), "type": "Opaque", "data": encoded}
 
 
 def key_pair(keystone: Keystone, suffix: str, pair: Pair) -> JsonObject:
-    """A Secret `<ks>-<suffix>` of type kubernetes.io/tls with this pair."""
     data = {CERTIFICATE: pair.certificate.decode(), KEY: pair.key.decode()}
     return {**secret(keystone, suffix, data), "type": "kubernetes.io/tls"}
 
 
 def sp_metadata(keystone: Keystone, found: SpMetadata) -> JsonObject:
-    """The Secret `<ks>-saml-sp-metadata`: what a person registers at the identity provider."""
+    """Build the Secret with the metadata to register at the identity provider."""
     return secret(
         keystone, "saml-sp-metadata", {"sp-metadata.xml": found.document.decode(), "entityID": found.entity_id}
     )
 
 
 def volume_claim(keystone: Keystone) -> JsonObject:
-    """The volume of an embedded database."""
     embedded = keystone.spec.database.embedded
     assert embedded is not None
     spec: JsonObject = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": embedded.storage_size}}}
@@ -76,7 +66,6 @@ def volume_claim(keystone: Keystone) -> JsonObject:
 
 
 def deployment(keystone: Keystone, template: JsonObject) -> JsonObject:
-    """The Deployment of the API."""
     spec = {
         "replicas": keystone.spec.replicas,
         "revisionHistoryLimit": 3,
@@ -91,7 +80,7 @@ _STRATEGY: Final = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable":
 
 
 def saml_deployment(keystone: Keystone, template: JsonObject) -> JsonObject:
-    """The one pod that answers SAML for all replicas: never two at a time, since each would know its own sessions only (ADR 0012)."""
+    """Never run two SAML pods at once, because each knows only its own sessions (ADR 0012)."""
     spec = {
         "replicas": 1,
         "revisionHistoryLimit": 3,
@@ -103,11 +92,6 @@ def saml_deployment(keystone: Keystone, template: JsonObject) -> JsonObject:
 
 
 def service(keystone: Keystone, *, sticky: bool = False) -> JsonObject:
-    """The Service in front of the API pods. It asks for their port by name: in a roll to or from federation the numbers differ.
-
-    Args:
-        sticky: a client's requests go to one pod (decisions, Keystone 11). The whole block is ours, so that it goes as a whole.
-    """
     port = {"name": pods.PUBLIC, "port": PORT, "targetPort": pods.PUBLIC, "protocol": "TCP"}
     spec = {"type": "ClusterIP", "selector": pods.api_selector(keystone.metadata.name), "ports": [port]}
     affinity = {"sessionAffinity": "ClientIP", "sessionAffinityConfig": {"clientIP": {"timeoutSeconds": 10800}}}
@@ -115,14 +99,12 @@ def service(keystone: Keystone, *, sticky: bool = False) -> JsonObject:
 
 
 def saml_service(keystone: Keystone) -> JsonObject:
-    """The Service by which every other sidecar finds the pod that answers SAML."""
     port = {"name": pods.PUBLIC, "port": federated_pods.PORT, "targetPort": pods.PUBLIC, "protocol": "TCP"}
     spec = {"type": "ClusterIP", "selector": pods.saml_selector(keystone.metadata.name), "ports": [port]}
     return {**child(keystone, "v1", "Service", SAML_SUFFIX), "spec": spec}
 
 
 def disruption_budget(keystone: Keystone) -> JsonObject:
-    """One API pod stays; with a single replica a drain is not blocked. Pods of Jobs, and the one for SAML, do not count."""
     bound = {"minAvailable": 1} if keystone.spec.replicas > 1 else {"maxUnavailable": 1}
     no_job = [{"key": "batch.kubernetes.io/job-name", "operator": "DoesNotExist"}]
     chosen = {"matchLabels": pods.api_selector(keystone.metadata.name), "matchExpressions": no_job}
@@ -130,30 +112,27 @@ def disruption_budget(keystone: Keystone) -> JsonObject:
 
 
 def db_sync(keystone: Keystone, config: str) -> JsonObject:
-    """The Job that brings the schema up to date. Attaching a backend does not change its gate (C15)."""
     options = (keystone.spec.extra_config or {}).get("database", {})
     gate = json_digest([keystone.spec.image.reference, _where(keystone), options])
     return _job(keystone, "db-sync", gate, pods.manage_template(keystone, config, ["db_sync"]))
 
 
 def _where(keystone: Keystone) -> list[object]:
-    """Which database it is: another one may have neither schema nor administrator."""
     database = keystone.spec.database
     return [database.engine, database.host, database.effective_port, database.database, database.embedded is not None]
 
 
 def credential_migrate(keystone: Keystone, config: str, version: str) -> JsonObject:
-    """The Job that encrypts all stored credentials with the primary key of repository `version`."""
+    """Build the Job that re-encrypts stored credentials with the primary key of repository `version`."""
     template = pods.manage_template(keystone, config, ["credential_migrate"])
     return _job(keystone, "credential-migrate", json_digest(["migrate", version]), template)
 
 
 def bootstrap(keystone: Keystone, config: str, version: str) -> JsonObject:
-    """The Job that makes administrator, region and endpoints; running it again changes nothing that is right.
+    """Build the idempotent Job that creates the administrator, region and endpoints.
 
     Args:
-        version: uid and resourceVersion of the Secret that holds the password, so that a new password runs it again and
-            no hash of a password stands anywhere.
+        version: the password Secret's version. It reruns the Job on a change without exposing a password hash.
     """
     settings = keystone.spec.bootstrap
     internal = keystone.internal_endpoint
@@ -172,7 +151,7 @@ def bootstrap(keystone: Keystone, config: str, version: str) -> JsonObject:
 
 
 def trust_flush(keystone: Keystone, config: str) -> JsonObject | None:
-    """The CronJob that removes expired trusts, None when none is declared."""
+    """Build the CronJob that removes expired trusts, if one is declared."""
     desired = keystone.spec.trust_flush
     if desired is None:
         return None
@@ -195,13 +174,11 @@ def _job(keystone: Keystone, suffix: str, gate: str, template: JsonObject) -> Js
 
 
 def gate_of(job: JsonObject) -> str:
-    """What a live Job was run for."""
     gate: str = (job["metadata"].get("annotations") or {}).get(GATE, "")
     return gate
 
 
 def child(keystone: Keystone, api_version: str, kind: str, suffix: str = "") -> JsonObject:
-    """What all children have: name, labels, owner."""
     return {
         "apiVersion": api_version,
         "kind": kind,

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Satisfied:
-    """The condition is True, with this reason and sentence."""
+    """A rule's result when its condition is True."""
 
     reason: str
     message: str = ""

@@ -1,8 +1,4 @@
-"""Metrics of the Keystone room, under the names that dashboards know.
-
-Enters: what observe and apply saw. Leaves: numbers in the process's registry. Labels hold names of objects and steps, never content.
-Source: spec/keystone.md 6.
-"""
+"""Prometheus metrics of the Keystone controller. Existing dashboards depend on their names."""
 
 from __future__ import annotations
 
@@ -43,12 +39,10 @@ CERTIFICATE_EXPIRY: Final = Gauge(
 
 
 def age(key: Key, key_type: str, since: datetime, now: datetime) -> None:
-    """How old the keys of one repository are."""
     ROTATION_AGE.labels(key.name, key.namespace, key_type).set(max(0.0, (now - since).total_seconds()))
 
 
 def certificate_ends(key: Key, at: datetime | None) -> None:
-    """When the SAML service provider's certificate ends; None when there is none that counts."""
     if at is not None:
         CERTIFICATE_EXPIRY.labels(key.name, key.namespace).set(at.timestamp())
     else:
@@ -56,14 +50,13 @@ def certificate_ends(key: Key, at: datetime | None) -> None:
 
 
 def db_sync_ended(key: Key, result: str, seconds: float | None) -> None:
-    """A db_sync Job came to its end; `result` is success or failure."""
+    """Record a finished db_sync Job. `result` is success or failure."""
     DB_SYNCS.labels(key.name, key.namespace, result).inc()
     if seconds is not None:
         DB_SYNC_DURATION.labels(key.name, key.namespace).observe(seconds)
 
 
 def forget(key: Key) -> None:
-    """The Keystone is gone; its gauges go with it."""
     for key_type in ("fernet", "credential"):
         ROTATION_AGE.remove_by_labels({"keystone": key.name, "namespace": key.namespace, "key_type": key_type})
     certificate_ends(key, None)

@@ -1,8 +1,4 @@
-"""The NetworkPolicy around the pods of a Keystone.
-
-Enters: a declared Keystone, its backends, and the numbers at which its pods serve now. Leaves: the policy, None when none is declared.
-Rules restrict ports, not destinations. Source: spec/keystone.md 1.5; decisions, Keystone 15, 22; C13.
-"""
+"""Determine the ports that a Keystone's NetworkPolicy must allow."""
 
 from __future__ import annotations
 
@@ -28,11 +24,11 @@ _LDAP_PORTS: Final = {"ldap": 389, "ldaps": 636}
 
 @dataclass(frozen=True, slots=True)
 class Serving:
-    """How the pods serve.
+    """The pods' network needs.
 
     Args:
-        ports: numbers at which clients reach them; two of them while a roll replaces one kind of pods by the other.
-        forwards: sidecars hand SAML requests to the one pod that answers them.
+        ports: the client-facing ports. There are two while a rollout adds or removes the sidecar.
+        forwards: sidecars forward SAML requests to the SAML pod.
     """
 
     ports: tuple[int, ...] = (PORT,)
@@ -42,7 +38,7 @@ class Serving:
 
 
 def network_policy(keystone: Keystone, backends: Iterable[Attached], serving: Serving = Serving()) -> JsonObject | None:
-    """The policy around all pods, those of Jobs included."""
+    """Build the policy, if one is declared."""
     desired = keystone.spec.network_policy
     if desired is None:
         return None
@@ -98,7 +94,7 @@ def _egress_ports(keystone: Keystone, backends: Iterable[Attached]) -> set[int]:
 
 
 def ldap_ports(urls: str) -> set[int]:
-    """TCP ports of the directories in an `[ldap] url`, several separated by commas or blanks."""
+    """Return the ports in an `[ldap] url`, whose addresses are separated by commas or spaces."""
     found = set()
     for url in filter(None, re.split(r"[,\s]+", urls)):
         try:

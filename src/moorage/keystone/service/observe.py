@@ -1,8 +1,4 @@
-"""Everything a pass over a Keystone reads: the shared cache, and once in a while the Identity API.
-
-Enters: the world and a key. Leaves: the snapshot. It writes nothing, neither to the API server nor to Keystone.
-Source: spec/keystone.md 1.2, 4.6.
-"""
+"""Read the state of a Keystone from the cache, and check the health of its API."""
 
 from __future__ import annotations
 
@@ -65,7 +61,7 @@ from .state import (
 from .unparseable import with_unparseable
 
 TIMEOUT: Final = 10.0
-"""Seconds that one look at the Identity API may take."""
+"""Timeout of each health check request, in seconds."""
 BACKENDS_OF: Final = "keystone-service/backends-of"
 BACKENDS_WITH: Final = "keystone-service/backends-with-secret"
 WITH_SECRET: Final = "keystone-service/with-secret"  # noqa: S105 - the name of an index
@@ -88,23 +84,21 @@ _SUFFIXES: Final[tuple[tuple[ResourceType, tuple[str, ...]], ...]] = (
     (PDB, ("",)),
     (NETWORK_POLICY, ("",)),
 )  # fmt: skip
-"""Names of the children that are looked at, as what follows the name of the Keystone."""
+"""Name suffixes of the children to observe."""
 
 
 @dataclass
 class Memory:
-    """What is remembered between passes: the last answer of each API, by uid of its Keystone. Losing it costs one look."""
+    """The last health check result of each Keystone, by UID."""
 
     health: dict[str, Health] = field(default_factory=dict)
     names: dict[Key, str] = field(default_factory=dict)
 
     def forget(self, key: Key) -> None:
-        """The Keystone of this key is gone."""
         self.health.pop(self.names.pop(key, ""), None)
 
 
 async def observe(memory: Memory, ctx: ReconcileContext, key: Key) -> KeystoneState | None:
-    """The snapshot of one Keystone, None when it is gone."""
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         memory.forget(key)
@@ -198,7 +192,7 @@ def _live(ctx: ReconcileContext, key: Key) -> dict[tuple[str, str], JsonObject]:
 
 
 def _struggles(live: Mapping[tuple[str, str], JsonObject]) -> bool:
-    """Whether something is not as it shall be yet: only then are pods asked for."""
+    """Whether a Job or rollout is unfinished. Pods are listed only then."""
     return any(
         (kind == JOB.kind and job_state(obj) in ("running", "failed"))
         or (kind == DEPLOYMENT.kind and not rolled_out(obj))
@@ -207,7 +201,7 @@ def _struggles(live: Mapping[tuple[str, str], JsonObject]) -> bool:
 
 
 async def _troubles(ctx: ReconcileContext, key: Key, inputs: Inputs) -> dict[str, str]:
-    """What our pods say; nothing when we may not read them."""
+    """Collect redacted pod failure messages, if the operator may list pods."""
     chosen = ",".join(f"{name}={value}" for name, value in selector(key.name).items())
     try:
         found = await ctx.client.list(POD, key.namespace, labels=chosen)
@@ -236,7 +230,7 @@ def _measure(seen: KeystoneState) -> None:
 
 
 def _measure_pair(state: KeystoneState) -> None:
-    """When the certificate of the service provider ends: the consumed one, else ours while a SAML backend uses it."""
+    """Record the expiry of the service provider certificate in use."""
     found = [item for item in state.inputs.backends if item.backend.spec.type == "SAML" and not item.terminating]
     first = min(found, key=lambda item: precedence(item.backend), default=None)
     data = (first.materials.secrets.get(pair_secret(first.backend)) or {}) if first else {}
@@ -254,10 +248,10 @@ def _seconds(job: JsonObject) -> float | None:
 
 
 async def probe(ctx: ReconcileContext, ask: Probe) -> Health:
-    """Two looks at the Identity API, at most 10 s each. Sentences are the same as long as the state is.
+    """Check the API and its database. Messages stay the same while the state does.
 
-    `GET /v3` needs no database. The second question is about an identity provider that nobody has: a 404 that the database gave. It
-    needs no token, and Keystone logs nothing about it.
+    `GET /v3` needs no database, so a second request looks up a nonexistent identity provider. That needs no token and
+    leaves no entry in Keystone's log.
     """
     session = ctx.http.get("keystone-health")
     ok, reason, message = await _look(session, ask.url)
@@ -268,7 +262,7 @@ async def probe(ctx: ReconcileContext, ask: Probe) -> Health:
 
 
 async def _finds_nothing(session: aiohttp.ClientSession, url: str) -> bool:
-    """Whether a question that needs the database is answered, be it with a refusal. Without one Keystone drops the connection or hangs."""
+    """Accept any status below 500. Without a database, Keystone hangs or drops the connection."""
     try:
         async with session.get(url, timeout=aiohttp.ClientTimeout(total=TIMEOUT), allow_redirects=False) as answer:
             return answer.status < 500
@@ -294,11 +288,11 @@ async def _look(session: aiohttp.ClientSession, url: str) -> tuple[bool, str, st
     return False, "APIUnhealthy", f"GET {url} answered {status}"
 
 
-# --- what wakes a Keystone
+# --- watches
 
 
 def _by_secret(obj: JsonObject, caches: Caches) -> Iterable[Key]:
-    """Owners of a Secret, Keystones that name it, and Keystones of backends that name it."""
+    """Yield the Keystones that own the Secret or reference it, directly or through a backend."""
     yield from owned(KIND)(obj, caches)
     yield from by_index(KIND.resource, WITH_SECRET, _full_name)(obj, caches)
     for backend in caches.list(BACKEND.resource, index=BACKENDS_WITH, value=_full_name(obj)):
@@ -319,7 +313,7 @@ def _full_name(obj: JsonObject) -> str:
 
 
 def _names(obj: JsonObject, *paths: tuple[str, ...]) -> Iterable[str]:
-    """Full names of the objects that an object names at these paths of its spec."""
+    """Yield `namespace/name` for the references at these spec paths."""
     for path in paths:
         node = obj["spec"]
         for part in path:
@@ -340,7 +334,7 @@ def _backend_secrets(obj: JsonObject) -> Iterable[str]:
     namespace = obj["metadata"].get("namespace", "")
     try:
         names = secret_names(BACKEND.parse(obj))
-    except ValueError:  # stored under another schema: nothing is projected from it either
+    except ValueError:  # stored under another schema, so it is not rendered
         return ()
     return [f"{namespace}/{name}" for name in names]
 

@@ -1,7 +1,4 @@
-"""What one round of a pass asks `apply` to do: a step and its actions, in order.
-
-Enters: nothing. Leaves: frozen values. Manifests may hold Secrets, so no action prints its manifest.
-"""
+"""The plans and actions of the Keystone controller. Their reprs omit manifests, which may contain secrets."""
 
 from __future__ import annotations
 
@@ -16,15 +13,13 @@ from .state import Step
 
 @dataclass(frozen=True, slots=True)
 class Ensure:
-    """Apply a child; no request when it is as wanted."""
-
     resource: ResourceType
     manifest: JsonObject = field(repr=False)
 
 
 @dataclass(frozen=True, slots=True)
 class Project:
-    """Create an immutable, content-named child unless it exists."""
+    """Create an immutable, content-hashed child unless it exists."""
 
     resource: ResourceType
     manifest: JsonObject = field(repr=False)
@@ -32,7 +27,7 @@ class Project:
 
 @dataclass(frozen=True, slots=True)
 class Create:
-    """Create a child that is never changed afterwards (a Job)."""
+    """Create a child that is never updated, such as a Job."""
 
     resource: ResourceType
     manifest: JsonObject = field(repr=False)
@@ -40,8 +35,6 @@ class Create:
 
 @dataclass(frozen=True, slots=True)
 class Remove:
-    """Delete exactly this live child. Foreground: it stays visible until its pods are gone."""
-
     resource: ResourceType
     live: JsonObject = field(repr=False)
     propagation: str = "Background"
@@ -49,11 +42,11 @@ class Remove:
 
 @dataclass(frozen=True, slots=True)
 class Prune:
-    """Delete older generations of a bundle, all but the `keep` newest besides `current`.
+    """Delete old generations of a bundle, keeping `current` and the `keep` newest others.
 
     Args:
-        confidential: data keys that end so hold what must not outlive its use: an older generation with another content there, or with
-            such a key that the current one lacks, goes at once.
+        confidential: suffixes of sensitive data keys. A generation is deleted immediately if it has such a value that
+            the current one does not.
     """
 
     resource: ResourceType
@@ -65,7 +58,7 @@ class Prune:
 
 @dataclass(frozen=True, slots=True)
 class MakeKeys:
-    """Create a key repository of two fresh keys."""
+    """Create a repository with two new keys."""
 
     name: str
 
@@ -81,7 +74,7 @@ class StageKeys:
 
 @dataclass(frozen=True, slots=True)
 class CommitKeys:
-    """Make staged keys the repository, guarded by its resourceVersion, then remove the staging Secret."""
+    """Replace the repository, guarded by its resourceVersion, then remove the staging Secret."""
 
     repository: JsonObject = field(repr=False)
     staging: JsonObject = field(repr=False)
@@ -90,21 +83,21 @@ class CommitKeys:
 
 @dataclass(frozen=True, slots=True)
 class MakePassphrase:
-    """Create the Secret `name` with the passphrase that encrypts sessions of the sidecar."""
+    """Create the Secret with the passphrase that encrypts sidecar sessions."""
 
     name: str
 
 
 @dataclass(frozen=True, slots=True)
 class MakePair:
-    """Create the Secret `name` with a fresh key pair of the SAML service provider."""
+    """Create a Secret with a new SAML key pair."""
 
     name: str
 
 
 @dataclass(frozen=True, slots=True)
 class SwitchPair:
-    """Put the staged key pair in the place of the present one, guarded by its resourceVersion; then the staging Secret goes."""
+    """Replace the active key pair, guarded by its resourceVersion, then remove the staging Secret."""
 
     present: JsonObject = field(repr=False)
     staged: JsonObject = field(repr=False)
@@ -112,7 +105,7 @@ class SwitchPair:
 
 @dataclass(frozen=True, slots=True)
 class Tell:
-    """Warn a person of what the actions before it changed."""
+    """Emit a warning event about the preceding actions."""
 
     reason: str
     message: str
@@ -120,7 +113,7 @@ class Tell:
 
 @dataclass(frozen=True, slots=True)
 class Probe:
-    """Ask the Identity API whether it lives, and whether it can use its database, which the answer calls by `database`."""
+    """Check the API's health. `database` names the database in failure messages."""
 
     url: str
     database: str
@@ -145,7 +138,7 @@ Action: TypeAlias = (
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """One step; `sub` counts in the metrics under the step's name."""
+    """The ordered actions of one step."""
 
     step: Step
     actions: tuple[Action, ...]

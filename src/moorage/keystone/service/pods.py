@@ -1,8 +1,6 @@
-"""Pods of a Keystone: the API, and `keystone-manage` for Jobs and CronJobs.
+"""Build the pod templates of the Keystone API and its `keystone-manage` Jobs.
 
-Enters: a declared Keystone and the names of what is mounted. Leaves: pod templates. Every command is an argument vector, no shell
-reads any text of the CR, and no secret stands in an argument. The same pods run on Kubernetes and on one machine.
-Source: spec/keystone.md 1.3; spec/testbed.md, "Keystone as a pod"; design, "Pods bind $(POD_IP)"; cases B07, B81.
+No shell interprets text from the resource, and no argument contains a secret.
 """
 
 from __future__ import annotations
@@ -23,8 +21,6 @@ from .conf import CONFIG_DIR, CREDENTIAL_KEYS, DOMAINS, FERNET_KEYS
 from .domains import AUTHORITIES
 
 PUBLIC: Final = "public"
-"""Name of the port that clients are served at. Plain and federated pods carry it under their own numbers, so a Service that asks for the
-name fits every pod of a roll."""
 UID: Final = 42424
 CONNECTION_HASH: Final = "keystone.c5c3.io/db-connection-hash"
 STATE: Final = "/var/lib/keystone"
@@ -39,12 +35,12 @@ _LOG_FORMAT: Final = '"%(method) %(uri) %(proto)" %(status) %(size) %(msecs)ms'
 
 @dataclass(frozen=True, slots=True)
 class Mounts:
-    """Names of the objects that pods mount.
+    """The objects that pods mount.
 
     Args:
-        domains: None when no LDAP domain is projected.
-        paths: of the files of domains, with the data key of each; empty: all, each where its key says.
-        public: whether directories are proven by the authorities of the image, too, beside those of `paths`.
+        domains: the Secret with the LDAP domain files, if any.
+        paths: data keys by mount path, or empty if each file is mounted under its key.
+        public: directories use both the system CAs and the combined bundle.
     """
 
     config: str
@@ -54,27 +50,22 @@ class Mounts:
 
 
 def labels(name: str) -> dict[str, str]:
-    """Labels of every child of the Keystone `name`."""
     return {**selector(name), "app.kubernetes.io/managed-by": "keystone-operator"}
 
 
 def selector(name: str) -> dict[str, str]:
-    """Labels by which all pods of the Keystone `name` are found, Jobs included."""
     return {"app.kubernetes.io/name": "keystone", "app.kubernetes.io/instance": name}
 
 
 def api_selector(name: str) -> dict[str, str]:
-    """Labels of the API pods alone."""
     return {**selector(name), "app.kubernetes.io/component": "api"}
 
 
 def saml_selector(name: str) -> dict[str, str]:
-    """Labels of the pod that answers SAML for all replicas."""
     return {**selector(name), "app.kubernetes.io/component": "saml"}
 
 
 def api_template(keystone: Keystone, mounts: Mounts, connection: str) -> JsonObject:
-    """The pod template of the Deployment. A new connection rolls it, a rotated key does not."""
     spec, name = keystone.spec, keystone.metadata.name
     block = spec.pods
     pod: JsonObject = {
@@ -91,7 +82,6 @@ def api_template(keystone: Keystone, mounts: Mounts, connection: str) -> JsonObj
 
 
 def manage_template(keystone: Keystone, config: str, argv: Sequence[str], env: Sequence[JsonObject] = ()) -> JsonObject:
-    """A pod that runs one `keystone-manage` command. Domain files are not mounted: attaching a backend must not rerun it."""
     mounts = Mounts(config)
     container = {
         **_container(keystone, mounts),
@@ -137,7 +127,6 @@ def _secret_volume(name: str, secret: str, paths: Mapping[str, str] | None = Non
 
 
 def _one_node(name: str) -> JsonObject:
-    """The volume of an embedded database is on one node; old and new pod of a roll, and Jobs, meet there."""
     term = {"labelSelector": {"matchLabels": selector(name)}, "topologyKey": "kubernetes.io/hostname"}
     return {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
 
@@ -181,7 +170,6 @@ CONFINED: Final = {
 
 
 def _checked(keystone: Keystone) -> JsonObject:
-    """The container that proves the account of a database server before anything else runs; nothing for an embedded database."""
     if keystone.spec.database.embedded is not None:
         return {}
     check: JsonObject = {
@@ -219,7 +207,6 @@ def _api(keystone: Keystone, mounts: Mounts) -> JsonObject:
         ],
         "ports": [{"name": PUBLIC, "containerPort": PORT, "protocol": "TCP"}],
         "resources": _resources(keystone),
-        # A TCP connect succeeds before the application is loaded, so only GET /v3 counts (spec/testbed.md).
         "startupProbe": {"httpGet": _V3, "periodSeconds": 2, "timeoutSeconds": 8, "failureThreshold": 150},
         "readinessProbe": {"httpGet": _V3, "periodSeconds": 5, "timeoutSeconds": 8, "failureThreshold": 3},
         "livenessProbe": {"tcpSocket": {"port": PORT}, "initialDelaySeconds": 15, "periodSeconds": 20},
@@ -228,7 +215,7 @@ def _api(keystone: Keystone, mounts: Mounts) -> JsonObject:
 
 
 def _authorities(mounts: Mounts) -> list[JsonObject]:
-    """What libldap trusts before Keystone has named anything: of some domains the one, of others the other, and what comes first counts for all."""
+    """Preset both CA sources for libldap. Each domain configures only one, and the first handshake fixes the context."""
     if not mounts.public:
         return []
     found = {"LDAPTLS_CACERT": f"{DOMAINS}/{AUTHORITIES}", "LDAPTLS_CACERTDIR": SYSTEM_AUTHORITIES}
@@ -236,27 +223,20 @@ def _authorities(mounts: Mounts) -> list[JsonObject]:
 
 
 LONGEST: Final = 60
-"""Seconds of a request. A directory that takes a connection and never answers would hold its worker for ever, and two such logins all of Keystone: neither
-Keystone nor libldap ends the handshake of ldaps."""
 _V3: Final = {"path": "/v3", "port": PORT}
 
 
 def uwsgi(spec: KeystoneSpec, *, socket: str = "") -> list[str]:
-    """The argument vector of the API server, at the pod's address or, behind the sidecar, at a Unix socket.
-
-    SIGTERM finishes the requests in flight: `die-on-term` would drop them (spec/testbed.md).
-    """
     server = spec.uwsgi
     where = [socket, "--chmod-socket=660"] if socket else [f"$(POD_IP):{PORT}"]
-    # Behind the sidecar every connection comes from it; the last address of the header is the one that it saw.
     client = "%(var.HTTP_X_FORWARDED_FOR)" if socket else "%(addr)"
     argv = ["uwsgi", "--http-socket", *where, "--module", "keystone.wsgi.api:application"]
     argv += ["--master", "--lazy-apps", "--need-app", "--enable-threads", "--buffer-size", "65535"]
     argv += ["--processes", str(server.processes), "--threads", str(server.threads)]
-    if server.processes > 1:  # Keystone's code is read once for all workers; each makes the application for itself
+    if server.processes > 1:
         argv += ["--shared-import", "keystone.server.wsgi"]
     argv += ["--hook-master-start", "unix_signal:15 gracefully_kill_them_all"]
-    argv += ["--skip-atexit-teardown"]  # Python's own end hangs in a worker until it is killed, three seconds later
+    argv += ["--skip-atexit-teardown"]
     argv += ["--worker-reload-mercy", str(min(draining.MERCY, max(1, spec.pods.grace - spec.pods.pre_stop)))]
     argv += ["--log-master", "--log-format", f"{client} {_LOG_FORMAT}", "--add-header", "Connection: close"]
     argv += ["--harakiri", str(server.harakiri or LONGEST)]

@@ -1,7 +1,4 @@
-"""What the Keystone rooms may do with other people's resources: the RBAC rules of the operator.
-
-Source: spec/keystone.md 6. Secrets are read to project them and written as our children; nothing is deleted but what we own.
-"""
+"""RBAC rules that the Keystone controllers need for built-in resources."""
 
 from __future__ import annotations
 
@@ -11,7 +8,7 @@ from moorage.runtime.install import Access
 
 _READ: Final = ("get", "list", "watch")
 _APPLIED: Final = (*_READ, "create", "patch")
-"""Server-side apply of an object that is not there needs `create`, too. What is applied goes with its owner, by garbage collection."""
+"""Server-side apply needs `create` for a new object. Garbage collection deletes it with its owner."""
 
 ACCESS: Final = (
     Access("", ("secrets",), (*_APPLIED, "update", "delete")),

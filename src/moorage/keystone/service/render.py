@@ -1,8 +1,4 @@
-"""What a Keystone calls for: configuration, domain files, connection, and from these every child.
-
-Enters: the inputs of a pass. Leaves: values and manifests. Nothing is written and nothing is compared with what lives.
-Source: spec/keystone.md 1.2 to 1.5, 3.2.
-"""
+"""Render a Keystone's desired configuration and children from its inputs."""
 
 from __future__ import annotations
 
@@ -35,17 +31,13 @@ PASSPHRASE = "passphrase"  # noqa: S105 - a data key
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """Everything a pass needs to know of its inputs; a fault stands where a value could not be made.
+    """The rendered configuration. A value that could not be built is replaced by its fault.
 
     Args:
-        connection: URL of the database, or why there is none.
-        password: of the administrator, or why there is none.
-        config: files of keystone.conf.d, or why there are none.
-        domains: what is projected of LDAP backends and what is left out.
-        federation: the same of federated ones.
-        overridden: our options that extraConfig overrides.
-        sidecar: what federated pods run; None without one.
-        stale: one sentence for each backend whose provider's metadata could not be fetched anew.
+        connection: the database URL.
+        password: the administrator's password.
+        overridden: the operator's options that extraConfig overrides.
+        stale: a message for each backend whose metadata could not be refreshed.
     """
 
     connection: SecretText | SecretFault
@@ -61,29 +53,26 @@ class Wanted:
 
     @property
     def mounts(self) -> pods.Mounts:
-        """Names that the pods mount; only asked for once the configuration could be made."""
+        """The objects to mount. Requires a valid configuration."""
         assert isinstance(self.config, Bundle)
         name = self.domain_files.name if self.domain_files else None
         return pods.Mounts(self.config.name, name, self.domains.paths, self.domains.trusts_the_system)
 
     @property
     def attached(self) -> tuple[str, ...]:
-        """Names of all backends that are projected."""
         return tuple(sorted((*self.domains.attached, *self.federation.attached)))
 
     @property
     def left(self) -> tuple[Left, ...]:
-        """All backends that are not, by name."""
         return tuple(sorted((*self.domains.left, *self.federation.left), key=lambda item: item.name))
 
     @property
     def total(self) -> int:
-        """Backends that are not being deleted."""
+        """The number of backends that are not terminating."""
         return self.domains.total + self.federation.total
 
 
 def wanted(inputs: Inputs) -> Wanted:
-    """What these inputs call for; faults are values, nothing is raised."""
     keystone = inputs.keystone
     name = keystone.metadata.name
     domains, federation = domains_of(inputs.backends), federation_of(inputs.backends, ground(inputs))
@@ -106,7 +95,6 @@ def wanted(inputs: Inputs) -> Wanted:
 
 
 def ground(inputs: Inputs) -> Ground:
-    """What the sidecar is built on besides the backends."""
     declared = inputs.keystone.spec.federation
     return Ground(
         base=inputs.keystone.public_base,
@@ -119,7 +107,7 @@ def ground(inputs: Inputs) -> Ground:
 
 
 def _staged(inputs: Inputs) -> bytes:
-    """The certificate of the staged key pair; of one that cannot serve nothing is published."""
+    """Return the staged certificate if its key pair is valid."""
     found = read_pair(data_of(inputs.staged) or {})
     return found.certificate if isinstance(found, Pair) else b""
 
@@ -142,7 +130,7 @@ def _passphrase(inputs: Inputs) -> str | Fault | None:
 
 
 def _sidecar(inputs: Inputs, federation: Federation, files: Bundle | None) -> federated_pods.Sidecar | None:
-    """With the declared image; with the one that runs while a sidecar has to stay that is not declared any more."""
+    """Use the declared image, or the running one while an undeclared sidecar has to stay."""
     keystone = inputs.keystone
     declared = keystone.spec.federation
     image = declared.proxy_image.reference if declared and declared.proxy_image else inputs.running
@@ -187,7 +175,7 @@ def _config(keystone: Keystone, facts: Facts) -> Bundle | ConfigFault:
 
 
 def base_children(keystone: Keystone, found: Wanted) -> tuple[Ensure, ...]:
-    """The Secrets that pods take their environment from, and the volume of an embedded database."""
+    """Return the Secrets for the pods' environment, and the volume of an embedded database."""
     children = []
     if isinstance(found.connection, SecretText):
         data = {"connection": found.connection.reveal()}
@@ -201,7 +189,7 @@ def base_children(keystone: Keystone, found: Wanted) -> tuple[Ensure, ...]:
 
 
 def bundles(keystone: Keystone, found: Wanted) -> tuple[Project, ...]:
-    """The content-named children: the configuration, and the domain files when there are any."""
+    """Return the content-hashed configuration, domain and federation bundles."""
     assert isinstance(found.config, Bundle)
     projected = [Project(CONFIG_MAP, _bundle(keystone, found.config, secret=False))]
     files = (found.domain_files, found.federation_files)
@@ -216,7 +204,7 @@ def _bundle(keystone: Keystone, bundle: Bundle, *, secret: bool) -> JsonObject:
 
 
 def workload(keystone: Keystone, found: Wanted) -> tuple[Ensure, ...]:
-    """Services, Deployments and disruption budget; what must be reachable comes before what reaches for it."""
+    """Return the Services, Deployments and disruption budget, with dependencies first."""
     assert isinstance(found.connection, SecretText)
     plain, sidecar = pods.api_template(keystone, found.mounts, found.connection.reveal()), found.sidecar
     api = plain if sidecar is None else federated_pods.federated(keystone, plain, sidecar)

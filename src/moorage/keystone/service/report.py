@@ -1,8 +1,6 @@
-"""What is said about a Keystone after a pass: conditions, status, events.
+"""Build a Keystone's conditions, status and events by evaluating the rules of `decide` again.
 
-Enters: the snapshot at its end and the outcome. Leaves: a Report. The rules of `decide` are asked again, so that a condition is the
-answer of the rule and nothing else. Parts that the pass did not reach keep what was said before.
-Source: spec/keystone.md 1.1, 1.2, 4.5, 4.7.
+Conditions whose rules were not reached keep their stored value.
 """
 
 from __future__ import annotations
@@ -29,7 +27,7 @@ REQUIRED: Final = (
     "SecretsReady", "FernetKeysReady", "CredentialKeysReady", "NetworkPolicyReady", "DatabaseReady",
     "DeploymentReady", "BootstrapReady", "KeystoneAPIReady", "TrustFlushReady", "IdentityBackendsReady",
 )  # fmt: skip
-"""What Ready sums up, causes before what follows from them; the other parts of spec/keystone.md 1.2 do not exist in this release."""
+"""The conditions that Ready aggregates, causes first."""
 EXTRA_CONFIG: Final = "ExtraConfigHealthy"
 _KEYS: Final = ("Available", "Rotated", "Invalid")
 REASONS: Final = {
@@ -57,18 +55,18 @@ REASONS: Final = {
     EXTRA_CONFIG: ("ExtraConfigHealthy", "OwnedKeyOverridden", "UnknownOption"),
     "Ready": ("AllReady", "NotAllReady"),
 }  # fmt: skip
-"""Every reason by condition type, for the reference."""
+"""All reasons by condition type, for the generated reference."""
 _WARNED: Final = frozenset(
     {"ConfigError", "FernetKeysInvalid", "CredentialKeysInvalid", "CredentialMigrationFailed", "DBSyncFailed",
      "BootstrapFailed", "AdminSecretInvalid", "ForeignObject", "WriteRefused"}
 )  # fmt: skip
-"""Reasons that also make a Warning event when they come up: a person is needed, or somebody else's object is in the way."""
+"""Reasons that need user action, and so emit a warning event when they appear."""
 EVENTS: Final = (
     "IdentityBackendSkipped", "FederationProxyImageMissing", "FederationMetadataStale", "SAMLEntityIDChanged",
     "SAMLKeyPairSwitched", "SAMLKeyPairLost", "OIDCPassphraseLost", "FernetKeysLost", "CredentialKeysLost",
     "ExtraConfigOwnedKeyOverride", "FernetKeysRotated", "CredentialKeysRotated", *sorted(_WARNED),
 )  # fmt: skip
-"""Every event reason, for the reference."""
+"""All event reasons, for the generated reference."""
 _STEPS: Final = {
     "DBConnectionSecret": "SecretsReady", "FederationSecrets": "IdentityBackendsReady", "SPMetadata": "IdentityBackendsReady",
     "SAMLWorkload": "DeploymentReady", "Config": "SecretsReady", "Prune": "SecretsReady",
@@ -79,7 +77,6 @@ _STEPS: Final = {
 
 
 def report(state: KeystoneState, outcome: Outcome) -> Report:
-    """Conditions, status and events of one pass. A terminating Keystone keeps what was said."""
     if state.keystone.metadata.deletion_timestamp or state.namespace_ends:
         return Report(conditions=state.stored)
     found = [*_parts(state, outcome), _extra_config(state)]
@@ -89,7 +86,6 @@ def report(state: KeystoneState, outcome: Outcome) -> Report:
 
 
 def _parts(state: KeystoneState, outcome: Outcome) -> list[Condition]:
-    """One condition for each part, in the order of the rules."""
     asked: dict[str, list[Answer | None]] = {}
     for rule, answer in answers(state):
         asked.setdefault(rule.condition, []).append(answer)
@@ -105,7 +101,7 @@ def _parts(state: KeystoneState, outcome: Outcome) -> list[Condition]:
 
 
 def _standing(state: KeystoneState, type_: str) -> Condition | None:
-    """What counts where the pass does not come: what was said before, but an API is not healthy whose every pod is in trouble."""
+    """Fall back to the stored condition, but never report a healthy API while every pod is failing."""
     before = find(state.stored, type_)
     if type_ != "KeystoneAPIReady" or before is None or not (before.is_true or before.reason == "NoReplicaReady"):
         return before
@@ -116,7 +112,7 @@ def _standing(state: KeystoneState, type_: str) -> Condition | None:
 
 
 def _condition(type_: str, said: list[Answer | None], before: Condition | None) -> Condition | None:
-    """The first rule that is not met speaks; the last one that is met speaks when all are; else what was said before."""
+    """Report the first unsatisfied rule, or the last rule if all are satisfied. Otherwise keep the stored condition."""
     met: Satisfied | None = None
     for answer in said:
         if answer is None or isinstance(answer, Plan):
@@ -134,7 +130,7 @@ def _held(type_: str, answer: Outcome) -> Condition:
 
 
 def _extra_config(state: KeystoneState) -> Condition:
-    """Informational: what of ours extraConfig overrides, and options that Keystone does not know."""
+    """Report overridden and unknown options. This does not affect Ready."""
     overrides, unknown = state.wanted.overridden, unknown_options(state.keystone)
     if overrides:
         return false(EXTRA_CONFIG, "OwnedKeyOverridden", f"extraConfig overrides {', '.join(overrides)}")
@@ -159,7 +155,7 @@ def _status(state: KeystoneState) -> JsonObject:
 
 
 def _skipped(state: KeystoneState) -> list[JsonObject]:
-    """For the backends to read: only their Keystone sees that their trust or their sizes do not go together."""
+    """Publish the reasons for the backend controller, which cannot see conflicts in TLS trust or total size."""
     generations = {item.name: item.backend.metadata.generation for item in state.inputs.backends}
     return [
         {"name": left.name, "observedGeneration": generations[left.name], "message": left.why[:LONGEST_CAUSE]}
@@ -176,7 +172,7 @@ def _runs_wanted_image(state: KeystoneState, live: JsonObject | None) -> bool:
 
 
 def _backend_events(state: KeystoneState) -> Iterator[Event]:
-    """What a person should know of backends. The message of the condition remembers what was said; what it does not show is not said."""
+    """Emit each warning once, using the stored condition message to detect repeats."""
     before = find(state.stored, "IdentityBackendsReady")
     said = before.message if before else ""
     for left in state.wanted.left[:SHOWN]:
@@ -191,7 +187,6 @@ def _backend_events(state: KeystoneState) -> Iterator[Event]:
 
 
 def _events(state: KeystoneState, told: tuple[Condition, ...]) -> Iterator[Event]:
-    """What changed since the stored status, each once."""
     yield from _backend_events(state)
     extra, known = find(told, EXTRA_CONFIG), find(state.stored, EXTRA_CONFIG)
     if extra and extra.reason == "OwnedKeyOverridden" and (known is None or known.message != extra.message):

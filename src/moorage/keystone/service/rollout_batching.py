@@ -1,10 +1,10 @@
-"""Whether a new projection waits a moment for backends that are just being attached, or closed: each one rolls every pod of the Keystone once.
+"""Delay a rollout briefly, so that related backend changes restart the pods only once.
 
-Enters: the snapshot, with the time in it. Leaves: seconds until another look, 0.0 for "go on". Pure. People apply a folder of backends at once,
-and these become ready within a second or two of each other. The wait is bounded: who is ready and
-not projected yet waits two seconds at most, whoever else comes; who is alone, and a change of who is projected already, do not wait.
-One that is deleted is closed within a second or so, and its files leave the pods after that (S1): sooner, the last one that leaves would roll
-them twice, to a sidecar that only denies and then to none. A Keystone that does not answer holds them up for a few seconds only.
+Backends that are applied together become ready within seconds of each other, so a new backend waits up to two seconds
+for the rest. A single backend, or a change to a projected one, does not wait.
+
+A deleted backend gets a few seconds to disable its provider. Otherwise, removing the last one would cause two rollouts:
+first to a sidecar that denies everything, then to none.
 """
 
 from __future__ import annotations
@@ -15,16 +15,16 @@ from typing import Final
 from .state import DEPLOYMENT, Attached, KeystoneState
 
 YOUNG: Final = 10.0
-"""Seconds of age up to which a backend that is left out is expected to settle by itself."""
+"""A skipped backend younger than this is expected to become ready by itself."""
 GATHER: Final = 2.0
-"""Seconds for which a backend that is ready waits for others. Times of conditions are whole seconds, so it is one to two."""
+"""How long a ready backend waits for others. Condition times are whole seconds, so it may be one second less."""
 LOOK: Final = 1.0
 CLOSING: Final = 10.0
-"""Seconds since its deletion for which a backend is expected to close its identity provider."""
+"""How long a deleted backend gets to disable its identity provider."""
 
 
 def pause(state: KeystoneState) -> float:
-    """Seconds to wait before the pods are changed."""
+    """Return the seconds to wait before changing the pods, or 0 to proceed."""
     if closing(state):
         return LOOK
     if state.child(DEPLOYMENT, state.name) is None or not _expects_more(state):
@@ -36,7 +36,7 @@ def pause(state: KeystoneState) -> float:
 
 
 def closing(state: KeystoneState) -> list[str]:
-    """Names of the federated backends that are being deleted, and that their own controllers are about to close."""
+    """Return the deleted backends whose providers are about to be disabled."""
     return [item.name for item in state.inputs.backends if _closes(item, state.now)]
 
 

@@ -1,7 +1,4 @@
-"""The snapshot of one pass over a Keystone, and questions about it.
-
-Enters: what `observe.py` read. Leaves: frozen values that decide, render and report look at. It reads nothing itself.
-"""
+"""The observed state of a Keystone during one reconcile."""
 
 from __future__ import annotations
 
@@ -33,11 +30,11 @@ CRON_JOB: Final = ResourceType("batch", "v1", "CronJob", "cronjobs")
 PDB: Final = ResourceType("policy", "v1", "PodDisruptionBudget", "poddisruptionbudgets")
 NETWORK_POLICY: Final = ResourceType("networking.k8s.io", "v1", "NetworkPolicy", "networkpolicies")
 OWNED: Final = (SECRET, CONFIG_MAP, SERVICE, PVC, DEPLOYMENT, JOB, CRON_JOB, PDB, NETWORK_POLICY)
-"""The kinds of our children, named here because pure doors do not import `moorage.kube`."""
+"""The kinds of children. They are defined here because modules without I/O must not import `moorage.kube`."""
 
 
 class SecretFault(ValueError):
-    """A Secret that cannot be used: which one and why, never a value. `missing`: a person has yet to bring it."""
+    """An unusable Secret. `missing` means that the user has not provided the value yet."""
 
     def __init__(self, text: str, *, missing: bool = False) -> None:
         super().__init__(text)
@@ -45,10 +42,10 @@ class SecretFault(ValueError):
 
 
 def secret_text(secret: JsonObject | None, name: str, key: str) -> str:
-    """The text of one data key, trailing CR and LF trimmed (the `--from-file` habit; decisions Keystone 6).
+    """Return a single line of text, without the trailing newline that `--from-file` often leaves.
 
     Raises:
-        SecretFault: the Secret or the key is missing or empty, or the value is no single line of text.
+        SecretFault: the value is missing, empty or not a single line of text.
     """
     if secret is None:
         raise SecretFault(f'Secret "{name}" does not exist', missing=True)
@@ -66,12 +63,12 @@ def secret_text(secret: JsonObject | None, name: str, key: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Attached:
-    """One backend that names this Keystone, with all that its projection needs."""
+    """A backend that references this Keystone, with its render inputs."""
 
     backend: KeystoneIdentityBackend
     materials: Materials = field(default_factory=Materials, repr=False)
     mounted: bool = False
-    """Whether the Deployment has a file for its domain; unlike `projected`, that holds through a roll."""
+    """Whether the Deployment has a file for its domain. Unlike `projected`, this stays true during a rollout."""
     held: Mapping[str, bytes] | None = field(default=None, repr=False)
     """The mounted files to keep while an LDAP change is held back. `backend.spec` then describes these files."""
     recovered: bool = False
@@ -91,7 +88,7 @@ class Attached:
 
     @property
     def projected(self) -> bool:
-        """Whether every replica ran with it when its controller last looked."""
+        """Whether the backend last reported that every replica runs its configuration."""
         return any(c.type == "ConfigProjected" and c.status == "True" for c in self.backend.status.conditions)
 
     @property
@@ -103,13 +100,13 @@ class Attached:
 
 @dataclass(frozen=True, slots=True)
 class Inputs:
-    """All that the children are made from.
+    """Everything from which the children are rendered.
 
     Args:
-        passphrase: the Secret that encrypts sessions of the sidecar.
-        pair: the Secret with our own key pair of the SAML service provider.
-        staged: the Secret with the key pair that will take its place.
-        running: image of the sidecar that the Deployment runs, "" without one.
+        passphrase: the Secret that encrypts sidecar sessions.
+        pair: the Secret with the generated SAML key pair.
+        staged: the Secret with the next key pair.
+        running: the deployed sidecar image, if any.
         unparseable: each backend that cannot be parsed, with its invalid fields.
         held_federation: the mounted proxy configuration, if one of those backends depends on it.
     """
@@ -129,7 +126,7 @@ class Inputs:
 
 @dataclass(frozen=True, slots=True)
 class Health:
-    """One look at the Identity API. `reason` is that of KeystoneAPIReady."""
+    """A health check result, with the reason and message for KeystoneAPIReady."""
 
     ok: bool
     reason: str
@@ -141,13 +138,11 @@ Step = Literal[
     "DBConnectionSecret", "FederationSecrets", "SPMetadata", "Config", "FernetKeys", "CredentialKeys", "NetworkPolicy",
     "Database", "Deployment", "SAMLWorkload", "Prune", "HealthCheck", "Bootstrap", "TrustFlush",
 ]  # fmt: skip
-"""Sub-reconcilers, named as in the metrics of spec/keystone.md 6."""
+"""The values of the `sub_reconciler` metric label."""
 
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
-    """A write that the API server, or we ourselves, refused: the step it belongs to and why."""
-
     step: Step
     reason: str
     message: str
@@ -155,8 +150,6 @@ class Refusal:
 
 @dataclass(frozen=True, slots=True)
 class Note:
-    """Something that this pass did and a person should read."""
-
     reason: str
     message: str
     warning: bool = False
@@ -164,16 +157,14 @@ class Note:
 
 @dataclass(frozen=True, slots=True)
 class KeystoneState:
-    """One pass: inputs, what they call for, the children that live, and what this pass has done already.
+    """The inputs, desired state, live children and progress of one reconcile.
 
     Args:
-        live: children by (kind, name), ours and those that merely carry a name of ours.
-        done: steps of this pass whose writes have been made; they are not asked for again.
-        health: the newest answer of the API, None before the first.
-        refusal: a write of this pass that was refused; the pass ends.
-        notes: what this pass did beyond the ordinary.
-        namespace_ends: the namespace is being deleted, nothing new may be made.
-        troubles: what pods that do not work say, by name of their Job, `troubles.API` for the API pods.
+        live: objects that have a child's name, owned or not, by (kind, name).
+        done: the steps already applied in this reconcile.
+        refusal: a refused write, which ends the reconcile.
+        namespace_ends: the namespace is terminating, so nothing can be created.
+        pod_failures: messages by Job name, or under `SERVING` for the API pods.
     """
 
     inputs: Inputs
@@ -201,15 +192,13 @@ class KeystoneState:
         return self.inputs.keystone.metadata.name
 
     def child(self, kind: ResourceType, name: str) -> JsonObject | None:
-        """The live object of that kind and name, or None."""
         return self.live.get((kind.kind, name))
 
     def owns(self, obj: JsonObject) -> bool:
-        """Whether this Keystone controls a live object."""
         return controlled_by(obj, self.inputs.keystone.metadata.uid)
 
     def after(self, step: Step, written: Mapping[tuple[str, str], JsonObject | None]) -> KeystoneState:
-        """The snapshot once a step is done: answers noted, None for what was deleted."""
+        """Mark a step done and record its writes. None stands for a deleted object."""
         live = {**self.live, **{key: obj for key, obj in written.items() if obj is not None}}
         for key, obj in written.items():
             if obj is None:
@@ -218,7 +207,7 @@ class KeystoneState:
 
 
 def mounted(deployment: JsonObject | None, volume: str) -> str | None:
-    """Name of the Secret behind a volume of the pod template, None without one."""
+    """Return the name of the Secret behind a pod volume, if any."""
     if deployment is None:
         return None
     for item in deployment["spec"]["template"]["spec"].get("volumes") or ():
@@ -232,7 +221,6 @@ JobState = Literal["absent", "ending", "running", "complete", "failed"]
 
 
 def job_state(job: JsonObject | None) -> JobState:
-    """Where a Job stands."""
     if job is None:
         return "absent"
     if is_terminating(job):
@@ -244,7 +232,7 @@ def job_state(job: JsonObject | None) -> JobState:
 
 
 def failed_since(job: JsonObject) -> datetime | None:
-    """When a Job failed for good; None when its status does not say."""
+    """Return the time at which a Job finally failed, if its status has one."""
     for condition in job["status"].get("conditions") or ():
         if condition["type"] == "Failed" and condition.get("lastTransitionTime"):
             return datetime.fromisoformat(condition["lastTransitionTime"].replace("Z", "+00:00"))

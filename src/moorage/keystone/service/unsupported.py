@@ -1,8 +1,4 @@
-"""What the schema knows and this release does not do, and what no schema can say of one Keystone alone.
-
-Enters: a declared Keystone. Leaves: complaints with their paths, the same at admission and in a pass, so that nothing is
-ignored in silence. Source: spec/keystone.md 1.1, marks O; decisions, Keystone 19.
-"""
+"""Reject unsupported fields and invalid schedules, both at admission and during a reconcile."""
 
 from __future__ import annotations
 
@@ -29,7 +25,6 @@ _SENTENCES: Final = {
 
 
 def not_supported(spec: KeystoneSpec) -> Iterator[FieldError]:
-    """Fields that are set though this release does not act on them."""
     present = {
         "spec.database.clusterRef": spec.database.cluster_ref is not None,
         "spec.database.credentialsMode": spec.database.credentials_mode == "Dynamic",
@@ -48,7 +43,6 @@ def not_supported(spec: KeystoneSpec) -> Iterator[FieldError]:
 
 
 def schedules(spec: KeystoneSpec) -> Iterator[tuple[str, str]]:
-    """Paths and texts of all cron schedules."""
     yield "spec.fernet.rotationSchedule", spec.fernet.rotation_schedule
     yield "spec.credentialKeys.rotationSchedule", spec.credential_keys.rotation_schedule
     if spec.trust_flush is not None:
@@ -58,14 +52,13 @@ def schedules(spec: KeystoneSpec) -> Iterator[tuple[str, str]]:
 
 
 def bad_schedules(spec: KeystoneSpec) -> Iterator[FieldError]:
-    """Schedules that are no cron expression of five fields, or that never come."""
+    """Reject schedules that are not five-field cron expressions or that never fire."""
     for path, text in schedules(spec):
         if why := cron_fault(text):
             yield invalid(path, text, why)
 
 
 def cron_fault(text: str) -> str:
-    """Why a text is no cron schedule; "" when it is one."""
     if len(text.split()) != 5:
         return "must be a cron expression of five fields: minute hour day month weekday"
     try:
@@ -76,7 +69,6 @@ def cron_fault(text: str) -> str:
 
 
 def complaints(keystone: Keystone) -> list[str]:
-    """All complaints as sentences."""
     spec = keystone.spec
     found = [*not_supported(spec), *bad_schedules(spec)]
     if spec.database.embedded is not None and spec.replicas != 1:

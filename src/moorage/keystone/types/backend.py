@@ -1,8 +1,4 @@
-"""Kind KeystoneIdentityBackend: every field of seed 000, with its bounds and rules.
-
-Enters: nothing. Leaves: the models from which the CRD, the reference and the checks are made. An LDAP option is one line
-here: the `Option` mark names the `[ldap]` option that a field becomes. It renders and judges nothing itself.
-"""
+"""The KeystoneIdentityBackend resource. Its CRD and reference are generated from these models."""
 
 from typing import Annotated, Final, Literal, NamedTuple
 
@@ -23,10 +19,9 @@ DIRECTORY_REACHABLE: Final = "DirectoryReachable"
 FEDERATION_OBJECTS_READY: Final = "FederationObjectsReady"
 MAPPINGS_READY: Final = "MappingsReady"
 ADOPT: Final = "moorage.internal/adopt-federation-objects"
-"""Annotation; "true" lets a backend take over an identity provider, mapping or protocol that it did not create."""
+"""Set this annotation to "true" to take over an existing identity provider, mapping or protocol."""
 ROLLOVER: Final = "moorage.internal/saml-sp-rollover"
-"""Annotation of a SAML backend. `stage`: the next pair exists and its certificate stands in the SP metadata beside the present one.
-`switch`: the next pair takes the place of the present one. Absent: a staged pair is withdrawn."""
+"""Annotation of a SAML backend. `stage` publishes the next key pair, `switch` activates it, and removal discards it."""
 FORCE_ROLLOUT: Final = "moorage.internal/force-rollout"
 """Annotation of an LDAP backend. The revision of a held change rolls that change out; "true" rolls out every change."""
 CHANGE_HELD_BACK: Final = "ChangeHeldBack"
@@ -35,7 +30,7 @@ SWITCH: Final = "switch"
 
 
 class Option(NamedTuple):
-    """Mark of a field that is rendered as this option of `[ldap]`."""
+    """Marks a field that is rendered as this `[ldap]` option."""
 
     name: str
 
@@ -80,7 +75,7 @@ class Domain(Model):
 
 
 class LdapUsers(Model):
-    """Where users are, and which attributes describe them. What is unset keeps Keystone's own default."""
+    """Location and attributes of users. Unset fields keep Keystone's defaults."""
 
     tree_dn: Annotated[str, Option("user_tree_dn")] = field(
         alias="treeDN", doc="Base DN of the users.", min_length=1, max_length=512, example="ou=people,dc=example,dc=org"
@@ -101,7 +96,7 @@ class LdapUsers(Model):
 
 
 class LdapGroups(Model):
-    """Where groups are, and which attributes describe them. Without this block no group option is rendered."""
+    """Location and attributes of groups. Without this block, no group options are rendered."""
 
     tree_dn: Annotated[str, Option("group_tree_dn")] = field(
         alias="treeDN", doc="Base DN of the groups.", min_length=1, max_length=512
@@ -139,7 +134,7 @@ class LdapPool(Model):
 
 
 class Ldap(Model):
-    """Connection to a directory, its layout and its attributes."""
+    """Connection settings, layout and attributes of a directory."""
 
     url: Annotated[str, Option("url")] = field(
         doc="Address of the directory, ldap:// or ldaps://; several may be separated by commas.",
@@ -217,7 +212,7 @@ class Spec(Model):
 
 
 class AppliedProvider(Model):
-    """An identity provider with what stands beside it."""
+    """An identity provider with its mapping and protocols."""
 
     name: str = field(doc="Id of the identity provider.", max_length=64)
     mapping: str = field(doc="Id of its mapping.", max_length=128)
@@ -225,7 +220,7 @@ class AppliedProvider(Model):
 
 
 class AppliedGrant(Model):
-    """A role assignment of a group, on a project or, without one, on this backend's domain."""
+    """A group's role assignment on a project or, if none is set, on this backend's domain."""
 
     role: str = field(doc="Name of the role.")
     role_id: str = field(alias="roleID", doc="Id of the role.")
@@ -234,7 +229,7 @@ class AppliedGrant(Model):
 
 
 class AppliedGroup(Model):
-    """A group that was declared."""
+    """A group that this backend declares or previously declared."""
 
     name: str = field(doc="Name of the group in this backend's domain.")
     id: str | None = field(None, doc="Id of the group, once it exists.")
@@ -242,7 +237,7 @@ class AppliedGroup(Model):
 
 
 class Applied(Model):
-    """What this backend put into Keystone, or is about to; written before the object is, taken out once it is gone."""
+    """This backend's objects in Keystone. Each is recorded before it is created and removed after it is deleted."""
 
     identity_providers: tuple[AppliedProvider, ...] = field(
         (), doc="Identity providers; more than one while a rename is under way.", list_type="atomic"
@@ -251,7 +246,7 @@ class Applied(Model):
 
 
 class MetadataStatus(Model):
-    """The provider's metadata document that is in use."""
+    """The provider metadata in use."""
 
     fetched_at: str | None = field(None, doc="When it was fetched; absent for a declared one.", format="date-time")
     valid_until: str | None = field(
@@ -263,7 +258,7 @@ class MetadataStatus(Model):
 
 
 class ServiceProviderStatus(Model):
-    """Our certificate at a SAML identity provider."""
+    """The SAML service provider certificate."""
 
     certificate_not_after: str = field(doc="When the certificate ends.", format="date-time")
 
@@ -286,7 +281,7 @@ class DirectoryRejection(Model):
 
 
 class Status(Model):
-    """What the controller observed; it is its only writer."""
+    """Observed state of the backend."""
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")

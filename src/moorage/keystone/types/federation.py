@@ -1,8 +1,4 @@
-"""The OIDC and SAML half of the declaration: provider blocks, mapping rules, groups.
-
-Enters: nothing. Leaves: models that `types.py` puts into the kind: fields, bounds, CEL, and the sentences of CRD and reference.
-Source: seed 000, OIDCBackendSpec to FederationRoleAssignmentSpec; spec/keystone.md 2.1.
-"""
+"""Models of OIDC and SAML providers, mapping rules and federation groups."""
 
 from __future__ import annotations
 
@@ -39,7 +35,7 @@ class OidcEndpoints(Model):
 
 
 class OidcIntrospection(Model):
-    """Bearer tokens of the provider, for command line clients."""
+    """Introspection of the provider's bearer tokens, for command-line clients."""
 
     enabled: bool = field(doc="Whether bearer tokens are introspected; one backend of a Keystone at most.")
     tls_verify: bool | None = field(
@@ -48,7 +44,7 @@ class OidcIntrospection(Model):
 
 
 class Oidc(Model):
-    """An OpenID Connect provider and our client there."""
+    """An OpenID Connect provider and Keystone's client registration."""
 
     rules = (
         Rule(
@@ -107,17 +103,15 @@ class Oidc(Model):
 
     @property
     def remote_id(self) -> str:
-        """What the provider asserts of itself."""
         return self.issuer
 
     @property
     def introspects(self) -> bool:
-        """Whether bearer tokens of this provider are taken."""
         return self.oauth2_introspection is not None and self.oauth2_introspection.enabled
 
 
 class SamlIdpMetadata(Model):
-    """Where the EntityDescriptor of the identity provider comes from; exactly one source."""
+    """Source of the identity provider's EntityDescriptor. Set exactly one."""
 
     rules = (
         Rule(
@@ -144,7 +138,7 @@ class SamlSp(Model):
 
 
 class Saml(Model):
-    """A SAML 2.0 identity provider; one a Keystone at most."""
+    """A SAML 2.0 identity provider. Each Keystone supports at most one."""
 
     idp_entity_id: str = field(
         alias="idpEntityID", doc="entityID exactly as the provider asserts it.", min_length=1, max_length=512
@@ -176,7 +170,6 @@ class Saml(Model):
 
     @property
     def remote_id(self) -> str:
-        """What the provider asserts of itself."""
         return self.idp_entity_id
 
 
@@ -188,7 +181,7 @@ class MappingDomain(Model):
 
 
 class MappingUser(Model):
-    """The local user that a remote user becomes."""
+    """The local user that a remote user maps to."""
 
     id: str | None = field(None, doc="Id of the user.", max_length=64)
     name: str | None = field(
@@ -214,7 +207,7 @@ class MappingRole(Model):
 
 
 class MappingProject(Model):
-    """A project that is made for the user at login."""
+    """A project that is created for the user at login."""
 
     name: str = field(doc="Name of the project.", min_length=1, max_length=64)
     roles: tuple[MappingRole, ...] | None = field(
@@ -223,7 +216,7 @@ class MappingProject(Model):
 
 
 class MappingLocal(Model):
-    """What a matched user maps to."""
+    """The local identity that a matched user maps to."""
 
     user: MappingUser | None = field(None, doc="The local user.")
     group: MappingGroup | None = field(None, doc="One local group.")
@@ -260,7 +253,7 @@ class MappingRemote(Model):
 
 
 class MappingRule(Model):
-    """One mapping rule of Keystone."""
+    """A Keystone mapping rule."""
 
     local: tuple[MappingLocal, ...] = field(
         doc="What a matched user maps to.", min_items=1, max_items=16, list_type="atomic"
@@ -290,7 +283,7 @@ class RoleAssignment(Model):
 
 
 class FederationGroup(Model):
-    """A local group in this backend's domain; created when missing, never changed."""
+    """A local group in this backend's domain. It is created if missing and never changed."""
 
     name: str = field(doc="Name of the group.", min_length=1, max_length=128)
     description: str | None = field(None, doc="Description, set at creation.", max_length=1024)

@@ -1,8 +1,4 @@
-"""The kind Keystone: its spec, its status, its CRD.
-
-Enters: nothing. Leaves: `KIND` and the models. Bounds and CEL hold at the API server even when no webhook runs.
-Source: spec/keystone.md 1.1.
-"""
+"""The Keystone resource. The API server enforces its bounds and CEL rules even without the webhook."""
 
 from __future__ import annotations
 
@@ -19,7 +15,7 @@ GROUP: Final = "keystone.openstack.c5c3.io"
 VERSION: Final = "v1alpha1"
 MOST_SKIPPED: Final = 200
 LONGEST_CAUSE: Final = 1024
-"""Entries of `status.skippedBackends`, and characters of each message: whatever backends declare, the status can be stored."""
+"""Limits on `status.skippedBackends`, which keep the status small enough to store."""
 
 _ONE_REPLICA = (
     "!has(self.database.embedded) || !has(self.deployment) || !has(self.deployment.replicas)"
@@ -32,7 +28,7 @@ _SAME_CLUSTER = (
 
 
 class KeystoneSpec(Model):
-    """What is wanted."""
+    """Desired state of the Keystone."""
 
     image: service_settings.Image = field(doc="Image of Keystone.")
     database: service_settings.Database = field(doc="Where Keystone keeps its data.")
@@ -77,17 +73,16 @@ class KeystoneSpec(Model):
 
     @property
     def pods(self) -> service_settings.Deployment:
-        """The deployment block, its defaults when absent."""
+        """The deployment block, or its defaults."""
         return self.deployment or service_settings.Deployment()
 
     @property
     def replicas(self) -> int:
-        """API pods that are wanted."""
         return self.pods.replicas or (1 if self.database.embedded is not None else 3)
 
 
 class SkippedBackend(Model):
-    """An identity backend that is left out until a person mends it, or a sibling."""
+    """An identity backend that is skipped until it or a conflicting backend is fixed."""
 
     name: str = field(doc="Name of the KeystoneIdentityBackend.")
     observed_generation: int = field(doc="Its metadata.generation that was looked at.", format="int64")
@@ -95,7 +90,7 @@ class SkippedBackend(Model):
 
 
 class KeystoneStatus(Model):
-    """What is."""
+    """Observed state of the Keystone."""
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     observed_generation: int | None = field(None, doc="metadata.generation of the last pass.", format="int64")
@@ -119,17 +114,15 @@ class Keystone(Resource):
 
     @property
     def internal_endpoint(self) -> str:
-        """URL of the Identity API inside the cluster."""
         return addresses.internal_endpoint(self.metadata.name, self.metadata.namespace)
 
     @property
     def public_endpoint(self) -> str:
-        """URL of the Identity API for clients (decisions, Keystone 12)."""
         return self.spec.bootstrap.public_endpoint or self.internal_endpoint
 
     @property
     def public_base(self) -> str:
-        """What redirect URI, entityID and endpoints for providers begin with: the public endpoint without `/v3`."""
+        """The public endpoint without `/v3`, from which redirect URIs and the entityID are built."""
         return self.public_endpoint.rstrip("/").removesuffix("/v3").rstrip("/")
 
 

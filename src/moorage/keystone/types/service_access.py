@@ -14,7 +14,7 @@ from .service_settings import Image
 
 
 class Federation(Model):
-    """What federation backends need of their Keystone."""
+    """Settings shared by federated backends."""
 
     proxy_image: Image | None = field(None, doc="Image of the federation sidecar; there is no default.")
     trusted_dashboards: tuple[str, ...] | None = field(
@@ -23,7 +23,7 @@ class Federation(Model):
 
 
 class ParentRef(Model):
-    """The Gateway that a route hangs on."""
+    """The Gateway that the route attaches to."""
 
     name: str = field(doc="Name of the Gateway.", min_length=1, max_length=253)
     namespace: str | None = field(None, doc="Namespace of the Gateway.", max_length=63)
@@ -40,14 +40,14 @@ class Gateway(Model):
 
 
 class Peer(Model):
-    """Who may connect: pods of these namespaces, these pods."""
+    """Namespaces and pods that may connect."""
 
     namespace_selector: dict[str, Any] | None = field(None, doc="Namespaces, a label selector.")
     pod_selector: dict[str, Any] | None = field(None, doc="Pods, a label selector.")
 
 
 class NetworkPolicy(Model):
-    """A NetworkPolicy around all pods of this Keystone."""
+    """A NetworkPolicy for all pods of the service."""
 
     ingress: tuple[Peer, ...] = field(doc="Who may reach the API.", min_items=1, max_items=64)
     additional_egress: tuple[dict[str, Any], ...] | None = field(

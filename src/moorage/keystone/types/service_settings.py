@@ -1,8 +1,4 @@
-"""The blocks of a Keystone's spec, one class a block: fields, bounds, defaults, CEL.
-
-Enters: nothing. Leaves: the models that `types.py` puts together. It must not know how a block is rendered.
-Source: spec/keystone.md 1.1; decisions, Keystone 19.
-"""
+"""Spec blocks that the resources of all OpenStack services share."""
 
 from __future__ import annotations
 
@@ -20,13 +16,13 @@ Level = Literal["CRITICAL", "ERROR", "WARNING", "INFO", "DEBUG"]
 
 
 class NameRef(Model):
-    """A reference to an object of the same namespace by name."""
+    """A reference to an object in the same namespace."""
 
     name: str = field(doc="Name of the object.", min_length=1, max_length=253, pattern=_NAME)
 
 
 class SecretRef(Model):
-    """A reference to a Secret of the same namespace; the data keys are fixed by the field that holds it."""
+    """A reference to a Secret in the same namespace. The referencing field determines the data keys."""
 
     name: str = field(doc="Name of the Secret.", min_length=1, max_length=253, pattern=_NAME)
     key: str | None = field(None, doc="Data key; the keys of this reference are fixed, so it stays empty.")
@@ -55,12 +51,11 @@ class Image(Model):
 
     @property
     def reference(self) -> str:
-        """The image as a container names it."""
         return f"{self.repository}@{self.digest}" if self.digest else f"{self.repository}:{self.tag}"
 
 
 class Embedded(Model):
-    """SQLite on a volume: one replica, for one machine, tests and small sites."""
+    """SQLite on a volume, limited to one replica. Suitable for a single machine, tests and small sites."""
 
     storage_size: str = field("1Gi", doc="Size of the volume claim.", max_length=32, example="1Gi")
     storage_class_name: str | None = field(None, doc="Storage class of the volume claim; default: the cluster's.")
@@ -87,7 +82,7 @@ _SAME_DATABASE = (
 
 
 class Database(Model):
-    """Where Keystone keeps its data: a server by host, or SQLite on a volume."""
+    """The service's database: an external server, or SQLite on a volume."""
 
     cluster_ref: NameRef | None = field(None, doc="A MariaDB cluster object. Not supported by this release.")
     host: str | None = field(
@@ -125,12 +120,11 @@ class Database(Model):
 
     @property
     def effective_port(self) -> int:
-        """The port that is used."""
         return self.port or (5432 if self.engine == "PostgreSQL" else 3306)
 
 
 class Cache(Model):
-    """The shared cache. Without this block nothing is kept from one request to the next."""
+    """The shared cache. Without it, nothing is cached between requests."""
 
     cluster_ref: NameRef | None = field(None, doc="A memcached cluster object. Not supported by this release.")
     servers: tuple[str, ...] | None = field(
@@ -161,7 +155,7 @@ class Resources(Model):
 
 
 class Deployment(Model):
-    """How the API pods run."""
+    """Deployment settings of the API pods."""
 
     replicas: int | None = field(
         None, doc="API pods; default 3, or 1 with an embedded database.", minimum=1, format="int32"
@@ -202,7 +196,7 @@ class Deployment(Model):
 
 
 class KeyRepository(Model):
-    """One repository of keys and its rotation."""
+    """A key repository and its rotation."""
 
     rotation_schedule: str = field("0 0 * * 0", doc="Cron schedule of the rotation, UTC.", min_length=1, max_length=128)
     max_active_keys: int = field(3, doc="Keys that are kept.", minimum=3, maximum=64, format="int32")
@@ -210,7 +204,7 @@ class KeyRepository(Model):
 
 
 class Bootstrap(Model):
-    """The first administrator, region and endpoints."""
+    """The initial administrator, region and endpoints."""
 
     admin_user: str = field(
         "admin",
@@ -236,7 +230,7 @@ class Bootstrap(Model):
 
 
 class Uwsgi(Model):
-    """The uWSGI server in front of Keystone."""
+    """The uWSGI server that runs the API."""
 
     processes: int = field(2, doc="Worker processes of a pod.", minimum=1, maximum=256, format="int32")
     threads: int = field(1, doc="Threads of a worker.", minimum=1, maximum=256, format="int32")
@@ -266,7 +260,7 @@ class Uwsgi(Model):
 
 
 class Logging(Model):
-    """What Keystone logs, to standard error."""
+    """Logging to standard error."""
 
     format: Literal["text", "json"] = field("text", doc="Form of a line.")
     level: Level = field("INFO", doc="Least level that is logged.")
@@ -275,7 +269,7 @@ class Logging(Model):
 
 
 class Plugin(Model):
-    """A plugin of the image with its own section of keystone.conf."""
+    """A plugin in the image that has its own configuration section."""
 
     name: str = field(doc="Name, for people.", min_length=1, max_length=64)
     config_section: str = field(
@@ -285,7 +279,7 @@ class Plugin(Model):
 
 
 class Middleware(Model):
-    """A WSGI filter in api-paste.ini. Keystone 30 does not read that file."""
+    """A WSGI filter in api-paste.ini."""
 
     name: str = field(doc="Name of the filter.", min_length=1, max_length=64, pattern=r"^[A-Za-z0-9_-]+$")
     filter_factory: str = field(
@@ -299,7 +293,7 @@ class Middleware(Model):
 
 
 class PolicyOverrides(Model):
-    """Rules that override Keystone's own policy."""
+    """Rules that override the service's default policy."""
 
     rules_: dict[str, str] | None = field(None, doc="Rules by name.", alias="rules", max_properties=512)
     config_map_ref: NameRef | None = field(
@@ -325,7 +319,7 @@ class TrustFlush(Model):
 
 
 class SecretStoreRef(Model):
-    """An external secret store. Not supported by this release: bring Secrets by any means."""
+    """An external secret store. Not supported by this release; provide the Secrets directly."""
 
     kind: Literal["ClusterSecretStore", "SecretStore"] = field("ClusterSecretStore", doc="Kind of the store.")
     name: str = field(doc="Name of the store.", min_length=1, max_length=253)

@@ -1,8 +1,4 @@
-"""Access by group in the Identity API: groups, roles, projects, and the assignments between them.
-
-Enters: a Caller, ids and names. Leaves: frozen values, or a typed error of `errors`. Assignments are listed, never asked for
-one by one. It decides nothing. Source: Keystone API reference v3; spec/keystone.md 4.2.
-"""
+"""Identity API calls for groups, roles, projects and role assignments."""
 
 from __future__ import annotations
 
@@ -18,15 +14,13 @@ from .requests import Caller, member, quoted
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """What a role is granted on."""
-
     kind: Literal["domain", "project"]
     id: str
 
 
 @dataclass(frozen=True, slots=True)
 class Grant:
-    """A role that a group has on a scope, all by id; an inherited one is another thing."""
+    """A group's direct role assignment, by IDs."""
 
     group: str
     role: str
@@ -34,25 +28,19 @@ class Grant:
 
 
 class Access:
-    """Groups, roles, projects and assignments of one Keystone."""
-
     def __init__(self, caller: Caller) -> None:
         self._caller = caller
 
     async def groups(self, domain: str) -> dict[str, str]:
-        """Ids of the groups of a domain by name."""
+        """Return a domain's group IDs by name."""
         return _by_name(await self._caller.pages("/groups", "groups", {"domain_id": domain}))
 
     async def group(self, domain: str, name: str) -> str:
-        """Id of the group of that name, "" when there is none."""
+        """Return a group's ID, or "" if it does not exist."""
         return _named(await self._caller.pages("/groups", "groups", {"domain_id": domain, "name": name}), name)
 
     async def create_group(self, domain: str, name: str, description: str | None) -> str:
-        """Create a group; its id.
-
-        Raises:
-            Conflict: the domain has one of that name.
-        """
+        """Create a group and return its ID. Raises Conflict if the name is taken."""
         wanted: JsonObject = {"name": name, "domain_id": domain}
         if description is not None:
             wanted["description"] = description
@@ -70,30 +58,30 @@ class Access:
         return _by_name(item for item in found if not item.get("domain_id"))
 
     async def project(self, domain: str, name: str) -> str:
-        """Id of the project of that name in that domain, "" when there is none."""
+        """Return a project's ID, or "" if it does not exist."""
         return _named(await self._caller.pages("/projects", "projects", {"domain_id": domain, "name": name}), name)
 
     async def projects(self, domain: str) -> dict[str, str]:
-        """Ids of the projects of a domain by name."""
+        """Return a domain's project IDs by name."""
         return _by_name(await self._caller.pages("/projects", "projects", {"domain_id": domain}))
 
     # --- assignments
 
     async def grants_of(self, group: str) -> frozenset[Grant]:
-        """What a group is granted."""
         return await self._grants({"group.id": group})
 
     async def grants_on(self, scope: Scope) -> frozenset[Grant]:
-        """What groups are granted on a scope."""
         return await self._grants({f"scope.{scope.kind}.id": scope.id})
 
     async def grants_below(self, domain: str) -> frozenset[Grant]:
-        """What groups are granted on all projects of a domain. Keystone keeps a domain as the root of its projects; what is granted on the
-        domain itself is not among the answer."""
+        """Return the grants on all projects of a domain, but not on the domain itself.
+
+        Keystone stores a domain as the root of its project tree.
+        """
         return await self._grants({"scope.project.id": domain, "include_subtree": "true"})
 
     async def grants_with(self, role: str) -> tuple[frozenset[Grant], int]:
-        """Where groups are granted a role, and how many assignments of it there are, those of users among them."""
+        """Return a role's group grants and its total number of assignments, including those of users."""
         found = await self._caller.pages("/role_assignments", "role_assignments", {"role.id": role})
         return frozenset(grant for grant in map(_grant, found) if grant), len(found)
 
@@ -102,19 +90,11 @@ class Access:
         return frozenset(grant for grant in map(_grant, found) if grant)
 
     async def grant(self, wanted: Grant) -> None:
-        """Grant; once more is as once.
-
-        Raises:
-            NotFound: group, role or scope does not exist.
-        """
+        """Grant a role idempotently. Raises NotFound if the group, role or scope does not exist."""
         await self._caller.call("PUT", _path(wanted))
 
     async def revoke(self, unwanted: Grant) -> None:
-        """Take back.
-
-        Raises:
-            NotFound: it is not granted, or one of its parts does not exist.
-        """
+        """Revoke a role. Raises NotFound if it is not granted."""
         await self._caller.call("DELETE", _path(unwanted))
 
 
@@ -124,7 +104,7 @@ def _path(grant: Grant) -> str:
 
 
 def _grant(item: JsonObject) -> Grant | None:
-    """One line of the list; users', system-wide and inherited assignments are not ours to see."""
+    """Parse an assignment, ignoring user, system and inherited ones."""
     scope, group = item.get("scope") or {}, (item.get("group") or {}).get("id")
     if not group or scope.get("OS-INHERIT:inherited_to"):
         return None
@@ -141,6 +121,6 @@ def _by_name(items: Iterable[JsonObject]) -> dict[str, str]:
 
 
 def _named(items: Iterable[JsonObject], name: str) -> str:
-    """The exact spelling, or what a case-blind database gives instead."""
+    """Prefer the exact spelling, but accept a case-insensitive database's match."""
     found = _by_name(items)
     return found.get(name) or next(iter(found.values()), "")

@@ -1,8 +1,4 @@
-"""Client of Keystone's Identity API v3: domains here, federation objects and access by group behind two doors.
-
-Enters: a session, a login, the tokens kept so far. Leaves: frozen values, or a typed error of `errors`. It decides nothing and
-remembers nothing. Source: spec/keystone.md 4.2; Keystone API reference v3.
-"""
+"""An asynchronous client for Keystone's Identity API v3. Failed requests raise an IdentityError."""
 
 from __future__ import annotations
 
@@ -31,8 +27,6 @@ __all__ = [
 
 @dataclass(frozen=True, slots=True)
 class Domain:
-    """A domain as Keystone has it."""
-
     id: str
     name: str
     enabled: bool
@@ -40,24 +34,19 @@ class Domain:
 
 
 class Identity(Caller):
-    """One administrator at one Keystone."""
+    """A client for one Keystone and one login."""
 
     @property
     def federation(self) -> Federation:
-        """Identity providers, mappings, protocols."""
+        """Identity providers, mappings and protocols."""
         return Federation(self)
 
     @property
     def access(self) -> Access:
-        """Groups, roles, projects, and who may do what."""
+        """Groups, roles, projects and role assignments."""
         return Access(self)
 
     async def domain(self, id: str) -> Domain | None:
-        """The domain of that id, None when there is none.
-
-        Raises:
-            IdentityError: the look failed.
-        """
         try:
             answer = await self.call("GET", f"/domains/{quoted(id)}")
         except NotFound:
@@ -65,40 +54,23 @@ class Identity(Caller):
         return _domain(answer)
 
     async def domain_named(self, name: str) -> Domain | None:
-        """The domain of that name; one that a case-blind database gives instead when none is spelled so.
-
-        Raises:
-            IdentityError: the look failed.
-        """
+        """Find a domain by name. Prefer the exact spelling, but accept a case-insensitive database's match."""
         found = [_domain({"domain": item}) for item in await self.pages("/domains", "domains", {"name": name})]
         return next((item for item in found if item.name == name), found[0] if found else None)
 
     async def create_domain(self, name: str, *, id: str, description: str | None) -> Domain:
-        """Create an enabled domain of that id (32 hex digits).
-
-        Raises:
-            Conflict: the name or the id is taken.
-        """
+        """Create an enabled domain with an ID of 32 hex digits. Raises Conflict if the name or ID is taken."""
         wanted: JsonObject = {"name": name, "enabled": True, "explicit_domain_id": id}
         if description is not None:
             wanted["description"] = description
         return _domain(await self.call("POST", "/domains", body={"domain": wanted}))
 
     async def update_domain(self, id: str, changes: Mapping[str, str | bool]) -> Domain:
-        """Change name, description or enabled.
-
-        Raises:
-            NotFound: there is no such domain (any more).
-        """
+        """Change the name, description or enabled flag. Raises NotFound if the domain does not exist."""
         return _domain(await self.call("PATCH", f"/domains/{quoted(id)}", body={"domain": dict(changes)}))
 
     async def delete_domain(self, id: str) -> None:
-        """Delete a disabled domain; Keystone takes its identity providers with it.
-
-        Raises:
-            NotFound: it is gone already.
-            Forbidden: it is enabled.
-        """
+        """Delete a domain and its identity providers. Raises Forbidden if it is enabled, or NotFound if it is gone."""
         await self.call("DELETE", f"/domains/{quoted(id)}")
 
 

@@ -1,18 +1,4 @@
-"""What Keystone's Identity API refuses, as types.
-
-IdentityError
-├── Unreachable      no answer: refused, reset, timed out, no such name
-├── Nonsense         an answer that is no Identity API answer (redirect, HTML, too large)
-│   └── IncompleteList
-├── Unauthorized     401, or 404 about the token itself, also after a fresh login
-├── Forbidden        403
-├── NotFound         404
-├── Conflict         409
-├── Refused          another 4xx
-└── ServerFailed     5xx
-
-Enters: a status code and a body. Leaves: one exception whose sentence is bounded, one line, and free of secrets.
-"""
+"""Errors of the Identity API. Each message is one bounded line without secrets."""
 
 from __future__ import annotations
 
@@ -27,7 +13,7 @@ _GAPS: Final = re.compile("[\\s\x00-\x1f\x7f-\x9f\u2028\u2029]+")
 
 
 class IdentityError(WireError):
-    """Base of all. `status` is the HTTP code, 0 without an answer."""
+    """A failed Identity API request."""
 
     code = "identity_error"
 
@@ -37,13 +23,13 @@ class IdentityError(WireError):
 
 
 class Unreachable(IdentityError):
-    """Keystone gave no answer."""
+    """No response: the connection failed or timed out, or the name did not resolve."""
 
     code = "identity_unreachable"
 
 
 class InvalidResponse(IdentityError):
-    """What answered is not the Identity API."""
+    """The response is not from the Identity API, such as a redirect, HTML or an oversized body."""
 
     code = "identity_nonsense"
 
@@ -53,37 +39,37 @@ class IncompleteList(InvalidResponse):
 
 
 class Unauthorized(IdentityError):
-    """The administrator's credentials are refused."""
+    """401, or 404 for the token itself, even after a fresh login."""
 
     code = "identity_unauthorized"
 
 
 class Forbidden(IdentityError):
-    """Keystone forbids it, such as the deletion of an enabled domain."""
+    """403, for example when deleting an enabled domain."""
 
     code = "identity_forbidden"
 
 
 class NotFound(IdentityError):
-    """It does not exist (any more)."""
+    """404: the object does not exist."""
 
     code = "identity_not_found"
 
 
 class Conflict(IdentityError):
-    """Something of that name or id exists."""
+    """409: the name or ID is taken."""
 
     code = "identity_conflict"
 
 
 class Refused(IdentityError):
-    """Keystone refused the request for another reason."""
+    """Any other 4xx status."""
 
     code = "identity_refused"
 
 
 class ServerFailed(IdentityError):
-    """Keystone failed."""
+    """A 5xx status."""
 
     code = "identity_server_failed"
 
@@ -94,12 +80,12 @@ _BY_STATUS: Final[Mapping[int, type[IdentityError]]] = {
 
 
 def error_of(request: str, status: int, body: Any, secrets: Iterable[str]) -> IdentityError:
-    """The error for an answer of at least 400.
+    """Build the error for a status of 400 or above.
 
     Args:
-        request: method and path, without query.
-        body: the decoded JSON, or None; only Keystone's own sentence is taken from it.
-        secrets: texts that must not appear, whatever the server echoes.
+        request: the method and path, without the query.
+        body: the decoded JSON, if any. Only Keystone's error message is used.
+        secrets: values to mask if the server echoes them.
     """
     kind = _BY_STATUS.get(status, ServerFailed if status >= 500 else Refused)
     said = body.get("error") if isinstance(body, Mapping) else None
@@ -110,7 +96,6 @@ def error_of(request: str, status: int, body: Any, secrets: Iterable[str]) -> Id
 
 
 def clean(text: str, secrets: Iterable[str] = ()) -> str:
-    """One line of at most 256 characters, secrets blotted out, without a final full stop."""
     for secret in filter(None, secrets):
         text = text.replace(secret, "***")
     line = _GAPS.sub(" ", text).strip().removesuffix(".")

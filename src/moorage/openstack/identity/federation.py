@@ -1,8 +1,4 @@
-"""Federation objects of the Identity API: identity providers, mappings, protocols.
-
-Enters: a Caller, ids and values. Leaves: frozen values, or a typed error of `errors`. It decides nothing: order and ownership
-are the rooms' matter. Deletions of what is gone raise NotFound. Source: Keystone API reference v3, OS-FEDERATION; spec/keystone.md 4.2.
-"""
+"""Identity API calls for identity providers, mappings and protocols. Deleting a missing object raises NotFound."""
 
 from __future__ import annotations
 
@@ -18,12 +14,12 @@ from .requests import Caller, member, quoted
 _PROVIDERS: Final = "/OS-FEDERATION/identity_providers"
 _MAPPINGS: Final = "/OS-FEDERATION/mappings"
 REMOTE_ID_LIMIT: Final = 64
-"""Characters of a remote id that Keystone 30 takes; its database would hold 255."""
+"""Longest remote ID that Keystone 30's API accepts, although its database allows 255."""
 
 
 @dataclass(frozen=True, slots=True)
 class IdentityProvider:
-    """An identity provider as Keystone has it. `remote_ids` are unique in the whole Keystone; their order means nothing."""
+    """An identity provider. `remote_ids` are unordered, and unique across the Keystone."""
 
     id: str
     domain_id: str
@@ -34,7 +30,7 @@ class IdentityProvider:
 
 @dataclass(frozen=True, slots=True)
 class MappingRules:
-    """A mapping as Keystone has it; `rules` are its own JSON."""
+    """A mapping, with its rules in Keystone's JSON format."""
 
     id: str
     rules: Sequence[JsonObject] = field(default=(), repr=False)
@@ -42,39 +38,29 @@ class MappingRules:
 
 @dataclass(frozen=True, slots=True)
 class Protocol:
-    """A protocol of one identity provider."""
-
     id: str
     mapping_id: str
     remote_id_attribute: str = ""
 
 
 class Federation:
-    """Federation objects of one Keystone."""
-
     def __init__(self, caller: Caller) -> None:
         self._caller = caller
 
     # --- identity providers
 
     async def provider(self, id: str) -> IdentityProvider | None:
-        """The identity provider of that id, None when there is none."""
         try:
             return _provider(await self._caller.call("GET", f"{_PROVIDERS}/{quoted(id)}"))
         except NotFound:
             return None
 
     async def providers(self) -> tuple[IdentityProvider, ...]:
-        """All identity providers."""
         found = await self._caller.pages(_PROVIDERS, "identity_providers", {})
         return tuple(_provider({"identity_provider": item}) for item in found)
 
     async def create_provider(self, wanted: IdentityProvider) -> IdentityProvider:
-        """Create it as given, in an existing domain.
-
-        Raises:
-            Conflict: the id, or one of the remote ids, is taken.
-        """
+        """Create a provider in an existing domain. Raises Conflict if its ID or a remote ID is taken."""
         body = {
             "domain_id": wanted.domain_id, "description": wanted.description, "enabled": wanted.enabled,
             "remote_ids": list(wanted.remote_ids),
@@ -83,69 +69,52 @@ class Federation:
         return _provider(answer)
 
     async def update_provider(self, id: str, changes: Mapping[str, Any]) -> IdentityProvider:
-        """Change `enabled`, `description`, `remote_ids`; Keystone never moves one to another domain.
-
-        Raises:
-            Conflict: a remote id is taken.
-            NotFound: there is no such identity provider.
-        """
+        """Change `enabled`, `description` or `remote_ids`, but never the domain. Raises Conflict for a taken remote ID."""
         answer = await self._caller.call(
             "PATCH", f"{_PROVIDERS}/{quoted(id)}", body={"identity_provider": dict(changes)}
         )
         return _provider(answer)
 
     async def delete_provider(self, id: str) -> None:
-        """Delete it, with its protocols and its shadow users."""
+        """Delete a provider with its protocols and shadow users."""
         await self._caller.call("DELETE", f"{_PROVIDERS}/{quoted(id)}")
 
     # --- mappings
 
     async def mapping(self, id: str) -> MappingRules | None:
-        """The mapping of that id, None when there is none."""
         try:
             return _mapping(await self._caller.call("GET", f"{_MAPPINGS}/{quoted(id)}"))
         except NotFound:
             return None
 
     async def create_mapping(self, id: str, rules: Sequence[JsonObject]) -> MappingRules:
-        """Create a mapping; Keystone refuses one without rules.
-
-        Raises:
-            Conflict: the id is taken.
-        """
+        """Create a mapping, which needs at least one rule. Raises Conflict if the ID is taken."""
         return _mapping(await self._caller.call("PUT", f"{_MAPPINGS}/{quoted(id)}", body=_rules(rules)))
 
     async def update_mapping(self, id: str, rules: Sequence[JsonObject]) -> MappingRules:
-        """Replace the rules in place."""
         return _mapping(await self._caller.call("PATCH", f"{_MAPPINGS}/{quoted(id)}", body=_rules(rules)))
 
     async def delete_mapping(self, id: str) -> None:
-        """Delete it; Keystone does not look whether a protocol still names it."""
+        """Delete a mapping. Keystone does not check whether a protocol still uses it."""
         await self._caller.call("DELETE", f"{_MAPPINGS}/{quoted(id)}")
 
     # --- protocols
 
     async def protocols(self, provider: str) -> tuple[Protocol, ...]:
-        """The protocols of an identity provider; only this list tells the remote id attribute."""
+        """List a provider's protocols. Only this call returns their remote ID attributes."""
         found = await self._caller.pages(f"{_PROVIDERS}/{quoted(provider)}/protocols", "protocols", {})
         return tuple(_protocol({"protocol": item}) for item in found)
 
     async def create_protocol(self, provider: str, wanted: Protocol) -> Protocol:
-        """Create a protocol; its mapping must exist.
-
-        Raises:
-            Conflict: the identity provider has one of that id.
-        """
+        """Create a protocol for an existing mapping. Raises Conflict if the ID is taken."""
         await self._caller.call("PUT", _protocol_path(provider, wanted.id), body=_protocol_body(wanted))
         return wanted
 
     async def update_protocol(self, provider: str, wanted: Protocol) -> Protocol:
-        """Change mapping and remote id attribute in place."""
         await self._caller.call("PATCH", _protocol_path(provider, wanted.id), body=_protocol_body(wanted))
         return wanted
 
     async def delete_protocol(self, provider: str, id: str) -> None:
-        """Delete it; nobody logs in by it any more."""
         await self._caller.call("DELETE", _protocol_path(provider, id))
 
 

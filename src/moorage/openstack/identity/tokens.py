@@ -1,7 +1,6 @@
-"""Tokens of administrators, kept in memory until they expire: one login serves all passes of one Keystone.
+"""Cache Keystone tokens in memory until they expire.
 
-Enters: a login and a way to perform it. Leaves: a valid token. It sends nothing itself and writes nothing down. A login
-that was refused is not tried again for a while, so that many backends cannot lock an administrator's account.
+A rejected login is not retried for a while, so that many reconciles cannot lock the account.
 """
 
 from __future__ import annotations
@@ -17,16 +16,17 @@ from moorage.core.secret import SecretText
 from .errors import Unauthorized
 
 MARGIN: Final = timedelta(seconds=60)
-"""A token this close to its end is not used any more."""
+"""A token this close to expiry is not used."""
 REFUSAL: Final = timedelta(seconds=30)
-"""How long a refused login is not repeated."""
+"""Delay before a rejected login is retried."""
 
 
 @dataclass(frozen=True, slots=True)
 class Login:
-    """An administrator of one Keystone. `url` ends in `/v3`.
+    """Credentials for one Keystone. `url` ends in `/v3`.
 
-    `since`: when its last bootstrap ended. A new password is refused until then, which says nothing of afterwards.
+    `since` is when its last bootstrap finished. A new password is rejected until then, so a change resets the retry
+    delay.
     """
 
     url: str
@@ -41,7 +41,7 @@ class Login:
 
 @dataclass(frozen=True, slots=True)
 class Token:
-    """A token and its end, aware. `grounds`: ids of its user and its project."""
+    """A token and its expiry. `grounds` contains the IDs of its user and project."""
 
     text: SecretText
     expires: datetime
@@ -56,18 +56,14 @@ class _Slot:
 
 
 class Tokens:
-    """One token a login; concurrent callers share one login."""
+    """One token per login. Concurrent callers share one authentication request."""
 
     def __init__(self, now: Callable[[], datetime]) -> None:
         self._now = now
         self._slots: dict[Login, _Slot] = {}
 
     async def get(self, login: Login, fetch: Callable[[], Awaitable[Token]]) -> Token:
-        """A token that is still valid, fetched when there is none.
-
-        Raises:
-            IdentityError: what `fetch` raised, or raised a moment ago.
-        """
+        """Return a valid token, fetching one if needed. A recent rejection is raised again."""
         slot = self._slots.get(login)
         if slot is None:
             slot = self._slots[login] = _Slot()
@@ -91,13 +87,13 @@ class Tokens:
         return slot.token if slot.token is not None and slot.token.expires - MARGIN > self._now() else None
 
     def drop(self, login: Login, token: Token) -> None:
-        """Forget a token that Keystone refused; a newer one stays."""
+        """Forget a rejected token, unless it was already replaced."""
         slot = self._slots.get(login)
         if slot is not None and slot.token is token:
             slot.token = None
 
     def _forget_others(self, login: Login) -> None:
-        """Tokens of a password that was replaced go."""
+        """Drop the tokens of replaced passwords."""
         for other in [
             item for item in self._slots if item.url == login.url and item.user == login.user and item != login
         ]:

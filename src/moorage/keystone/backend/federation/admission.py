@@ -1,8 +1,4 @@
-"""Admission rules that OIDC and SAML backends share: names, protocol, remote id, what may stand in the sidecar's configuration.
-
-Enters: paths and values. Leaves: complaints and warnings. Pure. Source: seed 000, webhook rules; spec/keystone.md 2.4; decisions, Keystone 13
-and Admission 2.
-"""
+"""Admission rules shared by OIDC and SAML backends."""
 
 from __future__ import annotations
 
@@ -19,12 +15,12 @@ from moorage.schema.fielderror import FieldError, invalid, required
 from .sidecar import NOBODY, provider_key
 
 REMOTE_ID_LIMIT: Final = 64
-"""Characters of a remote id that Keystone 30 takes (keystone.federation.schema); a later one may take more."""
+"""Longest remote ID that Keystone 30 accepts (keystone.federation.schema)."""
 STOCK_PROTOCOLS: Final = frozenset({"openid", "mapped", "saml2", "x509"})
 OWN_METHODS: Final = frozenset(
     {"application_credential", "ec2credential", "external", "kerberos", "oauth1", "password", "token", "totp"}
 )
-"""Methods of Keystone 30 that ask for a secret of its own, or for nothing that the sidecar conveys: no claims can come in through them."""
+"""Authentication methods of Keystone 30 that do not accept federated claims."""
 OWNED_SECTIONS: Final = frozenset(
     [
         "default",
@@ -44,7 +40,7 @@ OWNED_SECTIONS: Final = frozenset(
         "openid",
     ]
 )
-"""Sections of keystone.conf that the operator owns; a protocolID names a section and must not be one of them."""
+"""Sections of keystone.conf that the operator owns. A protocolID becomes a section, so it must not be one of them."""
 OTHER_SECTIONS: Final = frozenset(
     [
         "api", "assignment", "catalog", "cors", "domain_config", "endpoint_filter", "endpoint_policy", "healthcheck", "identity_mapping",
@@ -52,17 +48,16 @@ OTHER_SECTIONS: Final = frozenset(
         "security_compliance", "shadow_users", "signing", "tokenless_auth", "trust", "unified_limit", "wsgi",
     ]
 )  # fmt: skip
-"""Further sections of keystone.conf 30 that have a meaning of their own."""
+"""Other sections that Keystone 30 defines."""
 _IDP_NAME: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")
 
 
 def fits_idp_name(name: str) -> bool:
-    """Whether a resource name can serve as identityProviderName."""
     return bool(_IDP_NAME.fullmatch(name))
 
 
 def embedded(path: str, value: str | None) -> Iterator[FieldError]:
-    """A value that stands in the proxy configuration: one line, no double quote, no `${`."""
+    """Check a value that is embedded in the Apache configuration."""
     yield from control_characters(path, value)
     if value is not None and '"' in value:
         yield invalid(path, value, "must not contain a double quote")
@@ -71,7 +66,7 @@ def embedded(path: str, value: str | None) -> Iterator[FieldError]:
 
 
 def check_protocol(path: str, protocol: str, *, allowed: str = "") -> Iterator[Finding]:
-    """A protocolID becomes a section of keystone.conf and the name of an authentication method (decisions, Keystone 13)."""
+    """A protocolID becomes both a section of keystone.conf and an authentication method."""
     plain, usable = protocol.lower(), f"use one of {', '.join(sorted(STOCK_PROTOCOLS))}"
     if plain in OWNED_SECTIONS - {allowed}:
         yield invalid(path, protocol, "collides with a keystone.conf section that the operator owns")
@@ -84,14 +79,14 @@ def check_protocol(path: str, protocol: str, *, allowed: str = "") -> Iterator[F
 
 
 def check_remote_id(path: str, value: str) -> Iterator[str]:
-    """An issuer or entityID becomes the remote id of the identity provider; whether it fits is Keystone's to say, so this is a warning."""
+    """Only warn about a long remote ID, because later Keystone releases may accept it."""
     if len(value) > REMOTE_ID_LIMIT:
         limit = f"stock Keystone 30 refuses remote ids of more than {REMOTE_ID_LIMIT}"
         yield f"{path}: has {len(value)} characters, and {limit}: the backend will say RefusedByKeystone"
 
 
 def check_provider_name(path: str, resource: str, declared: str | None) -> Iterator[FieldError]:
-    """The resource's name is the default; one that cannot serve must be replaced by hand."""
+    """Require an explicit provider name if the resource name cannot serve as the default."""
     if provider_key(declared or resource) == NOBODY:
         detail = "is kept for the sidecar's health check, which asks for a provider that there never is"
         yield invalid(f"{path}.identityProviderName", declared or resource, detail)
@@ -101,13 +96,13 @@ def check_provider_name(path: str, resource: str, declared: str | None) -> Itera
 
 
 def check_url(path: str, url: str | None) -> Iterator[FieldError]:
-    """A URL to which the operator, the sidecar or a browser can be sent; a password in it is not repeated."""
+    """Reject an unusable URL without repeating any password in it."""
     if url is not None and (why := url_fault(url)):
         yield invalid(path, without_user(url), why)
 
 
 def check_fetched(path: str, url: str | None) -> Iterator[str]:
-    """What the operator's guard will say of the host of a URL that it fetches, as far as the URL tells."""
+    """Warn if SSRF protection is likely to block the operator's fetch of this URL."""
     if (found := _internal(url)) is None:
         return
     host, kind, what = found
@@ -130,10 +125,10 @@ _INSIDE: Final = {
 
 
 def check_called(path: str, urls: Mapping[str, str | None]) -> Iterator[str]:
-    """The sidecar's own calls pass no guard, so a person should know where they go. One sentence for each host.
+    """Warn once per internal host that the sidecar calls, since its requests have no SSRF protection.
 
     Args:
-        urls: by the field below `path`.
+        urls: URLs by field name below `path`.
     """
     hosts: dict[tuple[str, str, str], list[str]] = {}
     for field, url in urls.items():
@@ -145,7 +140,7 @@ def check_called(path: str, urls: Mapping[str, str | None]) -> Iterator[str]:
 
 
 def _internal(url: str | None) -> tuple[str, str, str] | None:
-    """Host, kind and words of an internal one."""
+    """Return the host, address category and description if the host is internal."""
     try:
         host = urlsplit(url or "").hostname or ""
     except ValueError:

@@ -1,7 +1,7 @@
-"""What a backend put into Keystone, as its status keeps it: written before an object is made, taken out once it is gone.
+"""Maintain `status.applied`, the record of a backend's objects in Keystone.
 
-Enters: a snapshot. Leaves: the record to store, and what of it must be taken back. Pure; names and ids only. A record says "may be there
-because of us": it is never a proof that an object is ours. Source: decisions, Keystone 3 and 4; spec/keystone.md 7 (S4).
+An entry is written before its object is created and removed after it is deleted. It means that the object may exist,
+and does not by itself prove ownership.
 """
 
 from __future__ import annotations
@@ -20,22 +20,18 @@ if TYPE_CHECKING:
     from .state import Objects
 
 _Key: TypeAlias = tuple[str, str, str]
-"""Group by name, role by id, project by id ("" for the domain)."""
+"""Group name, role ID and project ID (empty for the domain)."""
 
 
 def covers(state: BackendState) -> bool:
-    """Whether the stored record names everything that is about to be made."""
+    """Whether the stored record lists everything that is about to be created."""
     if state.wanted_objects is None or state.objects is None:
         return True
     return _wanted_names(state.wanted_objects, state.objects) <= _names(applied_of(state.backend))
 
 
 def applied_after(state: BackendState, *, making: bool) -> Applied:
-    """The record to store after this pass.
-
-    Args:
-        making: the wanted objects are, or are about to be made; else only what is gone is taken out.
-    """
+    """Return the record to store, without deleted objects. With `creating`, add the desired ones."""
     stored, objects = applied_of(state.backend), state.objects
     if state.wanted_objects is None or objects is None:
         return stored
@@ -59,7 +55,7 @@ def _exists(item: AppliedProvider, objects: Objects) -> bool:
 
 
 def _left(item: AppliedProvider, objects: Objects) -> tuple[str, ...]:
-    """Protocols that are still there. They are recorded once they exist: until then their mapping proves whose they are."""
+    """Return the recorded protocols that still exist. Until one is recorded, its mapping proves ownership."""
     keep = {protocol.id for protocol in objects.protocols.get(item.name, ())}
     return tuple(id for id in item.protocols if id in keep)
 
@@ -71,7 +67,6 @@ def _trimmed(group: AppliedGroup, state: BackendState, objects: Objects) -> Appl
 
 
 def _with_wanted(state: BackendState, desired: Wanted, objects: Objects) -> Applied:
-    """The stored record with what is declared in it."""
     stored = applied_of(state.backend)
     before = next((item for item in stored.identity_providers if item.name == desired.provider), None)
     there = [item.id for item in objects.protocols.get(desired.provider, ()) if item.id == desired.protocol]
@@ -89,7 +84,7 @@ def _with_wanted(state: BackendState, desired: Wanted, objects: Objects) -> Appl
 
 
 def _group(state: BackendState, name: str, shares: list[tuple[Share, Grant]], objects: Objects) -> AppliedGroup:
-    """A declared group: the assignments that are declared, then those that were."""
+    """Record a group's declared assignments, followed by those still to be revoked."""
     before = recorded_group(state.backend, name)
     now = {(grant.role, grant.scope.id): _applied(share, grant) for share, grant in shares}
     earlier = [item for item in (before.grants if before else ()) if _ids(state, item) not in now]
@@ -131,11 +126,8 @@ def _names(record: Applied) -> set[tuple[str, ...]]:
     return found
 
 
-# --- what must be taken back
-
-
 def revocable(state: BackendState) -> tuple[tuple[Grant, str], ...]:
-    """Recorded assignments that are declared no more, with a few words each for people."""
+    """Return the recorded assignments that are no longer declared, each with a description."""
     if state.objects is None or state.wanted_objects is None or not state.domain_id:
         return ()
     return tuple(_undeclared(state, state.wanted_objects, state.objects))
@@ -162,7 +154,7 @@ def _undeclared(state: BackendState, desired: Wanted, objects: Objects) -> Itera
 
 
 def released_groups(state: BackendState) -> tuple[str, ...]:
-    """Groups that are declared no more, once nothing of ours is granted to them."""
+    """Return the groups that are no longer declared and have no assignments left to revoke."""
     if state.objects is None or state.wanted_objects is None:
         return ()
     declared = {group.name for group in state.wanted_objects.groups}

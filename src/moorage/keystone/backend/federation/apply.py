@@ -1,7 +1,6 @@
-"""Performs one plan about federation objects and returns the snapshot with the answer in it.
+"""Apply plans to federation objects in Keystone.
 
-Enters: a snapshot with a logged-in client, and a plan. Leaves: the snapshot. It decides nothing: what is gone already is done, a conflict is
-looked into, another error is raised to `apply.py`. Nothing is opened but by OpenProvider.
+A missing object counts as deleted, and a conflict triggers a lookup. Only `EnableProvider` enables logins.
 """
 
 from __future__ import annotations
@@ -41,11 +40,7 @@ Item = TypeVar("Item")
 
 
 async def perform(state: BackendState, identity: Identity, plan: ObjectPlan) -> BackendState:
-    """Perform it.
-
-    Raises:
-        IdentityError: Keystone refused it or did not answer.
-    """
+    """Apply one plan. Raises IdentityError if Keystone refuses it or does not respond."""
     match plan:
         case CreateProvider() | UpdateProvider() | CloseProvider() | OpenProvider():
             return await _provider(state, identity, plan)
@@ -72,7 +67,7 @@ async def perform(state: BackendState, identity: Identity, plan: ObjectPlan) -> 
 async def _provider(
     state: BackendState, identity: Identity, plan: CreateProvider | UpdateProvider | CloseProvider | OpenProvider
 ) -> BackendState:
-    """A taken remote id becomes a fact with the name of its holder; so does an identity provider that somebody else made just now."""
+    """On a conflict, record who has the remote ID, or the provider that was created concurrently."""
     id = plan.provider.id if isinstance(plan, CreateProvider) else plan.id
     try:
         made = await _write_provider(identity, plan)
@@ -103,7 +98,7 @@ async def _write_provider(
 
 
 def _ignored(plan: ObjectPlan, made: IdentityProvider) -> str:
-    """What Keystone answered otherwise than asked; "" when nothing."""
+    """List the requested changes that are missing from Keystone's response."""
     desired: dict[str, Any] = {}
     if isinstance(plan, UpdateProvider):
         desired = dict(plan.changes)
@@ -130,7 +125,7 @@ async def _contested(state: BackendState, identity: Identity, plan: ObjectPlan, 
 
 
 def _explained(error: Refused, state: BackendState) -> IdentityError:
-    """Keystone's own sentence speaks of a schema; people need to know which limit it is."""
+    """Replace Keystone's schema error with one that names the length limit."""
     desired = state.wanted_objects
     if error.status == 400 and desired is not None and len(desired.remote_id) > REMOTE_ID_LIMIT:
         why = f"this Keystone takes remote ids of at most {REMOTE_ID_LIMIT} characters, and the issuer or entityID has {len(desired.remote_id)}"
@@ -191,7 +186,7 @@ async def _protocol(state: BackendState, identity: Identity, plan: CreateProtoco
     return _seen(state, _objects(state).with_protocol(plan.provider, made), event)
 
 
-# --- deletions: what is gone is done
+# --- deletions
 
 
 async def _delete(
@@ -215,7 +210,7 @@ async def _delete(
 
 
 async def _gone(deletion: Awaitable[None]) -> bool:
-    """Whether it was there."""
+    """Await a deletion and return whether the object existed."""
     try:
         await deletion
     except NotFound:
@@ -279,7 +274,7 @@ async def _revoke(state: BackendState, identity: Identity, plan: RevokeRoles) ->
 
 
 async def _each(items: Iterable[Item], do: Callable[[Item], Awaitable[None]]) -> IdentityError | None:
-    """Do it for every item; the first refusal, after all had their turn."""
+    """Process every item, then return the first error."""
     answers = await asyncio.gather(*map(do, items), return_exceptions=True)
     errors = [answer for answer in answers if isinstance(answer, BaseException)]
     bug = next((error for error in errors if not isinstance(error, IdentityError)), None)
@@ -294,7 +289,7 @@ def _ended(state: BackendState, plan: ObjectPlan, error: IdentityError | None) -
     return state.after(failure=Failure(plan, str(error), refused=error.status == 400))
 
 
-# --- the snapshot
+# --- state updates
 
 
 def _objects(state: BackendState) -> Objects:

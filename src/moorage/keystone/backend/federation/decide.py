@@ -1,7 +1,7 @@
-"""The policy for federation objects: created closed, opened once every replica protects them, closed first when anything is lost.
+"""Rules for FederationObjectsReady.
 
-Enters: a snapshot whose domain is settled. Leaves: answers of rules. Pure. FederationObjectsReady is what its list answers.
-Source: seed 000, Conditions; spec/keystone.md 4.2, 7 (S1, S4, S5); decisions, Keystone 1 to 3.
+An identity provider is created disabled, enabled once every replica protects its paths, and disabled first when a
+prerequisite is lost.
 """
 
 from __future__ import annotations
@@ -33,11 +33,9 @@ from .state import (
     UpdateProvider,
 )
 
-# --- closing
-
 
 def lost_providers_are_closed(state: BackendState) -> Answer:
-    """Disabled first, and only for what is a fact: no rules, no projection, no domain. A failed look closes nothing (S1, C6)."""
+    """Disable logins if the mapping rules or the projection are known to be gone. A failed lookup disables nothing."""
     if state.failure is not None or state.objects is None:
         return None
     why = _why_closed(state)
@@ -53,11 +51,7 @@ def _why_closed(state: BackendState) -> str:
     return ""
 
 
-# --- FederationObjectsReady
-
-
 def objects_step_worked(state: BackendState) -> Answer:
-    """An unanswered write ends the pass, and the queue tries again; one that Keystone refuses for its content needs a person."""
     failure = state.failure
     if failure is None or isinstance(failure.plan, DomainPlan | MappingPlan):
         return None
@@ -65,7 +59,7 @@ def objects_step_worked(state: BackendState) -> Answer:
 
 
 def remote_id_is_free(state: BackendState) -> Answer:
-    """Keystone keeps remote ids unique, over all identity providers (case B28)."""
+    """Keystone requires remote IDs to be unique across identity providers."""
     if (pair := both(state)) is None or not pair[1].taken_by:
         return None
     message = (
@@ -76,14 +70,14 @@ def remote_id_is_free(state: BackendState) -> Answer:
 
 
 def intents_are_recorded(state: BackendState) -> Answer:
-    """Names go into the status before the objects go into Keystone, so that whatever is cut short is found again."""
+    """Record names in the status before creating objects, so that interrupted work is found again."""
     if covers(state):
         return None
     return Waiting("WaitingForConfigProjection", "the objects are about to be created", after=0.0, keep=True)
 
 
 def provider_exists(state: BackendState) -> Answer:
-    """Created closed, in our domain, with its remote id: or one that nobody asserts while an earlier name still has it."""
+    """Create the provider disabled. During a rename, it gets a placeholder remote ID."""
     if (pair := both(state)) is None or pair[0].provider in pair[1].providers:
         return None
     desired = pair[0]
@@ -94,7 +88,7 @@ def provider_exists(state: BackendState) -> Answer:
 
 
 def provider_is_current(state: BackendState) -> Answer:
-    """Drift of description and remote ids is repaired in place. Until every replica runs the new configuration an earlier remote id stays."""
+    """Repair the description and remote IDs. A previous remote ID stays until the rollout completes."""
     if (pair := both(state)) is None:
         return None
     desired, provider = pair[0], pair[1].providers[pair[0].provider]
@@ -108,7 +102,7 @@ def provider_is_current(state: BackendState) -> Answer:
 
 
 def _target_ids(state: BackendState, desired: Wanted, present: tuple[str, ...]) -> list[str]:
-    """Remote ids as they should be now; empty when the wanted one is still with a provider of an earlier name."""
+    """Return the remote IDs to set, or none while a renamed provider still has the desired one."""
     if any(desired.remote_id in item.remote_ids for item in retired(state)):
         return []
     own = placeholder(state.backend, desired.provider)
@@ -117,7 +111,7 @@ def _target_ids(state: BackendState, desired: Wanted, present: tuple[str, ...]) 
 
 
 def protocol_uses_our_mapping(state: BackendState) -> Answer:
-    """A protocol that was pointed at another mapping is repaired at once, projected or not."""
+    """Repair a protocol that points to another mapping, without waiting for the projection."""
     if (pair := both(state)) is None:
         return None
     desired, objects = pair
@@ -128,7 +122,7 @@ def protocol_uses_our_mapping(state: BackendState) -> Answer:
 
 
 def opening_is_safe(state: BackendState) -> Answer:
-    """Nobody may log in before every replica protects the path, nor before the mapping is what was declared (S1)."""
+    """Allow logins only once every replica protects the path and the mapping is current."""
     if is_settled(state):
         return None
     if not is_projected(state):
@@ -139,7 +133,7 @@ def opening_is_safe(state: BackendState) -> Answer:
 
 
 def earlier_providers_are_closed(state: BackendState) -> Answer:
-    """The replicas know the new name only: the old one gives up logins and its remote id, which Keystone keeps once."""
+    """After a rename has rolled out, disable the old provider and free its remote ID."""
     if not is_projected(state):
         return None
     for provider in retired(state):
@@ -150,7 +144,7 @@ def earlier_providers_are_closed(state: BackendState) -> Answer:
 
 
 def protocol_exists(state: BackendState) -> Answer:
-    """With its own remote id attribute, so that it never depends on a section of keystone.conf."""
+    """The protocol has its own remote ID attribute, so it does not depend on keystone.conf."""
     if (pair := both(state)) is None or not is_projected(state):
         return None
     desired, objects = pair
@@ -161,14 +155,13 @@ def protocol_exists(state: BackendState) -> Answer:
 
 
 def provider_is_open(state: BackendState) -> Answer:
-    """The last step: now people can log in."""
     if (pair := both(state)) is None or not is_projected(state) or is_open(state):
         return None
     return OpenProvider(pair[0].provider)
 
 
 def earlier_objects_are_deleted(state: BackendState) -> Answer:
-    """A protocol of an earlier name, then everything of identity providers of an earlier name: protocol, mapping, provider."""
+    """Delete renamed protocols, then the objects of renamed providers."""
     if (pair := both(state)) is None or not is_projected(state):
         return None
     desired = pair[0]
@@ -191,9 +184,9 @@ def _earlier_names(state: BackendState) -> Iterator[str]:
 def teardown(
     state: BackendState, provider: str
 ) -> DeleteProtocol | DeleteMapping | LeaveMapping | DeleteProvider | None:
-    """The next deletion of a closed identity provider: its protocols, its mapping, itself. None: nothing of ours is left.
+    """Return the next deletion for a disabled provider: its protocols, its mapping, then the provider itself.
 
-    A mapping to which somebody else's protocol refers stays: without it, or with other rules, that one's people would be locked out.
+    A mapping that a foreign protocol uses is retained, because its users would otherwise be locked out.
     """
     objects, record = state.objects, recorded_provider(state.backend, provider)
     if objects is None:

@@ -1,8 +1,4 @@
-"""The policy for MappingsReady: rules, groups and role assignments are what is declared; what is declared no more is taken back.
-
-Enters: a snapshot whose domain is settled. Leaves: answers of rules. Pure. An edit changes in place and never deletes a mapping.
-Source: seed 000, Conditions, FederationGroupSpec; spec/keystone.md 4.2, 7 (S4); decisions, Keystone 1, 3 and 4; case B37.
-"""
+"""Rules for MappingsReady: mapping rules, groups and role assignments match the spec."""
 
 from __future__ import annotations
 
@@ -19,7 +15,7 @@ from .state import CreateGroups, CreateMapping, GrantRoles, MappingPlan, RevokeR
 
 
 def rules_are_declared(state: BackendState) -> Answer:
-    """Keystone knows no mapping without rules, and a protocol needs one."""
+    """Keystone rejects a mapping without rules, and a protocol needs a mapping."""
     if state.wanted_objects is None or state.wanted_objects.rules:
         return None
     closed = " the identity provider is disabled" if state.objects and state.objects.providers else " nobody can log in"
@@ -27,13 +23,12 @@ def rules_are_declared(state: BackendState) -> Answer:
 
 
 def nothing_is_foreign(state: BackendState) -> Answer:
-    """What somebody else made is reported, never seized (S5)."""
+    """Report objects that this backend does not own instead of taking them over."""
     message = foreign(state)
     return Waiting("ForeignFederationObject", message, after=OBJECT_POLL) if message else None
 
 
 def mappings_step_worked(state: BackendState) -> Answer:
-    """An unanswered write ends the pass, and the queue tries again; one that Keystone refuses for its content needs a person."""
     failure = state.failure
     if failure is None or not isinstance(failure.plan, MappingPlan):
         return None
@@ -41,13 +36,12 @@ def mappings_step_worked(state: BackendState) -> Answer:
 
 
 def undeclared_roles_are_revoked(state: BackendState) -> Answer:
-    """What this backend granted and no longer declares is taken back, also when there are no rules (S4)."""
+    """Revoke assignments that are no longer declared, even if there are no mapping rules."""
     found = revocable(state)
     return RevokeRoles(found) if found and state.failure is None else None
 
 
 def mapping_intents_are_recorded(state: BackendState) -> Answer:
-    """As for the other objects."""
     return (
         None
         if covers(state)
@@ -56,14 +50,14 @@ def mapping_intents_are_recorded(state: BackendState) -> Answer:
 
 
 def provider_is_there(state: BackendState) -> Answer:
-    """The identity provider comes first: its description proves whose the mapping is."""
+    """The identity provider must exist first, because its description proves who owns the mapping."""
     if (pair := both(state)) is None or pair[0].provider in pair[1].providers:
         return None
     return Waiting("ApplyingMappings", f"identity provider {pair[0].provider} does not exist yet", keep=True)
 
 
 def mapping_is_current(state: BackendState) -> Answer:
-    """Created, or changed in place: an edit never deletes (case B37)."""
+    """Create the mapping or update it in place. An edit never deletes it."""
     if (pair := both(state)) is None:
         return None
     desired, objects = pair
@@ -74,7 +68,7 @@ def mapping_is_current(state: BackendState) -> Answer:
 
 
 def groups_exist(state: BackendState) -> Answer:
-    """Created when missing; never changed, never deleted."""
+    """Create missing groups. Groups are never changed or deleted."""
     if (pair := both(state)) is None:
         return None
     missing = tuple((group.name, group.description) for group in pair[0].groups if group.name not in pair[1].groups)
@@ -82,7 +76,7 @@ def groups_exist(state: BackendState) -> Answer:
 
 
 def roles_are_granted(state: BackendState) -> Answer:
-    """All that can be resolved; one that cannot does not hold up the others."""
+    """Grant every assignment that can be resolved, without waiting for the others."""
     if (pair := both(state)) is None:
         return None
     missing = ids(pair[1].resolved.values()) - pair[1].grants
@@ -91,7 +85,7 @@ def roles_are_granted(state: BackendState) -> Answer:
 
 
 def names_are_resolved(state: BackendState) -> Answer:
-    """Roles and projects are looked for again until they exist."""
+    """Poll until the referenced roles and projects exist."""
     if state.objects is None or not state.objects.missing:
         return None
     shown, more = state.objects.missing[:5], len(state.objects.missing) - 5

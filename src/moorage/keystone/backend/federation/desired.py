@@ -1,8 +1,4 @@
-"""What a federated backend declares, as names in Keystone; and what its status says that it put there.
-
-Enters: a declared backend. Leaves: frozen names, rules and grants. Pure; it knows no id that Keystone chose.
-Source: seed 000, OIDCBackendSpec, SAMLBackendSpec, FederationGroupSpec; spec/keystone.md 4.2; decisions, Keystone 3 and 4.
-"""
+"""Derive a backend's desired federation objects from its spec, and read its record of applied ones."""
 
 from __future__ import annotations
 
@@ -19,13 +15,11 @@ from moorage.keystone.types.federation import FederationGroup
 from .sidecar import federated, provider_name
 
 NAME_LIMIT: Final = 64
-"""Characters of an id that Keystone's tables hold."""
+"""Longest ID that Keystone's tables can store."""
 
 
 @dataclass(frozen=True, slots=True)
 class Project:
-    """A project by names."""
-
     domain: str
     name: str
 
@@ -35,7 +29,7 @@ class Project:
 
 @dataclass(frozen=True, slots=True)
 class Share:
-    """A declared role assignment of a group by names; on the backend's own domain without a project."""
+    """A group's declared role assignment, by names. Without a project, it applies to the backend's domain."""
 
     group: str
     role: str
@@ -44,12 +38,7 @@ class Share:
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """The federation objects of one backend.
-
-    Args:
-        attribute: WSGI key of the asserted remote id.
-        shares: declared role assignments, each once.
-    """
+    """The federation objects of one backend. `attribute` is the WSGI key of the asserted remote ID."""
 
     provider: str
     mapping: str
@@ -62,7 +51,7 @@ class Wanted:
 
 
 def wanted_of(backend: KeystoneIdentityBackend) -> Wanted | None:
-    """What a backend of type OIDC or SAML wants; None for other types."""
+    """Return the desired objects, or None if the backend is not federated."""
     block, provider = federated(backend), provider_name(backend)
     if block is None or backend.spec.type not in ("OIDC", "SAML"):
         return None
@@ -91,7 +80,7 @@ def _shares(group: FederationGroup, domain: str) -> list[Share]:
 
 
 def mapping_of(provider: str) -> str:
-    """Id of the mapping beside an identity provider; cut to what Keystone's tables hold."""
+    """Return the ID of a provider's mapping, shortened to fit Keystone's tables."""
     name = f"{provider}-mapping"
     if len(name) <= NAME_LIMIT:
         return name
@@ -99,12 +88,12 @@ def mapping_of(provider: str) -> str:
 
 
 def same_rules(one: Iterable[JsonObject], other: Iterable[JsonObject]) -> bool:
-    """Whether two lists of rules mean the same to Keystone, entry by entry: what says nothing does not count."""
+    """Compare mapping rules, ignoring members that have no effect."""
     return bool(_normal(list(one)) == _normal(list(other)))
 
 
 def _normal(value: Any) -> Any:
-    """Without members that are null, false, or empty; order is kept, text stays as it is."""
+    """Drop null, false and empty members. Order and strings are preserved."""
     if isinstance(value, Mapping):
         found = {key: _normal(item) for key, item in value.items()}
         return {key: item for key, item in found.items() if item or isinstance(item, str)}
@@ -117,31 +106,28 @@ def _normal(value: Any) -> Any:
 
 
 def marker(backend: KeystoneIdentityBackend) -> str:
-    """What the description of our identity provider says; its uid proves ownership without any status."""
+    """Return the provider description. The UID in it proves ownership even if the status is lost."""
     meta = backend.metadata
     return f"KeystoneIdentityBackend {meta.namespace}/{meta.name} (uid {meta.uid}), kept by Moorage"
 
 
 def placeholder(backend: KeystoneIdentityBackend, provider: str) -> str:
-    """A remote id that nobody asserts, for an identity provider that must not have the real one yet, or any more."""
+    """Return a remote ID that no provider asserts, for use during a rename."""
     return f"moorage:none:{sha256(f'{backend.metadata.uid}/{provider}'.encode()).hexdigest()[:32]}"
 
 
 def adopts_objects(backend: KeystoneIdentityBackend) -> bool:
-    """Whether a person let this backend take over objects that it did not create."""
+    """Whether the backend is annotated to take over objects that it did not create."""
     return (backend.metadata.annotations or {}).get(ADOPT) == "true"
 
 
 def applied_of(backend: KeystoneIdentityBackend) -> Applied:
-    """What the status says that this backend put into Keystone."""
     return backend.status.applied or Applied()
 
 
 def recorded_provider(backend: KeystoneIdentityBackend, name: str) -> AppliedProvider | None:
-    """The record of an identity provider."""
     return next((item for item in applied_of(backend).identity_providers if item.name == name), None)
 
 
 def recorded_group(backend: KeystoneIdentityBackend, name: str) -> AppliedGroup | None:
-    """The record of a group."""
     return next((item for item in applied_of(backend).groups if item.name == name), None)

@@ -1,7 +1,6 @@
-"""What outlives a pass, in memory only: names that Keystone resolved, and what it held a moment ago.
+"""Cache Keystone lookups briefly, because reconciles come in bursts during a rollout.
 
-Enters: answers of Keystone and the time. Leaves: the same answers, for a short while. Passes come in bursts while Keystone rolls; they
-must not ask the same things again. Nothing here is needed after a restart. A failure, an edit or an annotation forgets it.
+A failure, a spec change or an annotation change invalidates the cached objects.
 """
 
 from __future__ import annotations
@@ -22,23 +21,21 @@ if TYPE_CHECKING:
     from moorage.openstack.identity.client import Identity
 
 LOOK: Final = timedelta(seconds=20)
-"""How long a look at a healthy backend stands in for another one."""
 NAMES: Final = timedelta(minutes=5)
-"""How long the id of a role or a project is believed; one that does not exist is asked for each time."""
+"""Lifetime of cached role and project IDs. Missing names are not cached."""
 FEW: Final = 4
-"""Up to as many projects of a domain are asked for by name; more are read as one list."""
+"""With more unknown projects than this in a domain, list them all instead of querying each name."""
 LISTS: Final = 3
-"""Up to as many lists of assignments belong to a steady look, which is eight requests with them; more are worth another kind of list."""
+"""Most assignment queries (eight requests per reconcile in total) before querying by role is considered."""
 CROWD: Final = 1000
-"""From as many assignments on a role is everybody's: what a few of them say is not worth the list of all."""
+"""A role with this many assignments is too common to be worth listing."""
 CROWDED: Final = timedelta(days=1)
-"""How long a role is believed to be everybody's."""
 
 Mark: TypeAlias = tuple[str, ...]
 
 
 def mark_of(state: BackendState) -> Mark:
-    """What must be the same for a look to stand in: object, declaration, annotations, Keystone."""
+    """Identify the inputs that must be unchanged for a cached lookup to apply."""
     meta = state.backend.metadata
     notes = tuple(f"{name}={value}" for name, value in sorted((meta.annotations or {}).items()))
     return (meta.uid, str(meta.generation), state.identity.url if state.identity else "", *notes)
@@ -46,25 +43,24 @@ def mark_of(state: BackendState) -> Mark:
 
 @dataclass
 class Looks:
-    """The last look at each healthy federated backend, with this process's own writes in it."""
+    """The last lookup of each healthy federated backend, updated with this process's writes."""
 
     _kept: dict[Key, tuple[Mark, datetime, Lookup, Objects]] = field(default_factory=dict)
 
     def recall(self, state: BackendState, now: datetime) -> tuple[Lookup, Objects] | None:
-        """The look of a moment ago, None when it is too old or of another declaration."""
         kept = self._kept.get(state.backend.key)
         if kept is None or kept[0] != mark_of(state) or now - kept[1] > LOOK:
             return None
         return kept[2], kept[3]
 
     def keep(self, state: BackendState, now: datetime) -> None:
-        """Keep a look that answered everything; its age counts from now. What is waited for is looked at anew."""
+        """Cache a complete lookup, unless the backend is waiting for a change in Keystone."""
         waiting = state.found is None and (state.adopts or (isinstance(state.lookup, Lookup) and state.lookup.named))
         if isinstance(state.lookup, Lookup) and state.objects and not waiting and not state.terminating:
             self._kept[state.backend.key] = (mark_of(state), now, state.lookup, state.objects)
 
     def note(self, state: BackendState) -> None:
-        """An own write changed it; it does not get younger by that. What is not all well is looked at anew."""
+        """Update the entry after a write, without extending its lifetime. Drop it if anything is wrong."""
         kept = self._kept.get(state.backend.key)
         objects = state.objects
         sound = objects is not None and not objects.missing and not objects.taken_by and state.failure is None
@@ -74,7 +70,6 @@ class Looks:
             self._kept[state.backend.key] = (kept[0], kept[1], state.lookup, objects)
 
     def forget(self, key: Key) -> None:
-        """Look anew next time."""
         self._kept.pop(key, None)
 
 
@@ -86,7 +81,7 @@ class _Known:
 
 @dataclass
 class Names:
-    """Ids of roles, projects and domains by name, shared by all backends of a Keystone; and which roles are everybody's."""
+    """IDs of roles, projects and domains by name, shared by all backends of a Keystone."""
 
     _kept: dict[tuple[str, str], _Known] = field(default_factory=dict)
     _crowded: dict[tuple[str, str], datetime] = field(default_factory=dict)
@@ -94,11 +89,7 @@ class Names:
     async def resolve(
         self, identity: Identity, desired: Wanted, state: BackendState, now: datetime
     ) -> tuple[Mapping[Share, Grant], tuple[str, ...]]:
-        """Declared shares as ids, their group left "", and what does not exist, a few words each.
-
-        Raises:
-            IdentityError: Keystone did not answer.
-        """
+        """Resolve assignments to IDs, leaving the group empty. Also describe the names that do not exist."""
         shares = desired.shares
         roles = await self._roles(identity, {share.role for share in shares}, now)
         projects = await self._projects(identity, {share.project for share in shares if share.project}, state, now)
@@ -117,24 +108,23 @@ class Names:
         return found, tuple(missing)
 
     def domains(self, state: BackendState, desired: Wanted, now: datetime) -> Mapping[str, str]:
-        """Ids of the domains of declared projects by name, as far as they are known."""
+        """Return the known domain IDs of the declared projects, by name."""
         kept = self._recall(state.identity.url, "domains", now) if state.identity else {}
         names = {share.project.domain for share in desired.shares if share.project}
         own = {state.domain_name: state.domain_id}
         return {name: id for name in names if (id := own.get(name) or kept.get(name, ""))}
 
     def crowded(self, url: str, now: datetime) -> frozenset[str]:
-        """Ids of roles that are everybody's."""
         return frozenset(
             role for (where, role), since in self._crowded.items() if where == url and now - since < CROWDED
         )
 
     def crowd(self, url: str, role: str, now: datetime) -> None:
-        """A role turned out to be everybody's, or the list of its assignments too long to be had."""
+        """Remember that a role has too many assignments to list."""
         self._crowded[url, role] = now
 
     def forget(self, url: str) -> None:
-        """Something was refused: an id may be of yesterday."""
+        """Drop a Keystone's IDs after a failed write, since they may be outdated."""
         for key in [item for item in self._kept if item[0] == url]:
             del self._kept[key]
 
@@ -185,7 +175,7 @@ class Names:
         return kept.ids if kept is not None and now - kept.since <= NAMES else {}
 
     def _keep(self, url: str, what: str, ids: dict[str, str], now: datetime) -> Mapping[str, str]:
-        """An addition does not make the older ones younger."""
+        """Add IDs without extending the lifetime of the existing ones."""
         kept = self._kept.get((url, what))
         since = kept.since if kept is not None and now - kept.since <= NAMES and what != "roles" else now
         self._kept[url, what] = _Known(ids, since)
@@ -194,7 +184,7 @@ class Names:
 
 @dataclass(frozen=True, slots=True)
 class Questions:
-    """By which lists of Keystone all of some assignments are seen: of groups, on scopes, on all projects of domains, of roles (all by id)."""
+    """Role assignment queries: by group, by scope, for all projects of a domain, or by role."""
 
     groups: tuple[str, ...] = ()
     scopes: tuple[Scope, ...] = ()
@@ -208,12 +198,11 @@ class Questions:
 def fewest(
     resolved: Mapping[Share, Grant], domains: Mapping[str, str], crowded: frozenset[str] = frozenset()
 ) -> Questions:
-    """The fewest questions for the assignments whose group exists: by group, or by scope, the projects of one domain together. Where these are
-    more than a few: by role, whoever else has it.
+    """Choose the fewest queries that cover the assignments of existing groups.
 
     Args:
-        domains: ids of the domains of declared projects, by name; the projects of one that is not there are asked one by one.
-        crowded: ids of roles that are everybody's.
+        domains: domain IDs by name. Projects of other domains are queried individually.
+        common_roles: IDs of roles with too many assignments to list.
     """
     found = {share: grant for share, grant in resolved.items() if grant.group}
     by_group = Questions(groups=tuple(dict.fromkeys(grant.group for grant in found.values())))

@@ -1,9 +1,4 @@
-"""Claims as Keystone's environ holds them.
-
-Enters: claims as a person has them: a token's JSON, an assertion's attributes, or environ keys. Leaves: environ keys and texts, and what
-does not arrive. It is what mod_auth_openidc and mod_auth_mellon do on the way, as far as mapping rules see it. Source: spec/keystone.md 3.2,
-3.4, 3.6; cases B17, B20, B38, B40.
-"""
+"""Convert claims to WSGI environ entries, as mod_auth_openidc and mod_auth_mellon do."""
 
 from __future__ import annotations
 
@@ -22,14 +17,14 @@ _OTHER: Final = re.compile(r"[^A-Za-z0-9]")
 
 @dataclass(frozen=True, slots=True)
 class Environ:
-    """`values`: environ key to text. `lost`: sentences about claims that do not arrive, or not as they were."""
+    """Environ entries, with notes in `lost` about claims that are dropped or altered."""
 
     values: Mapping[str, str]
     lost: tuple[str, ...] = ()
 
 
 def environ_key(name: str, prefix: str) -> str:
-    """The key under which a claim arrives; a name that is one already stays as it is."""
+    """Return a claim's environ key. A name that is already a key is unchanged."""
     if _ENVIRON.fullmatch(name):
         return name
     plain = _OTHER.sub("_", name).upper()
@@ -37,11 +32,7 @@ def environ_key(name: str, prefix: str) -> str:
 
 
 def environ(claims: Mapping[str, Any], prefix: str = OIDC) -> Environ:
-    """All claims as they arrive.
-
-    Args:
-        prefix: of claims that are not spelled as environ keys or as headers: OIDC or MELLON.
-    """
+    """Convert claims. `prefix` applies to names that are neither environ keys nor headers."""
     values: dict[str, str] = {}
     lost: list[str] = []
     for name, value in claims.items():
@@ -70,7 +61,7 @@ def _text(name: str, value: Any, lost: list[str]) -> str | None:
 
 
 def _joined(name: str, values: list[Any], lost: list[str]) -> str:
-    """Values of a list, with `;` between them; only texts and truths arrive."""
+    """Join a list with `;`. Only strings and booleans are forwarded."""
     texts: list[str] = []
     for value in values:
         if not isinstance(value, str | bool):

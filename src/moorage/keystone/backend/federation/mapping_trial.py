@@ -1,8 +1,4 @@
-"""One login tried on paper: what a declared backend makes of somebody's claims.
-
-Enters: a backend's declaration, claims as a person has them. Leaves: the engine's answer, the claims as they arrive, and notes. Pure.
-Contract: spec/cli.md, `moorage mapping test`.
-"""
+"""Simulate a federated login for `moorage mapping test`."""
 
 from __future__ import annotations
 
@@ -21,7 +17,7 @@ from .mapping_claims import MELLON, OIDC, environ, environ_key
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """The outcome of one login on paper. `domain` is where the user is when the rules do not say."""
+    """The result of a simulated login. `domain` is the user's default domain."""
 
     mapped: Mapped
     claims: Mapping[str, str]
@@ -30,13 +26,13 @@ class Trial:
 
 
 def try_rules(rules: Sequence[JsonObject], claims: Mapping[str, Any], search: Search = found) -> Trial:
-    """Bare rules in Keystone's own form; claims are taken for those of an OIDC provider."""
+    """Evaluate rules in Keystone's JSON format against OIDC claims."""
     arrived = environ(claims, OIDC)
     return Trial(login(rules, arrived.values, search), arrived.values, arrived.lost)
 
 
 def try_backend(spec: Spec, claims: Mapping[str, Any], search: Search = found) -> Trial:
-    """A federated backend: its provider's id is known, and only what it conveys arrives."""
+    """Evaluate a backend's rules against the claims that its sidecar would forward."""
     arrived = environ(claims, OIDC if spec.oidc else MELLON)
     values, notes = dict(arrived.values), [*arrived.lost]
     notes += _conveyed(spec, values)
@@ -62,7 +58,7 @@ def _identity(spec: Spec) -> tuple[str, str]:
 
 
 def _conveyed(spec: Spec, values: dict[str, str]) -> Iterator[str]:
-    """SAML: attributes that are not forwarded are taken out, forwarded ones that the assertion lacks arrive empty."""
+    """For SAML, drop attributes that are not forwarded and add missing forwarded ones as empty."""
     if not spec.saml:
         return
     forwarded = {environ_key(name, MELLON) for name in spec.saml.forward_attributes or ()}

@@ -1,8 +1,4 @@
-"""Mapping rules and federation groups: what makes them unusable, seen without a login.
-
-Enters: declared rules and groups. Leaves: complaints. What merely cannot work in practice is a warning and stands in `mapping_doubts`.
-Source: seed 000, MappingRuleSpec and FederationGroupSpec; spec/keystone.md 2.4; decisions, Keystone 14 and Admission 2.
-"""
+"""Validate mapping rules and federation groups. See `mapping_warnings` for valid rules that cannot work."""
 
 from __future__ import annotations
 
@@ -25,7 +21,7 @@ from moorage.keystone.types.federation import (
     MappingRule,
     MappingUser,
 )
-from moorage.schema.error_limit import FEW
+from moorage.schema.error_limit import MAX_SIMILAR
 from moorage.schema.fielderror import FieldError, duplicate, invalid, required
 from moorage.schema.model import Model
 
@@ -47,10 +43,10 @@ _ANCHORED: Final = re.compile(r"(\(\?[aimsux]+\))?(\^|\\A).*(\$|\\Z)", re.DOTALL
 
 @dataclass
 class _Judge:
-    """Looks at expressions until enough of them are refused: then the object is refused whatever the others are, and they are counted only.
+    """Check regexes until enough are rejected to refuse the object, then only count the rest.
 
     Args:
-        stored: expressions that block nothing, because the stored object has them.
+        stored: patterns of the stored object. They do not block an update, so they do not count.
     """
 
     stored: Collection[str]
@@ -59,8 +55,7 @@ class _Judge:
     passed_over: int = field(default=0, init=False)
 
     def complaints(self, where: str, pattern: str) -> Iterator[Finding]:
-        """What is wrong with one expression."""
-        if self.refused >= FEW:
+        if self.refused >= MAX_SIMILAR:
             self.passed_over += 1
             return
         try:
@@ -70,7 +65,7 @@ class _Judge:
             return
         if endless(pattern):
             yield self._refusal(where, pattern, _ENDLESS)
-        elif self.slow < FEW and (grows := power(pattern)) >= SLOW:
+        elif self.slow < MAX_SIMILAR and (grows := power(pattern)) >= SLOW:
             self.slow += 1
             yield f"{where}: {_SLOW.format(power=_ORDINAL.get(grows, f'{grows}th'))}"
         if not _is_anchored(pattern):
@@ -82,13 +77,12 @@ class _Judge:
 
 
 def patterns(spec: Spec) -> frozenset[str]:
-    """All expressions of a backend."""
     entries = [remote for rule in spec.mappings or () for remote in rule.remote if remote.regex]
     return frozenset(text for remote in entries for text in (*(remote.any_one_of or ()), *(remote.not_any_of or ())))
 
 
 def check(spec: Spec, stored: Collection[str] = ()) -> Iterator[Finding]:
-    """All complaints about spec.mappings and spec.groups; of `stored` expressions none is a reason to stop looking at others."""
+    """Validate spec.mappings and spec.groups. `stored` lists the regexes of the stored object."""
     judge = _Judge(stored)
     for index, rule in enumerate(spec.mappings or ()):
         yield from _check_rule(f"spec.mappings[{index}]", index, rule, judge)
@@ -146,12 +140,12 @@ def _check_regex(path: str, remote: MappingRemote, judge: _Judge) -> Iterator[Fi
 
 
 def _is_anchored(pattern: str) -> bool:
-    """Whether every match is the whole value, as far as the look of the expression says."""
+    """Whether the pattern appears to match only whole values."""
     return bool(_ANCHORED.fullmatch(pattern)) and not pattern.endswith("\\$") and not _has_open_choice(pattern)
 
 
 def _has_open_choice(pattern: str) -> bool:
-    """Whether a `|` outside of groups and classes lets one anchor stand for one choice only."""
+    """Whether a top-level `|` limits each anchor to one alternative."""
     depth, plain = 0, re.sub(r"\\.|\[\^?\]?[^\]]*\]", "", pattern, flags=re.DOTALL)
     for char in plain:
         depth += (char == "(") - (char == ")")
@@ -184,7 +178,7 @@ def _is_one(group: MappingGroup) -> bool:
 
 
 def _texts(path: str, node: Any) -> Iterator[tuple[str, str]]:
-    """Every text of an entry with its path; of a local one Keystone replaces placeholders in all of them."""
+    """Yield every string with its path. Keystone substitutes placeholders in all strings of a local entry."""
     if isinstance(node, Model):
         for name, info in type(node).model_fields.items():
             yield from _texts(f"{path}.{info.alias}", getattr(node, name))
@@ -216,7 +210,7 @@ def _count(usable: int, silent: list[int]) -> str:
 
 
 def _printable(path: str, model: Model) -> Iterator[FieldError]:
-    """What Keystone stores and people read in events and tables is of one line each."""
+    """These values appear in events and tables, so each must be a single line."""
     for where, text in _texts(path, model):
         yield from control_characters(where, text)
 

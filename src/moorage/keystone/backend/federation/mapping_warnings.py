@@ -1,8 +1,4 @@
-"""Mapping rules that Keystone takes but that cannot do what their author wants: warnings.
-
-Enters: a declared federated backend. Leaves: sentences, each with the field path. It judges by the engine's own matching where it can.
-Source: spec/keystone.md 3.2; cases B13, B31, B33; decisions, Keystone 14.
-"""
+"""Warn about mapping rules that Keystone accepts but that cannot work as intended."""
 
 from __future__ import annotations
 
@@ -21,7 +17,6 @@ _ALWAYS_CONVEYED: Final = frozenset({"IDP", "NAME_ID"})
 
 
 def doubts(spec: Spec) -> Iterator[str]:
-    """Everything doubtful about the mappings; nothing for a backend without any."""
     if not spec.mappings or spec.type == "LDAP":
         return
     for index, rule in enumerate(spec.mappings):
@@ -38,12 +33,12 @@ def doubts(spec: Spec) -> Iterator[str]:
 
 
 def _arrival(spec: Spec, remote: MappingRemote) -> Iterator[str]:
-    """Whether the sidecar conveys such a key: claims cross the hop as request headers."""
+    """Warn about keys that the sidecar never forwards. Claims reach Keystone as request headers."""
     kind = remote.type
     plain = kind.upper().replace("-", "_")
     prefix = "HTTP_OIDC_" if spec.type == "OIDC" else "HTTP_MELLON_"
     own = spec.oidc.remote_id_attribute if spec.oidc else spec.saml.remote_id_attribute if spec.saml else ""
-    if not _CONVEYABLE.fullmatch(kind):  # refused
+    if not _CONVEYABLE.fullmatch(kind):  # rejected by validation
         return
     if kind != plain:
         yield f"{kind} never arrives: environ keys are upper-case with underscores; write {plain}"
@@ -59,7 +54,7 @@ def _conveyed(spec: Spec) -> frozenset[str]:
 
 
 def _unmatchable(spec: Spec, remote: MappingRemote) -> Iterator[str]:
-    """Whether no asserted value can satisfy the entry."""
+    """Warn if no asserted value can satisfy the entry."""
     desired = remote.any_one_of or remote.whitelist or ()
     if not remote.regex and desired and all(";" in value for value in desired):
         yield f"{'never matches' if remote.any_one_of else 'keeps nothing'}: claims are split at ;, so no value holds one"
@@ -72,7 +67,7 @@ def _unmatchable(spec: Spec, remote: MappingRemote) -> Iterator[str]:
 
 
 def _contradictions(path: str, rule: MappingRule) -> Iterator[str]:
-    """An entry that wants a value which another entry of the rule forbids."""
+    """Warn if one entry requires values that another entry of the rule forbids."""
     banned: dict[str, set[str]] = {}
     for remote in rule.remote:
         if not remote.regex:
@@ -100,6 +95,6 @@ def _roleless(local: MappingLocal) -> Iterator[str]:
 
 
 def _is_missing(spec: Spec, name: str, domain: str | None) -> bool:
-    """A plain group name of this backend's own managed domain that nothing here makes."""
+    """Whether a literal group name in the backend's managed domain is absent from spec.groups."""
     own = domain is not None and domain.lower() == spec.domain.name.lower() and spec.domain.mode == "Manage"
     return own and "{" not in name and name not in {group.name for group in spec.groups or ()}

@@ -1,13 +1,11 @@
-"""The metadata document of a backend's provider: declared, from a Secret, or fetched and kept fresh in the background.
+"""Get a provider's metadata from the spec, from a Secret, or by fetching it in the background.
 
-Enters: a backend and the data of its Secrets. Leaves: a Document, or the Fault that says why there is none yet; None for LDAP. `look`
-never waits: what has to be fetched is fetched beside the passes, and both rooms are woken when that changes something, and again when
-the next fetch is due. It writes nothing. Both rooms of a process share one memory, so they see the same bytes.
+The backend and Keystone controllers share one cache, so they render the same bytes. Both are enqueued when a fetch
+changes the result or the next one is due.
 
-A failed fetch, or an answer that is refused, keeps the last good document and marks it stale; after a restart the bytes that the pods
-have mounted stand in until the first answer. Metadata whose validUntil has passed is not used any more. What the provider's validUntil
-was is known to the process that fetched it: it is no part of the mounted bytes, which would otherwise change with every download.
-Source: spec/keystone.md 4.8; decisions, Keystone 16; cases B13, B30, B41.
+After a failed fetch, the last good document stays in use and is marked stale. After a restart, the mounted document is
+used until the first response. Expired metadata is refused, but only the process that fetched it knows its validUntil:
+storing that in the mounted file would change the file with every download.
 """
 
 from __future__ import annotations
@@ -43,13 +41,11 @@ def look(
     secrets: Mapping[str, Data | None],
     last_good: bytes | None,
 ) -> Document | Fault | None:
-    """What is known of the provider now.
-
-    The annotation `moorage.internal/probe-at` with another value fetches at once.
+    """Return the current metadata without waiting. Changing the probe-at annotation triggers a fetch.
 
     Args:
-        secrets: data of the Secrets that the backend names, by name; None: it does not exist.
-        last_good: the document that the mounted federation Secret holds for this backend, None when it holds none.
+        secrets: data of the referenced Secrets by name, or None for a missing one.
+        last_good: the document in the mounted federation Secret, if any.
     """
     found = source_of(backend, secrets, ctx.now())
     if not isinstance(found, Source):
@@ -61,14 +57,13 @@ def look(
 
 
 def forget(ctx: ReconcileContext, key: Key) -> None:
-    """The backend is gone: nothing of it is fetched any more."""
     memory_of(ctx.http).forget(key)
 
 
 def source_of(
     backend: KeystoneIdentityBackend, secrets: Mapping[str, Data | None], now: datetime
 ) -> Source | Document | Fault | None:
-    """The document when it is declared, else where it is fetched; None for LDAP."""
+    """Return the declared document or the source to fetch it from. LDAP backends have neither."""
     if backend.spec.oidc is not None:
         return _oidc(backend.spec.oidc, secrets)
     return _saml(backend.spec.saml, secrets, now) if backend.spec.saml is not None else None

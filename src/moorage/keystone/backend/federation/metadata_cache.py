@@ -1,8 +1,4 @@
-"""Fetched metadata documents of one process: when each is fetched, which one is the last good, who is woken.
-
-Enters: a source and the time. Leaves: the last good document, or why there is none. Fetches run beside the passes: one for each URL and
-set of roots, four in all. It writes nothing and judges no content itself. Source: decisions, Keystone 16; case B30.
-"""
+"""Fetch provider metadata in the background and keep the last good document of each backend."""
 
 from __future__ import annotations
 
@@ -26,28 +22,27 @@ from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.runtime.context import ReconcileContext
 
 TTL: Final = timedelta(hours=1)
-"""After a successful fetch; a provider may ask for less (cacheDuration), and half of what is left until validUntil is a bound, too."""
+"""Longest refresh interval. cacheDuration, or half the time until validUntil, may shorten it."""
 SHORTEST: Final = timedelta(minutes=1)
 RETRY: Final = Backoff(base=15.0, cap=600.0)
 HINT: Final = "; the operator's log says why (a private address needs --federation-metadata-allow-cidrs)"
-"""The same for every failure, so it tells nothing about what stands at an address."""
+"""Identical for every failure, so that it reveals nothing about the target address."""
 _CONCURRENT: Final = 4
 _log = structlog.get_logger("moorage.fetch")
 
 Read = Callable[[bytes, datetime], Document | Fault]
-"""Judges content at a time."""
+"""Parses and validates a document at a given time."""
 
 
 @dataclass(frozen=True, slots=True)
 class Source:
-    """Where a document is fetched.
+    """Where and how to fetch a document.
 
     Args:
-        subject: whose document it is, such as an issuer; the last good one of another subject never stands in.
-        read: the parser, with the subject in it.
-        is_same: whether two accepted contents say the same.
-        roots: PEM; None: the system's.
-        asked: what a person wrote into an annotation; another value fetches at once.
+        subject: the issuer or entity. A cached document is never reused for another subject.
+        is_same: whether two valid documents are equivalent.
+        roots: PEM trust roots, or None for the system's.
+        probe_at: the annotation value, which triggers a fetch when it changes.
     """
 
     url: str
@@ -85,11 +80,7 @@ class _Entry:
 
 
 class Memory:
-    """The documents of all backends.
-
-    Args:
-        chance: a number from 0 to 1, so that backends of one age are not all fetched at once.
-    """
+    """The documents of all backends. `jitter` returns a number from 0 to 1 that spreads out refreshes."""
 
     def __init__(self, chance: Callable[[], float] = random.random) -> None:
         self._chance = chance
@@ -98,7 +89,6 @@ class Memory:
         self._gate = asyncio.Semaphore(_CONCURRENT)
 
     def forget(self, key: Key) -> None:
-        """The backend is gone, or its document is not fetched any more."""
         found = self._entries.pop(key, None)
         if found is not None and found.running is not None:
             found.running.cancel()
@@ -106,11 +96,7 @@ class Memory:
     def look(
         self, ctx: ReconcileContext, keys: tuple[Key, Key], source: Source, last_good: bytes | None
     ) -> Document | Fault:
-        """What is known now; a fetch begins beside it when one is due.
-
-        Args:
-            keys: of the backend and of its Keystone, which are woken.
-        """
+        """Return the cached result and start a fetch if one is due. `keys` name the backend and its Keystone."""
         now = ctx.now()
         entry = self._entry(keys[0], source, last_good, now)
         if entry.is_idle:
@@ -165,7 +151,7 @@ class Memory:
             return Fault("MetadataUnavailable", f"{error}{HINT}")
         except UnusableRoots as error:
             return Fault("CABundleUnavailable", f"the CA bundle for {source.url} cannot be used: {error}")
-        except Exception:  # noqa: BLE001  a bug must neither end the fetching of a document nor stay unseen
+        except Exception:  # noqa: BLE001  log the bug and keep refreshing
             _log.exception("bug in a fetch", url=source.url)
             return Fault("MetadataUnavailable", f"{FetchFailed(source.url)}{HINT}")
         found = source.read(content, ctx.now())
@@ -174,7 +160,7 @@ class Memory:
         return found
 
     def _flight(self, http: Sessions, source: Source) -> asyncio.Task[bytes]:
-        """The fetch of this URL that is under way, or a new one."""
+        """Join the running fetch of this URL and trust roots, or start one."""
         key = (source.url, source.roots)
         found = self._flights.get(key)
         if found is None:
@@ -185,7 +171,7 @@ class Memory:
     def _landed(self, key: tuple[str, bytes | None], flight: asyncio.Task[bytes]) -> None:
         self._flights.pop(key, None)
         if not flight.cancelled():
-            flight.exception()  # seen, also when nobody waits for it any more
+            flight.exception()  # mark it as retrieved even if no caller is waiting
 
     async def _fetch(self, http: Sessions, source: Source) -> bytes:
         async with self._gate:
@@ -193,14 +179,14 @@ class Memory:
 
 
 def _differs(one: Document | Fault, other: Document | Fault) -> bool:
-    """Whether a pass would make something else of it; when it was fetched does not count."""
+    """Whether the difference matters to a reconcile. The fetch time does not."""
     if isinstance(one, Document) and isinstance(other, Document):
         return replace(one, fetched=None, expires=None) != replace(other, fetched=None, expires=None)
     return one != other
 
 
 def _next(entry: _Entry, now: datetime) -> float:
-    """Seconds until the next fetch, or until the document ends if that is sooner."""
+    """Return the seconds until the next fetch or the document's expiry, whichever is first."""
     moments = [entry.due or now]
     if entry.good is not None and entry.good.expires is not None and entry.good.expires > now:
         moments.append(entry.good.expires)
@@ -216,7 +202,7 @@ _MEMORIES: WeakKeyDictionary[Sessions, Memory] = WeakKeyDictionary()
 
 
 def memory_of(http: Sessions) -> Memory:
-    """The memory that belongs to these sessions: one for all rooms of a process."""
+    """Return the cache that all controllers using these sessions share."""
     found = _MEMORIES.get(http)
     if found is None:
         found = _MEMORIES[http] = Memory()

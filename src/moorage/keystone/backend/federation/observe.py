@@ -1,8 +1,7 @@
-"""Reads a federated backend's objects from Keystone; writes nothing.
+"""Read a backend's federation objects from Keystone.
 
-Enters: a snapshot with a client and the domain that was found. Leaves: Objects. A steady look costs one request each for identity provider,
-protocols, mapping and groups, and one for each group, or for each scope with role assignments (the projects of one domain are one), whichever
-are fewer; where these are more than three, one for each role, as long as few have it. Source: spec/keystone.md 4.2.
+In the steady state this takes one request each for the provider, protocols, mapping and groups, plus the role
+assignment queries that `lookup_cache` chooses.
 """
 
 from __future__ import annotations
@@ -26,11 +25,7 @@ from .state import Objects
 
 
 async def look(state: BackendState, identity: Identity, names: Names, now: datetime) -> Objects:
-    """All that a pass over a federated backend needs of Keystone, besides the domain.
-
-    Raises:
-        IdentityError: a look failed, so nothing is known.
-    """
+    """Read everything except the domain. Raises IdentityError if any request fails."""
     desired = state.wanted_objects
     if desired is None:
         return Objects()
@@ -75,8 +70,10 @@ async def _protocols(providers: Iterable[str], identity: Identity) -> Mapping[st
 async def _users(
     state: BackendState, desired: Wanted, mappings: Mapping[str, list[JsonObject]], identity: Identity
 ) -> Mapping[str, str]:
-    """Who else's protocol refers to mappings that may be rewritten or deleted. Keystone lists protocols by identity provider only, so all of
-    these are asked, and only when there is such a mapping."""
+    """Find foreign protocols that use a mapping about to be changed or deleted.
+
+    Keystone lists protocols only per provider, so this queries every provider and runs only when needed.
+    """
     names = [id for id in mappings if _is_at_stake(state, desired, id, mappings[id])]
     if not names:
         return {}
@@ -86,16 +83,16 @@ async def _users(
 
 
 def _is_at_stake(state: BackendState, desired: Wanted, id: str, rules: list[JsonObject]) -> bool:
-    """A mapping of an earlier name goes; the wanted one goes with its backend, and is rewritten when a person lets us take it over."""
+    """Whether the mapping is about to be deleted, or overwritten by adoption."""
     if id != desired.mapping:
         return True
-    if state.terminating:  # first it is closed and leaves the pods: until then nothing depends on the answer
+    if state.terminating:  # irrelevant until logins are disabled and the files are unmounted
         return not state.mount.carries and not any(item.enabled for item in owned_providers(state))
     return adopts_objects(state.backend) and not same_rules(rules, desired.rules)
 
 
 async def _groups(state: BackendState, desired: Wanted, identity: Identity) -> Mapping[str, str]:
-    """Declared groups and recorded ones that exist, by the name that this backend uses for them."""
+    """Return the IDs of existing declared and recorded groups, by the backend's spelling of their names."""
     if state.found is None:
         return {}
     names = [group.name for group in desired.groups] + [group.name for group in applied_of(state.backend).groups]
@@ -110,7 +107,7 @@ async def _groups(state: BackendState, desired: Wanted, identity: Identity) -> M
 
 
 def _in_other_case(state: BackendState, name: str, found: Mapping[str, str]) -> str:
-    """A database that compares without regard to case has one group for both spellings; ours is recorded by id."""
+    """Find a group by its recorded ID, since a case-insensitive database may return another spelling."""
     record = recorded_group(state.backend, name)
     same = [id for other, id in found.items() if other.lower() == name.lower()]
     return record.id if record is not None and record.id and record.id in same else ""
@@ -118,14 +115,14 @@ def _in_other_case(state: BackendState, name: str, found: Mapping[str, str]) -> 
 
 @dataclass(frozen=True, slots=True)
 class _Grants:
-    """Asks for the assignments of groups, by as few lists as there can be."""
+    """Reads role assignments with as few requests as possible."""
 
     identity: Identity
     names: Names
     now: datetime
 
     async def of(self, resolved: Mapping[Share, Grant], domains: Mapping[str, str]) -> frozenset[Grant]:
-        """What is granted of these, and perhaps more."""
+        """Return the existing grants among `resolved`, and possibly others."""
         questions = fewest(resolved, domains, self.names.crowded(self.identity.url, self.now))
         try:
             return await self._with(questions.roles) if questions.roles else await self._in(questions)
@@ -133,7 +130,7 @@ class _Grants:
             if not questions.roles:
                 raise
             found = await self._in(fewest(resolved, domains, frozenset(questions.roles)))
-            self._note(questions.roles)  # others can be had, so that list is too long
+            self._note(questions.roles)  # other queries work, so these lists must be too long
             return found
 
     async def _in(self, questions: Questions) -> frozenset[Grant]:
@@ -154,7 +151,7 @@ class _Grants:
 
 
 async def _holder(state: BackendState, desired: Wanted, identity: Identity) -> str:
-    """Who holds our remote id, asked only when somebody did: then nothing is tried before it is free."""
+    """Look up who has the remote ID, but only if the last reconcile found it taken."""
     stored = state.stored(FEDERATION_OBJECTS_READY)
     if stored is None or stored.reason != "RemoteIDTaken":
         return ""
@@ -162,7 +159,7 @@ async def _holder(state: BackendState, desired: Wanted, identity: Identity) -> s
 
 
 async def holder(state: BackendState, desired: Wanted, identity: Identity) -> str:
-    """The identity provider, not one of ours, that holds our remote id; "" when nobody does."""
+    """Return the foreign identity provider that has the desired remote ID, or ""."""
     own = {desired.provider, *(item.name for item in applied_of(state.backend).identity_providers)}
     for provider in await identity.federation.providers():
         if desired.remote_id in provider.remote_ids and provider.id not in own:

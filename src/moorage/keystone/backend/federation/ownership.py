@@ -1,7 +1,6 @@
-"""Which federation objects are ours: proven by what Keystone holds, not by a record alone.
+"""Determine which federation objects a backend owns.
 
-Enters: a snapshot. Leaves: answers to "is it ours", "is it open". Pure. The mark is the identity provider's description; mapping and
-protocol are ours with it. Source: spec/keystone.md 7 (S4, S5); decisions, Keystone 3.
+The marker is in the identity provider's description. Its mapping and protocol have the same owner.
 """
 
 from __future__ import annotations
@@ -20,14 +19,14 @@ ADOPTION: Final = f'; to take it over, annotate this backend with {ADOPT}="true"
 
 
 def both(state: BackendState) -> tuple[Wanted, Objects] | None:
-    """What is wanted and what is there; None when Keystone was not asked."""
+    """Return the desired and observed objects, or None if Keystone was not queried."""
     if state.wanted_objects is None or state.objects is None:
         return None
     return state.wanted_objects, state.objects
 
 
 def is_owned(state: BackendState, provider: IdentityProvider) -> bool:
-    """Whether this backend created an identity provider, or a person let it have it: by its description, or by record and domain."""
+    """Whether the provider has the backend's marker, or is in its domain and recorded or adopted."""
     if f"uid {state.backend.metadata.uid}" in provider.description:
         return True
     if provider.domain_id != state.domain_id:
@@ -36,20 +35,20 @@ def is_owned(state: BackendState, provider: IdentityProvider) -> bool:
 
 
 def _adopts(state: BackendState) -> bool:
-    """Whether this backend may take over what it did not create: nothing, while its mapping cannot be had."""
+    """Adoption is suspended while a foreign protocol uses the mapping."""
     desired, objects = state.wanted_objects, state.objects
     contested = desired is not None and objects is not None and desired.mapping in objects.users
     return adopts_objects(state.backend) and not contested
 
 
 def owned_providers(state: BackendState) -> Iterator[IdentityProvider]:
-    """Our identity providers: the wanted one, and those of earlier names."""
+    """Yield the backend's identity providers, including those left by a rename."""
     found = state.objects.providers.values() if state.objects else ()
     return (provider for provider in found if is_owned(state, provider))
 
 
 def owns_mapping(state: BackendState, provider: str, id: str) -> bool:
-    """A mapping has no place for a mark: it is ours when the identity provider beside it is, since that is only created where there is none."""
+    """A mapping cannot carry a marker. It follows its provider, which is created only if the mapping is absent."""
     beside = state.objects.providers.get(provider) if state.objects else None
     if beside is not None:
         return is_owned(state, beside)
@@ -58,7 +57,7 @@ def owns_mapping(state: BackendState, provider: str, id: str) -> bool:
 
 
 def foreign(state: BackendState) -> str:
-    """What of the wanted names belongs to somebody else; "" when nothing does (defect S5)."""
+    """Describe a foreign object that has one of the desired names, or return ""."""
     if (pair := both(state)) is None:
         return ""
     desired, objects = pair
@@ -92,10 +91,10 @@ def _owns_protocol(state: BackendState, desired: Wanted, protocol: Protocol) -> 
 
 
 def foreign_users(state: BackendState, mapping: str, protocols: Mapping[str, Iterable[Protocol]]) -> str:
-    """A protocol, not of this backend, that refers to a mapping, in words; "" when there is none.
+    """Describe a foreign protocol that uses the mapping, or return "".
 
-    While a person lets this backend adopt, what of its identity provider is not recorded was there before, and is somebody's, too; it goes with
-    the identity provider, though.
+    During adoption, unrecorded protocols of the backend's own provider also count as foreign, although they are deleted
+    with the provider.
     """
     desired, adopts = state.wanted_objects, adopts_objects(state.backend)
     for provider, found in protocols.items():
@@ -109,7 +108,6 @@ def foreign_users(state: BackendState, mapping: str, protocols: Mapping[str, Ite
 
 
 def is_open(state: BackendState) -> bool:
-    """Whether people can log in through the wanted identity provider."""
     if (pair := both(state)) is None:
         return False
     provider = pair[1].providers.get(pair[0].provider)
@@ -117,7 +115,7 @@ def is_open(state: BackendState) -> bool:
 
 
 def is_settled(state: BackendState) -> bool:
-    """Whether the open identity provider is the declared one: protocol, mapping and remote id."""
+    """Whether the provider is enabled and has the declared protocol, mapping and remote ID."""
     if (pair := both(state)) is None or not is_open(state):
         return False
     desired, objects = pair
@@ -126,11 +124,10 @@ def is_settled(state: BackendState) -> bool:
 
 
 def protocol_of(desired: Wanted) -> Protocol:
-    """The declared protocol."""
     return Protocol(desired.protocol, desired.mapping, desired.attribute)
 
 
 def retired(state: BackendState) -> Iterator[IdentityProvider]:
-    """Our identity providers of earlier names (defect S4)."""
+    """Yield the providers left by a rename."""
     name = state.wanted_objects.provider if state.wanted_objects else ""
     return (provider for provider in owned_providers(state) if provider.id != name)

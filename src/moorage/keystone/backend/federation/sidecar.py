@@ -1,8 +1,4 @@
-"""What a federated backend hands to the room that assembles the sidecar: paths, header names, file names.
-
-Enters: names from a declaration. Leaves: frozen values and text. It writes no directive of httpd and reads no Secret.
-Source: seed 000; spec/keystone.md 3.4 to 3.6, 7 (S2); cases B16, B20.
-"""
+"""The paths, header names and file names that a federated backend contributes to the sidecar."""
 
 from __future__ import annotations
 
@@ -18,58 +14,54 @@ from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.federation import Oidc, Saml
 
 if TYPE_CHECKING:
-    from moorage.keystone.key_pair import Pair  # brings cryptography, which `lint` does without
+    from moorage.keystone.key_pair import Pair  # importing cryptography would slow down `lint`
 
 FOLDER: Final = "/etc/keystone-federation-proxy"
-"""Where the sidecar finds all its files."""
 METADATA_VOLUME: Final = "federation-metadata"
-"""Volume with the documents of mod_auth_openidc."""
+"""Volume for mod_auth_openidc's documents."""
 MELLON_VOLUME: Final = "federation-mellon"
-"""Volume with the documents of mod_auth_mellon."""
+"""Volume for mod_auth_mellon's documents."""
 REDIRECT_PATH: Final = "/v3/OS-FEDERATION/redirect_uri"
-"""Path of the OIDC redirect URI: it belongs to no Keystone resource and is no prefix of a protected one (case B16)."""
+"""The OIDC redirect path. It must not be a Keystone resource or a prefix of a protected path."""
 FLOWS: Final = ("code", "code id_token", "code id_token token", "code token", "id_token", "id_token token")
-"""Response types that mod_auth_openidc knows; for any other it takes the first."""
+"""Response types that mod_auth_openidc supports. It falls back to the first."""
 NOBODY: Final = "moorage-health-check"
-"""Id of an identity provider that there never is: the sidecar's health check counts on Keystone's 404."""
+"""Reserved provider ID. The health check relies on Keystone returning 404 for it."""
 PAIR_SUFFIX: Final = "-saml-sp"
-"""What follows the Keystone's name in the name of the Secret with the generated key pair."""
+"""Name suffix of the Secret with the generated SAML key pair."""
 METADATA_SUFFIX: Final = "-saml-sp-metadata"
-"""The same of the Secret with the metadata that the provider is given."""
+"""Name suffix of the Secret with the service provider metadata."""
 KEY_LIMIT: Final = 253
-"""Characters of a data key of a Secret."""
+"""Longest data key of a Secret."""
 RESERVED_KEYS: Final = frozenset({"proxy.conf", "httpd-base.conf"})
-"""Data keys of the federation Secret that belong to all backends together."""
+"""Keys of the federation Secret that all backends share."""
 JOINTS: Final = 9
-"""Dashes in a header name at most: a name with n of them is stripped in 2^n spellings."""
+"""A header name with n dashes has 2^n spellings to strip."""
 MOST_SPELLINGS: Final = 2048
-"""Spellings of all headers of one backend at most."""
+"""Limit for all headers of one backend together."""
 _DEAREST: Final = 3
 ID: Final = re.compile(r"[A-Za-z0-9_-]+")
-"""What an identity provider or a protocol may be called."""
+"""Valid identity provider and protocol names."""
 SERVABLE: Final = "federation needs an http or https URL with a plain host name and no path but /v3"
-"""What every public endpoint must be that federated backends are served behind."""
 _HOST: Final = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?")
 _ESSENTIAL: Final = re.compile(
     r"ACCEPT(-.*)?|AUTHORIZATION|CONNECTION|CONTENT-.*|COOKIE|EXPECT|HOST|KEEP-ALIVE|ORIGIN|REFERER|TE|TRAILER|TRANSFER-ENCODING|UPGRADE"
     r"|USER-AGENT|VIA|X-AUTH-TOKEN|X-SUBJECT-TOKEN|X-FORWARDED-.*|FORWARDED|OPENSTACK-.*"
 )
-"""Headers that every client sends or that the sidecar itself sets: no claim can travel in them."""
+"""Headers that clients or the sidecar set, which therefore cannot carry claims."""
 
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """What the sidecar needs to know of one federated backend besides its files.
+    """A backend's part of the sidecar configuration.
 
     Args:
-        provider: id of its identity provider in Keystone.
-        remote_id: issuer or entityID.
-        fragment: directives that protect its paths; complete, whatever its siblings are.
-        alone: directives for the websso path of its protocol, for when no other backend uses it.
-        documents: data keys and the names of their files in the folder of its module.
-        authorities: PEM of the CA bundle for the provider, b"" when none is declared.
-        shared: values that all backends of its type must agree on, by field.
-        pair: key pair of the SAML service provider.
+        fragment: self-contained directives that protect its paths.
+        alone: directives for the protocol's websso path, used if no other backend has that protocol.
+        documents: file names in the Apache module's directory, by data key.
+        authorities: the provider's CA bundle in PEM, if declared.
+        shared: fields on which all backends of this type must agree.
+        pair: the SAML service provider's key pair.
     """
 
     type: Literal["OIDC", "SAML"]
@@ -86,7 +78,7 @@ class Part:
 
 
 class Base(NamedTuple):
-    """The public address, taken apart. `port` is None when it is the scheme's own."""
+    """Keystone's parsed public URL. `port` is None if it is the scheme's default."""
 
     url: str
     scheme: str
@@ -95,12 +87,12 @@ class Base(NamedTuple):
 
     @property
     def authority(self) -> str:
-        """Host, and port unless it is the scheme's own, as a Host header has them."""
+        """The value of the Host header."""
         return self.host if self.port is None else f"{self.host}:{self.port}"
 
 
 def base_of(url: str) -> Base | None:
-    """The public URL without `/v3`; None when federation cannot work behind it, and `base_fault` says why."""
+    """Parse a public URL without `/v3`, or return None if it cannot serve federation."""
     if base_fault(url):
         return None
     parts = urlsplit(url)
@@ -110,7 +102,7 @@ def base_of(url: str) -> Base | None:
 
 
 def base_fault(url: str) -> str:
-    """What of a public URL without `/v3` federation cannot work behind, "" when it can."""
+    """Explain why a public URL without `/v3` cannot serve federation, or return ""."""
     try:
         parts = urlsplit(url)
         _ = parts.port
@@ -129,60 +121,57 @@ def base_fault(url: str) -> str:
 
 
 def endpoint_doubt(url: str) -> str:
-    """What of a Keystone's declared public endpoint keeps every federated backend from being served, and what is needed; "" when nothing does."""
+    """Explain why a declared public endpoint cannot serve federation, or return ""."""
     why = base_fault(url.rstrip("/").removesuffix("/v3").rstrip("/"))
     return f"{why}, and {SERVABLE}" if why else ""
 
 
 def federated(backend: KeystoneIdentityBackend) -> Oidc | Saml | None:
-    """The provider block of a federated backend, None of any other."""
+    """Return the OIDC or SAML block, if any."""
     return backend.spec.oidc or backend.spec.saml
 
 
 def provider_name(backend: KeystoneIdentityBackend) -> str:
-    """Id of the identity provider in Keystone: as declared, else the name of the resource."""
     block = federated(backend)
     return (block.identity_provider_name if block else None) or backend.metadata.name
 
 
 def provider_key(provider: str) -> str:
-    """Equal for names that one Keystone cannot have both of: MySQL has one row for every spelling."""
+    """Normalize a provider name for comparison. MySQL ignores letter case."""
     return provider.lower()
 
 
 def auth_path(provider: str, protocol: str) -> str:
-    """Where command line clients log in."""
+    """Return the login path for command-line clients."""
     return f"/v3/OS-FEDERATION/identity_providers/{provider}/protocols/{protocol}/auth"
 
 
 def websso_path(provider: str, protocol: str) -> str:
-    """Where browsers log in."""
+    """Return the login path for browsers."""
     return f"/v3/auth/OS-FEDERATION/identity_providers/{provider}/protocols/{protocol}/websso"
 
 
 def global_websso_path(protocol: str) -> str:
-    """Where browsers log in that were told a protocol only."""
+    """Return the browser login path that names only a protocol."""
     return f"/v3/auth/OS-FEDERATION/websso/{protocol}"
 
 
 def mellon_path(provider: str, protocol: str) -> str:
-    """Endpoints of the SAML service provider."""
+    """Return the base path of the SAML service provider endpoints."""
     return f"{auth_path(provider, protocol)}/mellon"
 
 
 def issuer_basename(issuer: str) -> str:
-    """Name of an issuer's documents in the metadata folder, as mod_auth_openidc looks them up."""
+    """Return the base name under which mod_auth_openidc looks for an issuer's documents."""
     _, _, rest = issuer.partition("://")
     return quote(rest.rstrip("/"), safe="~")
 
 
 def data_key(backend: KeystoneIdentityBackend, what: str) -> str:
-    """Data key of a document of this backend."""
     return f"{backend.metadata.name}.{what}"
 
 
 def digest(contents: Mapping[str, bytes]) -> bytes:
-    """A line that changes with any of these contents."""
     total = hashlib.sha256()
     for name in sorted(contents):
         total.update(b"%d:%s=%d:%s\n" % (len(name), name.encode(), len(contents[name]), contents[name]))
@@ -193,7 +182,7 @@ def digest(contents: Mapping[str, bytes]) -> bytes:
 
 
 def claims(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
-    """WSGI keys that carry this backend's claims: its remote id, what its rules ask for, what it forwards; sorted."""
+    """Return the sorted WSGI keys of the remote ID, the mapped claims and the forwarded attributes."""
     block = federated(backend)
     if block is None:
         return ()
@@ -208,10 +197,10 @@ def _forwarded(block: Oidc | Saml) -> tuple[str, ...]:
 
 
 def claim_fault(key: str) -> str:
-    """Why a WSGI key cannot carry a claim, "" when it can.
+    """Explain why a WSGI key cannot carry a claim, or return "".
 
-    Keystone takes its whole environ as the assertion, and what does not start with HTTP_ there is made of the client's own request line
-    (QUERY_STRING, REQUEST_URI, SERVER_PROTOCOL, ...) or of the server's internals: no sidecar stands in front of those.
+    Keystone treats its whole environ as the assertion. Keys without HTTP_ come from the request line (such as
+    QUERY_STRING) or the server, and the sidecar cannot sanitize them.
     """
     if not key.startswith("HTTP_"):
         return "must start with HTTP_: other keys of Keystone's environ are no claims, anybody writes them with the address of a request"
@@ -226,25 +215,24 @@ def claim_fault(key: str) -> str:
 
 
 def header_of(key: str) -> str | None:
-    """The header that a WSGI key stands for, its words joined by dashes; None when it is no header."""
+    """Return the dashed header name of a WSGI key, or None if it is not a header."""
     name = key[5:] if key.startswith("HTTP_") else ""
     return name.replace("_", "-").upper() if ID.fullmatch(name) else None
 
 
 def spellings(header: str) -> Iterator[str]:
-    """Every name that a WSGI server reads as this header: each dash may be an underscore."""
+    """Yield every name that a WSGI server reads as this header: each dash may be an underscore."""
     first, *others = header.split("-")
     for joints in product("-_", repeat=len(others)):
         yield first + "".join(joint + word for joint, word in zip(joints, others, strict=True))
 
 
 def spelled(header: str) -> int:
-    """How many spellings a header has."""
     return 1 << header.count("-")
 
 
 def claims_fault(backend: KeystoneIdentityBackend) -> str:
-    """Why the claims of this backend cannot be kept free of forged ones; "" when they can."""
+    """Explain why the backend's claims cannot be protected from forgery, or return ""."""
     for key in claims(backend):
         if why := claim_fault(key):
             return f"{key} {why}; name another key in mappings or remoteIDAttribute"
@@ -252,7 +240,6 @@ def claims_fault(backend: KeystoneIdentityBackend) -> str:
 
 
 def crowd_fault(backend: KeystoneIdentityBackend) -> str:
-    """Why the claims of this backend are too many together, "" when they are not."""
     headers = _headers(backend)
     many = sum(map(spelled, headers))
     if many <= MOST_SPELLINGS:
@@ -266,7 +253,7 @@ def crowd_fault(backend: KeystoneIdentityBackend) -> str:
 
 
 def crowded(backend: KeystoneIdentityBackend) -> str:
-    """The field that most spellings come from."""
+    """Return the field that contributes the most header spellings."""
     block = federated(backend)
     headers = _headers(backend)
     forwarded = {header_of(f"HTTP_MELLON_{name}") for name in _forwarded(block)} if block else set()
@@ -275,9 +262,9 @@ def crowded(backend: KeystoneIdentityBackend) -> str:
 
 
 def stripped(backend: KeystoneIdentityBackend) -> frozenset[str]:
-    """Headers, spelled with dashes, that no client may bring while this backend is attached.
+    """Return the headers to strip from client requests while this backend is attached.
 
-    A backend with more of them than can be is never served: of its headers only the first are stripped.
+    A backend that exceeds the spelling limit is never served, and only the headers that fit are stripped.
     """
     found: set[str] = set()
     left = MOST_SPELLINGS

@@ -1,8 +1,4 @@
-"""What one pass saw of a federated backend in Keystone, and the plans that change it.
-
-Enters: what `observe_federation.py` read, and what `apply_federation.py` was answered. Leaves: frozen values that decide and report look at. It
-reads nothing itself.
-"""
+"""The observed federation objects of a backend, and the plans that change them."""
 
 from __future__ import annotations
 
@@ -21,19 +17,17 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Objects:
-    """Federation objects as Keystone has them: those that are wanted, and those that the status names.
+    """The desired and recorded objects that exist in Keystone.
 
     Args:
-        providers: by id; one that does not exist is absent.
-        protocols: by identity provider; of existing ones only.
-        mappings: rules by id; one that does not exist is absent.
-        groups: ids by name, of the backend's domain.
-        grants: role assignments of groups that exist on what is declared; None: not asked for.
-        resolved: declared shares as ids; those of a group that does not exist yet have the group "".
-        missing: roles, projects and domains that do not exist, a few words each.
+        protocols: by identity provider ID.
+        mappings: rules by mapping ID.
+        groups: IDs by name, in the backend's domain.
+        resolved: declared assignments as IDs. The group is empty until it exists.
+        missing: descriptions of the roles, projects and domains that do not exist.
         revoked: recorded grants that are known to be gone.
-        taken_by: the identity provider that holds our remote id; "" when nobody does.
-        users: of mappings that are about to be rewritten or deleted, who else's protocol refers to them, in words.
+        taken_by: the foreign provider that has the desired remote ID, if any.
+        users: for each mapping about to be changed or deleted, a foreign protocol that uses it.
     """
 
     providers: Mapping[str, IdentityProvider] = field(default_factory=dict)
@@ -48,38 +42,31 @@ class Objects:
     users: Mapping[str, str] = field(default_factory=dict)
 
     def after(self, **changes: Any) -> Objects:
-        """These objects with an answer in them."""
         return replace(self, **changes)
 
     def with_provider(self, provider: IdentityProvider) -> Objects:
-        """An identity provider was created or changed."""
         protocols = {provider.id: (), **self.protocols}
         return self.after(providers={**self.providers, provider.id: provider}, protocols=protocols, taken_by="")
 
     def without_provider(self, id: str) -> Objects:
-        """An identity provider is gone, and its protocols with it."""
         return self.after(providers=_without(self.providers, id), protocols=_without(self.protocols, id))
 
     def with_protocol(self, provider: str, protocol: Protocol) -> Objects:
-        """A protocol was created or changed."""
         others = [item for item in self.protocols.get(provider, ()) if item.id != protocol.id]
         return self.after(protocols={**self.protocols, provider: (*others, protocol)})
 
     def without_protocol(self, provider: str, id: str) -> Objects:
-        """A protocol is gone."""
         left = tuple(item for item in self.protocols.get(provider, ()) if item.id != id)
         return self.after(protocols={**self.protocols, provider: left})
 
     def with_mapping(self, id: str, rules: Sequence[JsonObject]) -> Objects:
-        """A mapping was created or changed."""
         return self.after(mappings={**self.mappings, id: rules})
 
     def without_mapping(self, id: str) -> Objects:
-        """A mapping is gone."""
         return self.after(mappings=_without(self.mappings, id))
 
     def with_groups(self, made: Mapping[str, str]) -> Objects:
-        """Groups exist now; the shares that waited for them know their id."""
+        """Add groups and fill in their IDs in the resolved assignments."""
         resolved = {
             share: replace(grant, group=made[share.group]) if share.group in made else grant
             for share, grant in self.resolved.items()
@@ -87,7 +74,6 @@ class Objects:
         return self.after(groups={**self.groups, **made}, resolved=resolved)
 
     def protocol(self, provider: str, id: str) -> Protocol | None:
-        """A protocol of an identity provider."""
         return next((item for item in self.protocols.get(provider, ()) if item.id == id), None)
 
 
@@ -100,14 +86,14 @@ def _without(items: Mapping[str, Any], name: str) -> dict[str, Any]:
 
 @dataclass(frozen=True, slots=True)
 class CreateProvider:
-    """Create an identity provider, closed."""
+    """Create a disabled identity provider."""
 
     provider: IdentityProvider
 
 
 @dataclass(frozen=True, slots=True)
 class UpdateProvider:
-    """Change an identity provider in place; `changes` holds what differs only. `what` is for the event."""
+    """Update the fields in `changes`. `what` names them in the event."""
 
     id: str
     changes: Mapping[str, Any]
@@ -116,7 +102,7 @@ class UpdateProvider:
 
 @dataclass(frozen=True, slots=True)
 class CloseProvider:
-    """Disable an identity provider: nobody logs in through it from now on. `why` is for the event."""
+    """Stop logins through an identity provider. `why` appears in the event."""
 
     id: str
     why: str
@@ -125,44 +111,34 @@ class CloseProvider:
 
 @dataclass(frozen=True, slots=True)
 class OpenProvider:
-    """Enable an identity provider, the last step of attaching."""
-
     id: str
 
 
 @dataclass(frozen=True, slots=True)
 class DeleteProvider:
-    """Delete a closed identity provider, last of its objects."""
-
     id: str
 
 
 @dataclass(frozen=True, slots=True)
 class CreateMapping:
-    """Create the mapping."""
-
     id: str
     rules: Sequence[JsonObject]
 
 
 @dataclass(frozen=True, slots=True)
 class UpdateMapping:
-    """Replace the rules in place."""
-
     id: str
     rules: Sequence[JsonObject]
 
 
 @dataclass(frozen=True, slots=True)
 class DeleteMapping:
-    """Delete a mapping that nothing uses any more."""
-
     id: str
 
 
 @dataclass(frozen=True, slots=True)
 class LeaveMapping:
-    """Let go of a mapping that a protocol of somebody else refers to; `user` says whose. Nothing is written."""
+    """Stop tracking a mapping that the foreign protocol `user` still uses. Nothing is written."""
 
     id: str
     user: str
@@ -170,31 +146,25 @@ class LeaveMapping:
 
 @dataclass(frozen=True, slots=True)
 class CreateProtocol:
-    """Create a protocol."""
-
     provider: str
     protocol: Protocol
 
 
 @dataclass(frozen=True, slots=True)
 class UpdateProtocol:
-    """Change a protocol in place."""
-
     provider: str
     protocol: Protocol
 
 
 @dataclass(frozen=True, slots=True)
 class DeleteProtocol:
-    """Delete a protocol: of a provider on its way out, or one that was renamed."""
-
     provider: str
     id: str
 
 
 @dataclass(frozen=True, slots=True)
 class CreateGroups:
-    """Create groups in the backend's domain: names with their descriptions."""
+    """Create groups from pairs of name and description."""
 
     domain: str
     groups: tuple[tuple[str, str | None], ...]
@@ -202,20 +172,18 @@ class CreateGroups:
 
 @dataclass(frozen=True, slots=True)
 class GrantRoles:
-    """Grant what is declared and missing."""
-
     grants: tuple[Grant, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class RevokeRoles:
-    """Take back what was granted by us and is declared no more; names are for the event."""
+    """Revoke grants, each paired with a description for the event."""
 
     grants: tuple[tuple[Grant, str], ...]
 
 
 MappingPlan: TypeAlias = CreateMapping | UpdateMapping | CreateGroups | GrantRoles | RevokeRoles
-"""Plans whose failure is told by MappingsReady; of the others FederationObjectsReady tells."""
+"""Plans whose failures appear in MappingsReady rather than FederationObjectsReady."""
 ObjectPlan: TypeAlias = (
     CreateProvider
     | UpdateProvider
@@ -232,5 +200,5 @@ ObjectPlan: TypeAlias = (
 
 
 def ids(grants: Iterable[Grant]) -> frozenset[Grant]:
-    """Grants that name a group; others wait for theirs."""
+    """Return the grants whose group exists."""
     return frozenset(item for item in grants if item.group)

@@ -1,8 +1,4 @@
-"""Reads what is shown of a federated backend and decides nothing: metadata, our certificate, cautions about rules.
-
-Enters: the world, a backend, its materials. Leaves: an Aside. From the shared cache; it asks no server and keeps no secret.
-Source: seed 000, Status; spec/keystone.md 7 (C5); case B36.
-"""
+"""Read the informational status of a federated backend from the cache."""
 
 from __future__ import annotations
 
@@ -23,11 +19,10 @@ from moorage.runtime.context import ReconcileContext
 from .sidecar import METADATA_SUFFIX
 
 BY_KEYSTONE: Final = "backend-by-keystone"
-"""Index of the backends of a Keystone, by namespace and name."""
+"""Index of backends by their Keystone's namespace and name."""
 
 
 def aside_of(ctx: ReconcileContext, state: BackendState, obj: JsonObject, materials: Materials) -> Aside:
-    """What a person may want to know besides the conditions; nothing of a backend that has no federation objects."""
     backend = state.backend
     if state.wanted_objects is None:
         return Aside()
@@ -40,7 +35,7 @@ def aside_of(ctx: ReconcileContext, state: BackendState, obj: JsonObject, materi
 
 
 def _sp_metadata(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
-    """Known as soon as it exists, so that it can be registered before anything else works."""
+    """Report the Secret as soon as it exists, so that it can be registered at the provider early."""
     if backend.spec.type != "SAML":
         return ""
     name = f"{backend.spec.keystone_ref.name}{METADATA_SUFFIX}"
@@ -48,7 +43,7 @@ def _sp_metadata(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str
 
 
 def _end_of(backend: KeystoneIdentityBackend, materials: Materials) -> str:
-    """When our certificate ends, whether or not anything is projected yet; "" when there is none that can be read."""
+    """Return the expiry of the service provider certificate, or "" if it is unreadable."""
     if backend.spec.saml is None:
         return ""
     data = materials.secrets.get(pair_secret(backend)) or {}
@@ -60,7 +55,7 @@ def _end_of(backend: KeystoneIdentityBackend, materials: Materials) -> str:
 
 
 def _cautions(ctx: ReconcileContext, backend: KeystoneIdentityBackend, obj: JsonObject) -> tuple[str, ...]:
-    """What admission warned of about the rules, and what siblings that came later brought about."""
+    """Repeat admission's warnings about mappings, including those caused by backends added later."""
     value = f"{backend.metadata.namespace}/{backend.spec.keystone_ref.name}"
     attached = ctx.cache.list(KIND.resource, index=BY_KEYSTONE, value=value)
     found = conflicts.check(backend, conflicts.others(obj, attached))
@@ -68,5 +63,4 @@ def _cautions(ctx: ReconcileContext, backend: KeystoneIdentityBackend, obj: Json
 
 
 def moment(time: datetime) -> str:
-    """RFC 3339, UTC, whole seconds."""
     return time.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

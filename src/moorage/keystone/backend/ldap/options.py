@@ -1,10 +1,8 @@
-"""The options that Keystone 30 knows in its `[ldap]` section, as data: name and what it can read there.
+"""The `[ldap]` options of Keystone 30 and the values they accept.
 
-Keystone reads the files of all domains in one go, at the first question about identity: a single value that it cannot read refuses every login of
-every domain, `admin` of Default included. So these forms are exact: they accept what Keystone accepts, blanks and all, and nothing else.
-
-Source: `keystone.conf.ldap` of Keystone 30.0.0, oslo.config's types, the constructor of Keystone's LDAP driver; a test asks these. An option that is
-not here is admitted with a warning (case B06): nobody reads it.
+Keystone loads all domain files together, so one unreadable value breaks logins in every domain, including Default.
+These types therefore match oslo.config and the LDAP driver exactly, which a test verifies. Keystone ignores unknown
+options, so they only cause a warning.
 """
 
 from __future__ import annotations
@@ -22,12 +20,12 @@ _WORDS: Final = TRUE_WORDS | {"false", "0", "off", "no"}
 
 @dataclass(frozen=True, slots=True)
 class Form:
-    """What an option holds.
+    """The type of an option.
 
     Args:
-        what: for a sentence that begins with "it expects".
-        reads: whether Keystone reads a value.
-        is_number: a blank is read, and breaks this domain later, where Keystone counts with it.
+        what: a description that follows "it expects".
+        reads: whether Keystone can parse a value.
+        is_number: a blank value parses, but breaks the domain when Keystone uses it.
     """
 
     what: str
@@ -36,7 +34,7 @@ class Form:
 
 
 def _number(kind: Callable[[str], float], value: str, least: float | None = None) -> bool:
-    """A blank is read as no number at all."""
+    """Keystone parses a blank value as None."""
     if not value.strip():
         return True
     try:
@@ -78,14 +76,13 @@ _BY_FORM: Final[tuple[tuple[Form, str], ...]] = (
 )  # fmt: skip
 
 KNOWN: Final[Mapping[str, Form]] = {name: form for form, names in _BY_FORM for name in names.split()}
-"""Option name to what Keystone reads there."""
 
 WRITABLE: Final = frozenset(
     f"{what}_allow_{verb}" for what in ("user", "group") for verb in ("create", "update", "delete")
 )
-"""Options of the seed that make a directory writable; today's Keystone no longer reads them."""
+"""Legacy options that made a directory writable. Current Keystone ignores them."""
 
 
 def unreadable(values: Mapping[str, str]) -> Iterator[tuple[str, str]]:
-    """The options of a section that Keystone could not read, sorted, each with what it expects; never with its value."""
+    """Yield each unreadable option with its expected type, but never its value."""
     return ((name, form.what) for name in sorted(values) if (form := KNOWN.get(name)) and not form.reads(values[name]))

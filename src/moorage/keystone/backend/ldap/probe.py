@@ -40,30 +40,30 @@ from .variant import BindCredentials, uses_enabled_defaults
 CONNECT_TIMEOUT: Final = 3.0
 ANSWER_TIMEOUT: Final = 5
 PATIENCE: Final = 2.0
-"""Seconds that a pass waits for a probe; a slower one is read by the next pass."""
+"""Seconds that a reconcile waits for a probe. The next reconcile picks up a slower result."""
 FRESH: Final = timedelta(seconds=100)
 FRESH_FAILURE: Final = timedelta(seconds=50)
 DOWN: Final = timedelta(seconds=5)
-"""How long a refused connection answers for other backends of the same addresses: thousands of them do not knock one by one."""
+"""How long a refused connection is reused for other backends with the same addresses."""
 FRESH_MOUNTED: Final = timedelta(seconds=10)
 """Short, so that a held password rolls out soon after the directory switches to it."""
 BIND_BACKOFF: Final = tuple(timedelta(minutes=minutes) for minutes in (5, 35, 60))
 """Delays after rejected binds. The second outlasts a 30-minute lockout window, which then sees at most two failures."""
 PENDING: Final = Directory("Unknown", "ProbePending", "the directory has not answered yet")
 PROBE_AT: Final = "moorage.internal/probe-at"
-"""Annotation by which a person asks for a fresh probe."""
+"""Changing this annotation requests a fresh probe."""
 _CONCURRENT: Final = 4
 _log = structlog.get_logger("moorage.directory")
 
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """Where and as whom to ask.
+    """Connection and search settings for a probe.
 
     Args:
-        authority: name of the Secret that `ca` is from.
-        addresses: the address that a host name has for Keystone.
-        asked: what a person wrote into the annotation PROBE_AT; another value asks at once.
+        ca_secret: name of the Secret that `ca` comes from.
+        addresses: the IP address that Keystone sees for each host name.
+        probe_at: the annotation value, which triggers a probe when it changes.
     """
 
     urls: tuple[str, ...]
@@ -86,7 +86,6 @@ class Target:
 
 
 def target_of(ldap: Ldap, extra: dict[str, str], credentials: BindCredentials, ca: bytes | None) -> Target:
-    """The probe that belongs to a declaration, with the options that change how Keystone connects and searches."""
     users = _tree("users", ldap.users, "inetOrgPerson", "sn")
     return Target(
         urls=tuple(part.strip() for part in ldap.url.split(",")),
@@ -113,9 +112,9 @@ def _tree(kind: str, spec: LdapUsers | LdapGroups, default_class: str, default_n
 
 
 async def refused(target: Target) -> Directory | None:
-    """What `probe` would say when no address takes a connection; asked on the loop, so that a directory that is down costs no thread.
+    """Return a failure if no address accepts a connection, without using a thread.
 
-    None when an address takes one, or when a name would have to be resolved, which may block.
+    Return None if one does, or if a host name needs resolving, which could block.
     """
     loop, found = asyncio.get_running_loop(), None
     for url in target.urls:
@@ -137,7 +136,7 @@ async def refused(target: Target) -> Directory | None:
 
 
 def probe(target: Target) -> Directory:
-    """Try each address until one answers; blocks for a few seconds at most for each."""
+    """Try each address until one responds. Blocks for up to a few seconds per address."""
     found = Directory("Unknown", "ProbeNotPossible", "no address is declared")
     impact = Impact.REJECTED
     for url in target.urls:
@@ -188,18 +187,18 @@ def _impact(error: Exception, target: Target) -> Impact:
 
 
 def _trusted(target: Target, url: str) -> str | None:
-    """The authority's certificates where TLS is spoken; Keystone reads them there only."""
+    """Like Keystone, read the CA bundle only if the connection uses TLS."""
     return roots(target) if target.start_tls or url.startswith("ldaps://") else None
 
 
 def _shown(url: str) -> str:
-    """An address for a status: without user information, which may hold a password."""
+    """Remove user information, which may contain a password."""
     scheme, _, rest = url.partition("://")
     return f"{scheme}://{rest.rpartition('@')[2]}"
 
 
 def _place(target: Target, url: str) -> tuple[str, int, bool]:
-    """Address, port, and whether TLS is spoken from the first byte. Raises ValueError for a port that is none."""
+    """Return the address, the port and whether it is ldaps. Raises ValueError for an invalid port."""
     parts = urlsplit(url)
     host, secure = parts.hostname or "", parts.scheme == "ldaps"
     return dict(target.addresses).get(host, host), parts.port or (636 if secure else 389), secure
@@ -226,7 +225,7 @@ def _server(target: Target, url: str, trusted: str | None) -> Server:
 
 @contextmanager
 def _connected(server: Server, target: Target) -> Iterator[Connection]:
-    """An open connection, not yet bound; its socket is closed whatever happens, which the library does not see to."""
+    """Open an unbound connection and always close its socket, which ldap3 does not guarantee."""
     connection = Connection(
         server,
         target.user,
@@ -327,13 +326,13 @@ class Probes:
             entry.running = asyncio.create_task(self._refresh(entry, now))
 
     async def look(self, key: Key, target: Target, now: Callable[[], datetime]) -> Directory:
-        """Return the latest result, after waiting up to PATIENCE seconds for a running probe."""
+        """Return the latest result, after waiting briefly for a running probe."""
         return (await self.check(key, target, now))[0]
 
     async def check(
         self, key: Key, target: Target, now: Callable[[], datetime], on_late: Callable[[], None] | None = None
     ) -> tuple[Directory, Directory | None]:
-        """Like `look`, but also return the last rejection. Calls `on_late` when a probe finishes after the wait."""
+        """Return the latest result and the last rejection. Calls `on_late` if the probe finishes after the wait."""
         self.begin(key, target, now)
         entry = self._entries[key]
         if (running := entry.running) is not None:
@@ -390,7 +389,7 @@ def _addresses(target: Target) -> _Addresses:
 
 
 async def _off_loop(work: Callable[[], Directory]) -> Directory:
-    """In a daemon thread of its own: a directory that hangs never delays the end of the process."""
+    """Run in a daemon thread, so that a hanging directory cannot delay shutdown."""
     loop = asyncio.get_running_loop()
     answer: asyncio.Future[Directory] = loop.create_future()
 
@@ -410,9 +409,7 @@ async def _off_loop(work: Callable[[], Directory]) -> Directory:
 def _guarded(work: Callable[[], Directory]) -> Directory:
     try:
         return work()
-    except Exception as error:  # noqa: BLE001  a probe is informational: whatever goes wrong in the library ends here
-        at = extract_tb(error.__traceback__)[
-            -1
-        ]  # the place alone: a traceback takes long, and its values hold the password
+    except Exception as error:  # noqa: BLE001  a library error must not fail the reconcile
+        at = extract_tb(error.__traceback__)[-1]  # a full traceback is slow, and its locals contain the password
         _log.warning("directory_probe_broke", error=type(error).__name__, at=f"{at.filename}:{at.lineno}")
         return Directory("Unknown", "ProbeNotPossible", "the probe itself broke, the log of moorage says how")

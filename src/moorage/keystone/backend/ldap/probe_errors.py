@@ -1,7 +1,6 @@
-"""What went wrong between us and a directory, as one sentence for the person who reads DirectoryReachable.
+"""Turn ldap3, OpenSSL and socket errors into messages for DirectoryReachable.
 
-Enters: an exception of ldap3, of OpenSSL or of the system. Leaves: plain words and, where one is known, the way out; never the name of a class, a tuple or
-a password. ldap3 keeps most reasons as text only, so they are known by the words of OpenSSL and of ldap3, which the tests hold against both.
+ldap3 keeps most causes only as text, so they are matched by wording. Tests check this against the real libraries.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ if TYPE_CHECKING:
     from .probe import Target
 
 NO_LDAP: Final = (LookupError, TypeError, AttributeError)
-"""What the decoder of ldap3 raises for bytes that are no LDAP."""
+"""Errors that ldap3's decoder raises for a response that is not LDAP."""
 _UNTRUSTED: Final = (
     "self-signed certificate",
     "unable to get local issuer",
@@ -52,11 +51,7 @@ _NOISE: Final = re.compile(
 
 
 def roots(target: Target) -> str | None:
-    """The certificates of the declared authority, without what stands around them; None: none is declared.
-
-    Raises:
-        UnusableBundle: Keystone could not read them either; says where to put what.
-    """
+    """Return the declared CA certificates, if any. Raises UnusableBundle if they are unreadable."""
     if target.ca is None:
         return None
     try:
@@ -66,12 +61,7 @@ def roots(target: Target) -> str | None:
 
 
 def sentence(error: Exception, target: Target, host: str, *, secure: bool) -> str:
-    """Why it failed.
-
-    Args:
-        host: the name that the certificate must bear.
-        secure: whether TLS is spoken from the first byte.
-    """
+    """Explain a failure. `host` is the name expected in the certificate, and `secure` means ldaps."""
     return clean(_words(error, target, host, secure=secure))
 
 
@@ -99,7 +89,7 @@ def _words(error: Exception, target: Target, host: str, *, secure: bool) -> str:
 
 
 def _foreign(text: object, target: Target) -> str:
-    """What others worded, without the password. Our own words stay whole: a gap in them would tell it."""
+    """Redact external text only. Masking part of a fixed message would reveal the password."""
     return clean(str(text), (target.password.reveal(),))
 
 
@@ -111,7 +101,7 @@ def _answered(error: LDAPOperationResult, target: Target) -> str:
 
 
 def _distrusted(why: str, target: Target) -> str:
-    """`why` is OpenSSL's."""
+    """Explain OpenSSL's verification error `why`."""
     if not any(mark in why for mark in _UNTRUSTED):
         return f"its certificate is not accepted: {_foreign(why, target)}"
     if target.ca is None:

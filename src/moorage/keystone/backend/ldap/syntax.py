@@ -1,8 +1,7 @@
-"""Values of `[ldap]` that no directory can work with, or that take a protection away.
+"""Warn about `[ldap]` values that cannot work or that weaken security.
 
-Enters: an option's name and value. Leaves: what is wrong with it, or nothing. Pure. The seed does not refuse these, so they are warnings
-(and errors of `moorage lint --strict`); ldap3's own parsers would add 150 ms to each lint, and refuse blanks that servers take.
-Source: RFC 4512 1.4 (names), RFC 4514 (DNs), RFC 4515 (filters); how Keystone puts its filters together: `(&(name=x)<filter>(objectClass=y))`.
+The grammars follow RFC 4512 (names), 4514 (DNs) and 4515 (filters). ldap3's parsers would add 150 ms to `lint`, and
+they reject spaces that servers accept. Keystone embeds a filter as `(&(name=x)<filter>(objectClass=y))`.
 """
 
 from __future__ import annotations
@@ -27,7 +26,7 @@ _VERIFIED: Final = ("demand", "hard")
 
 
 def doubt(option: str, value: str) -> str:
-    """Why this value will not do what it should, with the way out; "" when it may."""
+    """Explain what is wrong with a value and how to fix it, or return ""."""
     if option == "suffix" or option.endswith("_tree_dn"):
         return "" if _DN.fullmatch(value) else "is no DN: write one such as ou=people,dc=example,dc=org"
     if option.endswith("_filter"):
@@ -44,7 +43,7 @@ def doubt(option: str, value: str) -> str:
 
 
 def is_dn(value: str) -> bool:
-    """Whether OpenLDAP's `ldap_str2dn` takes it, as python-ldap calls it: names, values and escapes to the letter, and UTF-8 once they are undone."""
+    """Whether OpenLDAP's `ldap_str2dn` accepts the DN and its unescaped values are UTF-8, as python-ldap requires."""
     try:
         return _STRICT_DN.fullmatch(value) is not None and all(map(_is_text, _STRICT_RDNS.findall(value)))
     except UnicodeDecodeError:
@@ -52,7 +51,7 @@ def is_dn(value: str) -> bool:
 
 
 def _is_text(written: str) -> bool:
-    """Raises UnicodeDecodeError when it is none, as python-ldap does."""
+    """Like python-ldap, raise UnicodeDecodeError if the value is not UTF-8."""
     if written.startswith("#"):
         bytes.fromhex(written[1:]).decode()
     else:

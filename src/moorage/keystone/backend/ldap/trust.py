@@ -1,6 +1,6 @@
-"""How a directory proves itself, and what that does to others: libldap makes one TLS context for a process, at its first handshake.
+"""Determine a directory's TLS trust settings.
 
-Enters: a declared directory and its extraOptions. Leaves: what Keystone will tell libldap of it. Pure. Source: ADR 0004; Keystone 30's LDAP driver.
+libldap builds one TLS context per process, at the first handshake, so one directory affects all others (ADR 0004).
 """
 
 from __future__ import annotations
@@ -13,28 +13,26 @@ from moorage.keystone.types.backend import Ldap
 from .options import TRUE_WORDS
 
 SYSTEM_AUTHORITIES: Final = "/etc/ssl/certs"
-"""The public authorities of the Keystone image, a file each."""
+"""The directory of public CA certificates in the Keystone image."""
 
 
 def is_secured(ldap: Ldap, extra: Mapping[str, str]) -> bool:
-    """Whether Keystone speaks TLS to the directory."""
     return ldap.url.lower().startswith("ldaps") or extra.get("use_tls", "").lower() in TRUE_WORDS
 
 
 def is_proven(extra: Mapping[str, str]) -> bool:
-    """Whether a directory that speaks TLS must prove itself by its certificate."""
     return extra.get("tls_req_cert", "demand") == "demand"
 
 
 def trusts_the_system(ldap: Ldap, extra: Mapping[str, str]) -> bool:
-    """TLS with no authority declared: Keystone refuses every login then, unless a folder of authorities is named."""
+    """Whether TLS relies on the system CAs. Keystone refuses every login unless their directory is set."""
     return is_secured(ldap, extra) and ldap.tls is None and _folder(extra) == SYSTEM_AUTHORITIES
 
 
 def own_trust(ldap: Ldap, extra: Mapping[str, str]) -> str:
-    """Why a first handshake with this directory leaves the process without the authorities of others, with the fix; "" when it does not.
+    """Explain how a first handshake with this directory would discard the CAs of the others, or return "".
 
-    Directories of which the same is said make the same context.
+    Directories with the same explanation produce the same TLS context.
     """
     if _may_begin_plain(ldap, extra) and "ldaps://" in ldap.url.lower():
         return "spec.ldap.url: Keystone names no authority for ldaps:// where ldap:// may come first (use one scheme)"

@@ -1,8 +1,4 @@
-"""Variant LDAP: the options table, what is denied beside it, its admission rules, the domain's configuration file and CA bundle.
-
-Enters: a declared directory and the data of its Secrets. Leaves: complaints, or files. It must never put a value of a Secret into a
-sentence. Source: seed 000, LDAPBackendSpec; spec/keystone.md 2.4, 2.5, 3.1; decisions, Keystone 6, 7; cases B03, B05, B06.
-"""
+"""Validate an LDAP backend and render its domain configuration and CA bundle."""
 
 from __future__ import annotations
 
@@ -25,7 +21,6 @@ from .syntax import doubt
 from .trust import SYSTEM_AUTHORITIES, own_trust, trusts_the_system
 
 MOUNT: Final = "/etc/keystone/domains"
-"""Where the Keystone pods mount the projected files."""
 CA_SUFFIX: Final = "-ca.pem"
 ENABLED_PREFIX: Final = "user_enabled_"
 _NAME: Final = re.compile(r"[A-Za-z0-9_]+")
@@ -67,24 +62,22 @@ def _nested(annotation: Any) -> type[Model] | None:
 
 
 OPTIONS: Final = tuple(_options(Ldap, (), "spec.ldap"))
-"""All options that typed fields render, read from the `Option` marks in types.py."""
+"""The options rendered from fields that are annotated with `Option`."""
 
 OWNED: Final = frozenset(option.name for option in OPTIONS) | {
     "user", "password", "tls_cacertfile", "driver", "domain_config_dir",
 }  # fmt: skip
-"""Options that the projection owns; extraOptions may not name them."""
+"""Options that extraOptions must not set."""
 
 
 @dataclass(frozen=True, slots=True)
 class BindCredentials:
-    """Bind DN and password; the password is never printed."""
-
     username: str
     password: str = field(repr=False)
 
 
 def denial(name: str, *, read_only: bool) -> str | None:
-    """Why extraOptions may not hold this name, or None. Letter case does not matter (decisions, Keystone 8)."""
+    """Explain why extraOptions must not set this option, or return None. Letter case is ignored."""
     plain = name.lower()
     as_written = "" if plain == name else " (option names are compared without regard to letter case)"
     if plain in OWNED:
@@ -100,7 +93,7 @@ def uses_enabled_defaults(extra: Mapping[str, str]) -> bool:
 
 
 def section(ldap: Ldap, extra: Mapping[str, str], credentials: BindCredentials, ca_file: str | None) -> dict[str, str]:
-    """The `[ldap]` section; extraOptions come last and are the caller's to have checked."""
+    """Build the `[ldap]` section. The caller must have validated `extra`, which takes precedence."""
     values = {option.name: value for option in OPTIONS if (value := option.value(ldap)) is not None}
     values |= {"user": credentials.username, "password": credentials.password}
     if ca_file:
@@ -117,7 +110,6 @@ def section(ldap: Ldap, extra: Mapping[str, str], credentials: BindCredentials, 
 
 
 def conf_key(domain: str) -> str:
-    """Data key of a domain's configuration file."""
     return f"keystone.{domain}.conf"
 
 
@@ -127,7 +119,6 @@ def ca_key(domain: str) -> str:
 
 
 def secrets(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
-    """The bind Secret, and that of the CA bundle."""
     ldap = backend.spec.ldap
     if ldap is None:
         return ()
@@ -136,7 +127,6 @@ def secrets(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
 
 
 def render(backend: KeystoneIdentityBackend, materials: Materials) -> Rendered:
-    """The domain's configuration file and its CA bundle."""
     ldap, domain, extra = backend.spec.ldap, backend.spec.domain.name, backend.spec.extra_options or {}
     if ldap is None:
         raise Skip("UnsupportedType", "spec.ldap is missing")
@@ -153,7 +143,7 @@ def render(backend: KeystoneIdentityBackend, materials: Materials) -> Rendered:
 
 
 def _renewals(backend: KeystoneIdentityBackend) -> bytes:
-    """A comment by which the file of a domain that was made anew is another file, so that the pods roll; nothing for a first domain."""
+    """Return a comment that changes the file, and so restarts the pods, whenever the domain is recreated."""
     count = backend.status.domain_renewals
     return f"# status.domainRenewals: {count}\n".encode() if count else b""
 
@@ -162,7 +152,7 @@ VARIANT: Final = Variant(secrets, render, volume="domains", sign=lambda backend:
 
 
 def credentials(ldap: Ldap, materials: Materials) -> BindCredentials | Fault:
-    """Bind DN and password as they are used; a line end at the end is the `--from-file` habit and is dropped."""
+    """Read the bind DN and password, without trailing newlines."""
     try:
         return _credentials(ldap, materials)
     except Skip as skip:
@@ -182,7 +172,7 @@ def _refuse_denied(ldap: Ldap, extra: Mapping[str, str]) -> None:
 
 
 def _refuse_unreadable(values: Mapping[str, str]) -> None:
-    """What Keystone cannot read would take every other domain along: such a backend is not projected, whatever admission knew."""
+    """Skip the backend even if it passed admission, because an unreadable option breaks every domain."""
     if fault := next(unreadable(values), None):
         raise Skip("OptionRefused", f"option {_unreadable(*fault)}")
 
@@ -205,7 +195,6 @@ def _encode(sections: Mapping[str, Mapping[str, str]]) -> bytes:
 
 
 def check(spec: Spec) -> Iterator[Finding]:
-    """All complaints about the directory and its extraOptions."""
     if spec.ldap is None:
         return
     for option in OPTIONS:
@@ -225,8 +214,7 @@ def check(spec: Spec) -> Iterator[Finding]:
 
 
 def _check_url(url: str) -> Iterator[Finding]:
-    """Every address of the list. The seed fixes only the scheme, so what cannot work is a warning, named without the address:
-    it may hold a password."""
+    """Reject a wrong scheme and warn about other problems. Warnings omit the address, which may contain a password."""
     addresses = [part.strip() for part in url.split(",")]
     if not all(part.startswith(("ldap://", "ldaps://")) for part in addresses):
         yield invalid("spec.ldap.url", url, "each address must start with ldap:// or ldaps://")
@@ -237,7 +225,6 @@ def _check_url(url: str) -> Iterator[Finding]:
 
 
 def _doubt(address: str) -> str:
-    """Why an address will hardly work, or nothing."""
     if any(char.isspace() for char in address):
         return "holds a blank: separate addresses by commas"
     try:

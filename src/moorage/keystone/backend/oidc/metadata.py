@@ -1,8 +1,6 @@
-"""The discovery document of an OpenID Connect provider, or what stands for it when endpoints are declared.
+"""Validate and normalize an OpenID Connect discovery document (Discovery 1.0, sections 3 and 4.3).
 
-Enters: bytes that a provider answered, or declared endpoints. Leaves: a Document whose bytes are a function of the content alone (keys
-sorted, order of fields and blanks gone), or the Fault that says what is wrong. Whatever it is given, it raises nothing and never
-repeats foreign text. Source: OpenID Connect Discovery 1.0, 3 and 4.3; spec/keystone.md 3.5, 4.8; decisions, Keystone 16; case B13.
+Equal content yields equal bytes. Invalid input yields a Fault that never quotes the document.
 """
 
 from __future__ import annotations
@@ -22,7 +20,7 @@ Json: TypeAlias = "dict[str, Json] | list[Json] | str | int | float | bool | Non
 _REQUIRED: Final = ("authorization_endpoint", "token_endpoint", "jwks_uri")
 _OPTIONAL: Final = ("userinfo_endpoint", "end_session_endpoint", "introspection_endpoint")
 _CALLED: Final = ("token_endpoint", "jwks_uri", "userinfo_endpoint", "introspection_endpoint")
-"""Endpoints that the sidecar itself connects to; a browser goes to the others."""
+"""Endpoints that the sidecar calls. Browsers call the others."""
 _URL: Final = re.compile(r"https?://[^\x00-\x20\x7f-\U0010ffff\"<>\\^`{|}]{1,2040}")
 _UNICODE: Final = re.compile("[^\\ud800-\\udfff]*")
 _INT64: Final = range(-(2**63), 2**63)
@@ -31,15 +29,15 @@ _SUBJECT: Final = "the discovery document"
 
 
 class _Refused(Exception):
-    """Ends the look with the sentence of its fault."""
+    """Aborts parsing with a message."""
 
 
 def parse(content: bytes, issuer: str, *, secure: bool = False) -> Document | Fault:
-    """A fetched discovery document.
+    """Parse a fetched discovery document.
 
     Args:
-        issuer: of the declaration; the document's own must equal it byte for byte.
-        secure: it was fetched by https, so no endpoint that the sidecar connects to may be plain http.
+        issuer: the declared issuer, which the document must match exactly.
+        secure: the document came over https, so the endpoints that the sidecar calls must use it too.
     """
     try:
         members = _members(content)
@@ -51,8 +49,8 @@ def parse(content: bytes, issuer: str, *, secure: bool = False) -> Document | Fa
 
 
 def declared(issuer: str, endpoints: OidcEndpoints) -> Document | Fault:
-    """The document that declared endpoints stand for."""
-    # All flows, since `responseType` chooses: without any the module warns at every request.
+    """Build a discovery document from explicit endpoints."""
+    # List every flow and let `responseType` choose. Without a list, the module warns on every request.
     members: dict[str, Json] = {"issuer": issuer, "response_types_supported": [*FLOWS]}
     for name in (*_REQUIRED, *_OPTIONAL):
         if value := getattr(endpoints, name):
@@ -64,7 +62,7 @@ def declared(issuer: str, endpoints: OidcEndpoints) -> Document | Fault:
 
 
 def is_same(one: bytes, other: bytes) -> bool:
-    """Whether two accepted documents say the same: some providers list what they support in another order each time."""
+    """Compare documents ignoring list order, which some providers change on every request."""
     return one == other or _unordered(json.loads(one)) == _unordered(json.loads(other))
 
 
@@ -77,7 +75,7 @@ def _unordered(value: Json) -> object:
 
 
 def _hint(found: object, issuer: str) -> str:
-    """What differs, as far as it can be said without repeating what a stranger wrote."""
+    """Describe the mismatch without quoting untrusted text."""
     if not isinstance(found, str):
         return "; it has none"
     if found == f"{issuer}/":
@@ -116,7 +114,7 @@ def _no_constant(_: str) -> Json:
 
 
 def _check_values(value: Json, depth: int = 0) -> None:
-    """What the sidecar's JSON reader would refuse or read as something else."""
+    """Reject values that the sidecar's JSON parser would refuse or misread."""
     match value:
         case dict() | list() if depth >= _DEPTH:
             raise _Refused(f"{_SUBJECT} is nested too deeply")
@@ -162,7 +160,7 @@ def _urls(members: Mapping[str, Json], subject: str) -> Iterator[tuple[str, str]
 
 
 def _port(url: str) -> int:
-    """The TCP port of a URL; 0 when there is no host, no such port, or user information, which would be a secret."""
+    """Return the TCP port, or 0 if the URL has no host, an invalid port or user information."""
     try:
         parts = urlsplit(url)
         port = parts.port

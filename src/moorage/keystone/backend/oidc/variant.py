@@ -1,9 +1,4 @@
-"""Variant OIDC: its admission rules that need no fetch, the documents of mod_auth_openidc and the directives that protect its paths.
-
-Enters: a declared provider, its metadata, the data of its Secrets. Leaves: complaints, or files and its part of the sidecar. It must never
-put a value of a Secret into a sentence. Source: seed 000, OIDC-specific webhook rules; spec/keystone.md 2.4, 3.4, 3.5, 7 (S3); decisions,
-Keystone 6, 10, 13, 21 and Admission 2; cases B13, B16, B20, B24.
-"""
+"""Validate an OIDC backend and render its mod_auth_openidc documents and directives."""
 
 from __future__ import annotations
 
@@ -42,12 +37,10 @@ _EMBEDDED: Final = ("issuer", "provider_metadata_url", "client_id", "protocol_id
 
 
 def metadata_url(issuer: str) -> str:
-    """The discovery document that belongs to an issuer."""
     return f"{issuer.rstrip('/')}/.well-known/openid-configuration"
 
 
 def check(backend: KeystoneIdentityBackend, *, creating: bool) -> Iterator[Finding]:
-    """All complaints about spec.oidc."""
     oidc = backend.spec.oidc
     if oidc is None:
         return
@@ -71,9 +64,10 @@ def _check_remote_id(key: str) -> Iterator[Finding]:
 
 
 def issuer_fault(issuer: str) -> str:
-    """Why nobody could be sent to this issuer, or should not be; "" when they can.
+    """Explain why an issuer is unusable, or return "".
 
-    mod_auth_openidc takes an issuer with an @ for somebody's account and asks the host behind it (WebFinger), whatever the metadata say.
+    mod_auth_openidc treats an issuer containing @ as an account and runs WebFinger against its host, regardless of the
+    metadata.
     """
     if "@" in issuer:
         return "must not contain @: write the issuer without a user, as the provider's discovery document has it"
@@ -94,11 +88,11 @@ def _check_text(oidc: Oidc) -> Iterator[FieldError]:
 
 
 _CALLED: Final = ("token_endpoint", "jwks_uri", "userinfo_endpoint", "introspection_endpoint")
-"""Endpoints that the sidecar itself calls; the others are for browsers."""
+"""Endpoints that the sidecar calls. Browsers call the others."""
 
 
 def _check_urls(oidc: Oidc) -> Iterator[Finding]:
-    """URLs that no provider has, and such as lead into a network that is nobody's provider's."""
+    """Reject malformed URLs and warn about internal addresses."""
     derived = oidc.provider_metadata_url in (None, metadata_url(oidc.issuer))
     for path, url in _urls(oidc):
         if not (derived and path.endswith("providerMetadataURL")):
@@ -151,11 +145,10 @@ def _check_introspection(endpoint: str | None) -> Iterator[FieldError]:
 
 _CLIENT: Final = "client Secret"
 _FILE_NAME: Final = 255
-"""Bytes of a file name."""
+"""Longest file name, in bytes."""
 
 
 def secrets(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
-    """The client Secret, and that of the CA bundle."""
     oidc = backend.spec.oidc
     if oidc is None:
         return ()
@@ -164,7 +157,6 @@ def secrets(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
 
 
 def render(backend: KeystoneIdentityBackend, materials: Materials) -> Rendered:
-    """The three documents of mod_auth_openidc, and the directives of this provider."""
     oidc = backend.spec.oidc
     if oidc is None:
         raise Skip("UnsupportedType", "spec.oidc is missing")
@@ -199,7 +191,7 @@ def render(backend: KeystoneIdentityBackend, materials: Materials) -> Rendered:
 
 
 _FIELDS: Final = {"provider": "providerMetadataURL", "client": "clientSecretRef", "conf": "scopes"}
-"""Where the documents come from."""
+"""The spec field behind each document."""
 VARIANT: Final = Variant(
     secrets,
     render,
@@ -210,7 +202,7 @@ VARIANT: Final = Variant(
 
 
 def _check_issuer(oidc: Oidc, found: Document) -> None:
-    """The document's issuer, once more and byte for byte: nothing else ties it to this backend."""
+    """Check the issuer again, because nothing else ties the document to this backend."""
     try:
         members = json.loads(found.content)
     except ValueError:
@@ -220,10 +212,7 @@ def _check_issuer(oidc: Oidc, found: Document) -> None:
 
 
 def _client_secret(oidc: Oidc, materials: Materials) -> str:
-    """The client secret as it goes to the provider.
-
-    A line end at the end is the `--from-file` habit and is dropped: decision Keystone 6 wins over case B24, which would skip the backend.
-    """
+    """Read the client secret, without trailing newlines."""
     desired = Wanted(_CLIENT, oidc.client_secret_ref.name, "ClientSecretUnavailable")
     secret = desired.line(materials, "clientSecret")
     # Recent versions of mod_auth_openidc also run a secret that they read from the client metadata file.
@@ -267,7 +256,7 @@ def _file_names(backend: KeystoneIdentityBackend, oidc: Oidc) -> dict[str, str]:
 
 
 def _introspection(oidc: Oidc, found: Document, secret: str) -> Iterator[str]:
-    """Directives of the whole server: one backend at most may have them."""
+    """Yield the introspection directives. They are server-wide, so only one backend may have them."""
     if oidc.oauth2_introspection is None or not oidc.oauth2_introspection.enabled:
         return
     endpoint = found.introspection_endpoint
@@ -298,17 +287,17 @@ def _location(path: str, lines: apache.Lines) -> apache.Lines:
 
 
 def _websso(backend: KeystoneIdentityBackend, oidc: Oidc, base: str) -> apache.Lines:
-    """A browser with another provider's session logs in once more: a refusal would be a dead end."""
+    """A browser with another provider's session is sent to log in again, since a refusal would be a dead end."""
     again = apache.directive("OIDCUnAutzAction", "auth")
     kind = apache.directive("AuthType", "openid-connect")
     return (kind, *_fence(oidc), again, _discovery(oidc, base), *_hop(backend))
 
 
 def _hop(backend: KeystoneIdentityBackend) -> apache.Lines:
-    """How the claims that rules ask for reach Keystone; the access token stays here.
+    """Forward the mapped claims to Keystone, but not the access token.
 
-    Under names without underscores, which some servers drop (case B20), and without control characters: the module leaves a carriage return
-    in, and with it a provider could write headers of its own.
+    Header names use dashes, because some servers drop names with underscores. Values with control characters are
+    dropped, because the module keeps carriage returns, which would let a provider inject headers.
     """
     lines = [apache.directive("RequestHeader", "unset", name) for name in _TOKENS]
     for header in sorted(federation.stripped(backend)):
@@ -326,18 +315,18 @@ def _hop(backend: KeystoneIdentityBackend) -> apache.Lines:
 
 
 _PREFIX: Final = "OIDC-"
-"""What mod_auth_openidc puts before the name of a claim."""
+"""mod_auth_openidc's claim prefix."""
 _TOKENS: Final = ("OIDC_access_token", "OIDC_access_token_expires")
 
 
 def _fence(oidc: Oidc) -> apache.Lines:
-    """The session or token must be of this issuer and for this client: the module alone would take any provider's (S3, case B25)."""
+    """Require this issuer and client. The module alone would accept a session or token from any provider."""
     issuer = apache.directive("Require", "claim", f"iss:{oidc.issuer}")
     audience = apache.directive("Require", "claim", f"aud:{oidc.client_id}")
     return ("<RequireAll>", f"    {issuer}", f"    {audience}", "</RequireAll>")
 
 
 def _discovery(oidc: Oidc, base: str) -> str:
-    """Sends a browser to this provider without asking which."""
+    """Redirect to this provider without showing a selection page."""
     issuer = quote(oidc.issuer, safe="")
     return apache.directive("OIDCDiscoverURL", f"{base}{federation.REDIRECT_PATH}?iss={issuer}")

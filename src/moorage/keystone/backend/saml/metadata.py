@@ -1,10 +1,7 @@
-"""The metadata of a SAML identity provider: one EntityDescriptor, read with everything dangerous turned off.
+"""Validate and normalize a SAML identity provider's EntityDescriptor (SAML 2.0 Metadata, sections 2.3 and 2.4).
 
-Enters: bytes or text from anywhere. Leaves: a Document in a settled form (what changes with every signing or download is left
-out, so equal metadata has equal bytes), or the Fault that says what is wrong. Whatever it is given, it raises nothing, opens
-nothing, resolves no entity, and never repeats foreign text. A signature of the document is not verified: there is no anchor for it, the
-document comes by https, from a Secret or from the declaration. Source: SAML 2.0 Metadata, 2.3 and 2.4; spec/keystone.md 3.6, 4.8;
-decisions, Keystone 16; case B41.
+The parser resolves no entities or references. Invalid input yields a Fault that never quotes the document. Signatures
+are not verified, because there is no trust anchor: the document comes over https, from a Secret or from the spec.
 """
 
 from __future__ import annotations
@@ -54,21 +51,19 @@ class _Element(Protocol):
 
 
 def _value(element: _Element, name: str) -> str:
-    """An attribute; "" when it is not there."""
     return element.get(name) or ""
 
 
 class _Refused(Exception):
-    """Ends the look with the sentence of its fault."""
+    """Aborts parsing with a message."""
 
 
 def parse(content: bytes | str, entity_id: str, *, now: datetime | None) -> Document | Fault:
-    """One EntityDescriptor with an IDPSSODescriptor of SAML 2.0.
+    """Parse an EntityDescriptor that has one SAML 2.0 IDPSSODescriptor.
 
     Args:
-        content: bytes, or text whose encoding is settled already.
-        entity_id: of the declaration; the document's own must equal it exactly.
-        now: aware; a document whose validUntil has passed is refused. None: nothing is refused for its age.
+        entity_id: the declared entityID, which the document must match exactly.
+        now: the time to check validUntil against, or None to skip that check.
     """
     try:
         root = _root(content)
@@ -80,7 +75,7 @@ def parse(content: bytes | str, entity_id: str, *, now: datetime | None) -> Docu
 
 
 def identity_fault(content: bytes | str, entity_id: str) -> str:
-    """Why a document is not one EntityDescriptor of this entityID; "" when it is. The rest of it is not looked at."""
+    """Check only that the document is one EntityDescriptor with this entityID. Return the error, or ""."""
     try:
         return _other(_root(content), entity_id)
     except _Refused as refused:
@@ -93,15 +88,12 @@ def _other(root: _Element, entity_id: str) -> str:
 
 
 def _hint(found: str, desired: str) -> str:
-    """What differs, as far as it can be said without repeating what a stranger wrote."""
+    """Describe the mismatch without quoting untrusted text."""
     if found.strip() == desired.strip():
         return "; only blanks at its ends differ"
     if found.rstrip("/") == desired.rstrip("/"):
         return "; only the slash at its end differs"
     return "; only letter case differs" if found.casefold() == desired.casefold() else ""
-
-
-# --- from bytes to a tree
 
 
 def _root(content: bytes | str) -> _Element:
@@ -127,7 +119,7 @@ def _root(content: bytes | str) -> _Element:
 
 
 def _text(content: bytes | str) -> str:
-    """The document as text without byte order mark and XML declaration, so that no encoding can hide anything."""
+    """Decode the document and remove its BOM and XML declaration, so that no encoding can hide markup."""
     if len(content) > DOCUMENT_LIMIT:
         raise _Refused(f"has more than {DOCUMENT_LIMIT} bytes")
     try:
@@ -151,7 +143,7 @@ def _encoding(content: bytes) -> str:
 
 
 def _check_shape(root: _Element) -> None:
-    """One descriptor and nothing that another reader may take for it, within bounds that keep every step quick."""
+    """Require a single unambiguous descriptor, within limits that keep processing fast."""
     if root.tag != f"{_MD}EntityDescriptor":
         raise _Refused(_AGGREGATE)
     state: set[str] = set()
@@ -166,9 +158,6 @@ def _check_shape(root: _Element) -> None:
         if len(set(ids)) < len(ids) or not state.isdisjoint(ids):
             raise _Refused("uses one ID for two elements")
         state.update(ids)
-
-
-# --- from a tree to a Document
 
 
 def _document(root: _Element, now: datetime | None) -> Document:
@@ -216,7 +205,7 @@ def _is_url(text: str) -> bool:
 
 
 def _moment(element: _Element) -> datetime | None:
-    """validUntil of an element; without a zone it is UTC, as SAML demands."""
+    """Parse validUntil. SAML times without a zone are UTC."""
     if not (text := _value(element, "validUntil").strip()):
         return None
     try:
@@ -227,7 +216,7 @@ def _moment(element: _Element) -> datetime | None:
 
 
 def _duration(element: _Element) -> timedelta | None:
-    """cacheDuration of an element; None when there is none that can be read."""
+    """Parse cacheDuration, or return None if it is missing or invalid."""
     found = _DURATION.fullmatch(_value(element, "cacheDuration").strip())
     if found is None or not any(found.groups()):
         return None
@@ -236,9 +225,9 @@ def _duration(element: _Element) -> timedelta | None:
 
 
 def _certificate_ends(provider: _Element) -> Iterator[datetime]:
-    """When each certificate by which the provider may sign ends.
+    """Yield the expiry of each signing certificate.
 
-    One that has ended is no reason to refuse: it is a container of a key here (SAML 2.0 Metadata Interoperability Profile, 2.6.1).
+    Expired ones are accepted, because they only carry a key (SAML 2.0 Metadata Interoperability Profile, 2.6.1).
     """
     from cryptography import x509
 
@@ -246,7 +235,7 @@ def _certificate_ends(provider: _Element) -> Iterator[datetime]:
         try:
             found = x509.load_der_x509_certificate(base64.b64decode("".join((item.text or "").split()), validate=True))
             found.public_key()
-        except Exception:  # noqa: BLE001, S112  whatever a library says about foreign bytes, they are no certificate for us
+        except Exception:  # noqa: BLE001, S112  untrusted bytes can cause any parser error
             continue
         yield found.not_valid_after_utc
 
@@ -258,9 +247,10 @@ def _certificates(provider: _Element) -> Iterator[_Element]:
 
 
 def _settled(root: _Element) -> bytes:
-    """The same bytes for the same metadata: without ids, ages, the signature over them, comments and blanks between elements.
+    """Serialize without the IDs, lifetimes and signature that change on every download.
 
-    It changes the tree, so it comes last. It is not XML C14N, whose time in libxml2 grows with elements times the square of namespaces.
+    This modifies the tree, so call it last. It avoids XML C14N, which in libxml2 is quadratic in the number of
+    namespaces.
     """
     from lxml import etree
 

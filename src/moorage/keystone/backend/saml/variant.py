@@ -1,9 +1,4 @@
-"""Variant SAML: its admission rules that need no fetch, and the directives of mod_auth_mellon that protect its paths.
-
-Enters: a declared identity provider, its metadata, the data of its Secrets. Leaves: complaints, or files and its part of the sidecar. It
-must not resolve entities or follow references of an inline document. Source: seed 000, SAML-specific webhook rules; spec/keystone.md 2.4,
-3.6; decisions, Keystone 10, 16, 21, 22 and Admission 2; cases B38, B40, B41.
-"""
+"""Validate a SAML backend and render its mod_auth_mellon documents and directives."""
 
 from __future__ import annotations
 
@@ -40,7 +35,6 @@ _ATTRIBUTE: Final = re.compile(r"[A-Za-z0-9_]+")
 
 
 def check(backend: KeystoneIdentityBackend) -> Iterator[Finding]:
-    """All complaints about spec.saml."""
     saml = backend.spec.saml
     if saml is None:
         return
@@ -67,7 +61,7 @@ def _check_text(saml: Saml) -> Iterator[FieldError]:
 
 
 def _check_attributes(names: tuple[str, ...]) -> Iterator[FieldError]:
-    """Attributes become request headers, whose names have no letter case (case B38)."""
+    """Attributes become request headers, whose names are case-insensitive."""
     headers = [name.upper() for name in names]
     for index, name in enumerate(names):
         path = f"spec.saml.forwardAttributes[{index}]"
@@ -109,11 +103,10 @@ def _given(source: SamlIdpMetadata) -> str:
 # --- rendering
 
 HERE: Final = "SAML_HERE"
-"""Defined on the command line of the sidecar that answers SAML; the others hand its paths on (ADR 0012)."""
+"""Apache define for the sidecar that handles SAML. The other sidecars forward to it (ADR 0012)."""
 
 
 def secrets(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
-    """The Secret of the metadata, those of CA bundle and key pair."""
     saml = backend.spec.saml
     if saml is None:
         return ()
@@ -122,15 +115,14 @@ def secrets(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
 
 
 def pair_secret(backend: KeystoneIdentityBackend) -> str:
-    """Name of the Secret with the service provider's key pair: the declared one, else the one that is generated."""
+    """Return the name of the declared key pair Secret, or else the generated one."""
     saml = backend.spec.saml
     own = saml.sp.certificate_secret_ref if saml and saml.sp else None
     return own.name if own else f"{backend.spec.keystone_ref.name}{federation.PAIR_SUFFIX}"
 
 
 def pair_of(backend: KeystoneIdentityBackend, materials: Materials) -> Pair | Fault:
-    """The service provider's key pair, or why there is none."""
-    from moorage.keystone.key_pair import read_pair  # brings cryptography, which `lint` does without
+    from moorage.keystone.key_pair import read_pair  # importing cryptography would slow down `lint`
 
     name = pair_secret(backend)
     data = materials.secrets.get(name)
@@ -146,7 +138,6 @@ def pair_of(backend: KeystoneIdentityBackend, materials: Materials) -> Pair | Fa
 
 
 def render(backend: KeystoneIdentityBackend, materials: Materials) -> Rendered:
-    """The identity provider's metadata and the directives of this backend."""
     saml = backend.spec.saml
     if saml is None:
         raise Skip("UnsupportedType", "spec.saml is missing")
@@ -182,7 +173,7 @@ VARIANT: Final = Variant(
 
 
 def _check_entity(saml: Saml, found: Document) -> None:
-    """The document's entityID, once more: nothing else ties it to this backend."""
+    """Check the entityID again, because nothing else ties the document to this backend."""
     if metadata_saml.identity_fault(found.content, saml.idp_entity_id):
         raise Skip("MetadataMismatch", "the metadata is not one EntityDescriptor of spec.saml.idpEntityID")
 
@@ -200,10 +191,10 @@ def _answered(backend: KeystoneIdentityBackend, saml: Saml, key: str) -> apache.
 
 
 def _module(key: str, endpoints: str) -> apache.Lines:
-    """What mod_auth_mellon is told; without MellonIdP nobody logs in, without MellonSecureCookie no browser does (decision 21).
+    """Configure mod_auth_mellon. Logins need MellonIdP, and browsers also need MellonSecureCookie.
 
-    It is switched on at the protected paths only: elsewhere it would take everybody with a session for its own, and mod_auth_openidc, not
-    asked any more, would show such a person an error in place of its login.
+    The module is enabled only on protected paths. Elsewhere it would claim every request with a SAML session and break
+    OIDC logins for those users.
     """
     folder = f"{FOLDER}/mellon"
     return (
@@ -221,7 +212,7 @@ def _module(key: str, endpoints: str) -> apache.Lines:
 
 
 def _either(backend: KeystoneIdentityBackend, saml: Saml, path: str) -> apache.Lines:
-    """A protected path: answered here, or handed on to the one sidecar that knows the sessions."""
+    """Protect a path locally, or forward it to the sidecar that stores the sessions."""
     there = f"http://{backend.spec.keystone_ref.name}-saml.{backend.metadata.namespace}.svc.cluster.local:5050{path}"
     handed = (apache.directive("Require", "all", "granted"), apache.directive("ProxyPass", there, "disablereuse=on"))
     return (
@@ -231,7 +222,7 @@ def _either(backend: KeystoneIdentityBackend, saml: Saml, path: str) -> apache.L
 
 
 def _protected(saml: Saml) -> apache.Lines:
-    """Login, then the claims as request headers; nothing of a client is left in them."""
+    """Require a login, then overwrite the claim headers."""
     claims = {federation.header_of(saml.remote_id_attribute) or "": "MELLON_IDP", "MELLON-NAME-ID": "MELLON_NAME_ID"}
     claims |= {f"MELLON-{name.upper().replace('_', '-')}": f"MELLON_{name}" for name in saml.forward_attributes or ()}
     return (
@@ -243,7 +234,7 @@ def _protected(saml: Saml) -> apache.Lines:
 
 
 def _claim(header: str, variable: str) -> apache.Lines:
-    """mod_headers writes a value as it is: with a line break in it, a provider would write headers of its own. Such a claim is left out."""
+    """Omit a claim with control characters. mod_headers writes it verbatim, which would allow header injection."""
     plain = f"expr=!(reqenv('{variable}') =~ /[[:cntrl:]]/)"
     return (
         apache.directive("RequestHeader", "unset", header),

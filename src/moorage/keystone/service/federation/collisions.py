@@ -1,9 +1,6 @@
-"""Backends of one Keystone that cannot stand beside each other.
+"""Resolve conflicts between backends that bypassed admission.
 
-Enters: the backends that name a Keystone. Leaves: for each that is left out the reason. Admission refuses them; this holds for what bypassed
-it. No claim is ever served twice, so it is never unclear whose it is. Who is served stays: a newcomer that lays claim to the same waits, is
-told, and harms nobody; where nobody is served yet, the older one comes first (backend/precedence.py).
-Source: spec/keystone.md 4.5, 7 (C8, C9); seed 000, webhook rules; decisions, Admission 1; cases B13, B28.
+An active backend takes priority over a new one, and otherwise the older one wins. See `backend.precedence`.
 """
 
 from __future__ import annotations
@@ -16,19 +13,18 @@ from moorage.keystone.backend.precedence import NEW, precedence, standing
 from moorage.keystone.service.state import Attached
 
 Claim: TypeAlias = tuple[str, str, str]
-"""What only one may have: its kind, as it is compared, as people call it."""
+"""An exclusive value: its kind, comparison key and description."""
 
 
 def ranked(backends: Iterable[Attached]) -> list[Attached]:
-    """Who comes first, first."""
     return sorted(backends, key=lambda item: precedence(item.backend))
 
 
 def collisions(backends: Sequence[Attached]) -> Mapping[str, str]:
-    """Why each backend that collides is left out, by its name; the first reason counts. Who comes first stands first in `backends`.
+    """Return the first conflict of each losing backend, by name. `backends` must be in priority order.
 
-    Who is left out holds nothing itself. A terminating LDAP backend holds its domain while its file may be there; of other terminating ones
-    nothing is projected under a name that a replacement could have (C8).
+    A losing backend reserves nothing. A terminating LDAP backend keeps its domain while its file may be mounted. Other
+    terminating backends have no files that could clash with a replacement.
     """
     holders: dict[tuple[str, str], Attached] = {}
     settled: dict[str, tuple[str, Attached]] = {}
@@ -82,7 +78,7 @@ def _claims(item: Attached) -> Iterator[Claim]:
 
 
 def _settings(item: Attached) -> Iterator[tuple[str, str]]:
-    """Fields that the one sidecar has once for all OIDC backends."""
+    """Yield the settings that all OIDC backends share in the sidecar."""
     oidc = item.backend.spec.oidc
     if oidc is not None and not item.terminating:
         yield "remoteIDAttribute", oidc.remote_id_attribute

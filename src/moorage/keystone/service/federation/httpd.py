@@ -1,7 +1,6 @@
-"""The part of the sidecar's configuration that is the same for all backends: httpd-base.conf.
+"""Render httpd-base.conf, the sidecar configuration that is independent of backends.
 
-Enters: the public address. Leaves: text. It names no backend and holds no secret. The server runs as a plain user, writes below /tmp only
-and listens at the pod's own address. Source: spec/keystone.md 3.3; decisions, Keystone 9, 18, 21; case B21.
+Apache runs unprivileged, writes only to /tmp and listens on the pod's address.
 """
 
 from __future__ import annotations
@@ -17,11 +16,11 @@ _MODULES: Final = (
 _LIBRARIES: Final = "/usr/lib/apache2/modules"
 _TEMPORARY: Final = "/tmp"  # noqa: S108 - a volume of the pod's own
 _LISTEN: Final = "Listen ${POD_IP}:5050"
-"""The one value that httpd itself is to expand: the pod's address, from its environment."""
+"""The only variable that Apache is meant to expand."""
 
 
 def httpd_conf(base: Base | None) -> str:
-    """httpd-base.conf. Behind TLS the server's name says so: mellon writes its addresses with that scheme (decision 21)."""
+    """Render the file. ServerName includes https behind TLS, because mellon builds its URLs from it."""
     return apache.text((_process(base), _modules(), _limits(), (f"Include {FOLDER}/conf.d/*.conf",)))
 
 
@@ -52,16 +51,16 @@ def _modules() -> apache.Lines:
 
 
 def _limits() -> apache.Lines:
-    """A session is several cookies of up to 4 kB and claims come as headers, so lines are long; how many at once is bounded."""
+    """Limit concurrency, but allow long headers: sessions span several 4 kB cookies, and claims are headers."""
     return (
-        # A pod that ends closes its idle connections, and a request that is on its way on one of them is lost: 5 of 19,000 in four rolls.
+        # A terminating pod closes idle connections, losing requests in transit (5 of 19,000 in four rollouts).
         apache.directive("KeepAlive", "Off"),
         apache.directive("StartServers", "1"),
         apache.directive("ThreadsPerChild", "25"),
         apache.directive("MinSpareThreads", "25"),
         apache.directive("MaxSpareThreads", "75"),
         apache.directive("MaxRequestWorkers", "200"),
-        # A client that sends a byte now and then holds a worker, too: it has these seconds, and more only at this rate (bytes a second).
+        # Slow clients occupy workers. They get these many seconds, extended only at MinRate bytes per second.
         apache.directive("RequestReadTimeout", "header=20-40,MinRate=500", "body=20,MinRate=500"),
         apache.directive("LimitRequestLine", "16380"),
         apache.directive("LimitRequestFields", "200"),

@@ -1,8 +1,6 @@
-"""API pods behind the federation sidecar: a second container, the socket between the two, and how both end.
+"""Add the federation sidecar to the API pod template.
 
-Enters: the plain pod template and what the sidecar mounts. Leaves: the federated one. The sidecar alone is reachable; uWSGI listens on a
-Unix socket in a folder of the pod, so nothing but the sidecar can reach it. No secret stands in a template.
-Source: spec/keystone.md 1.3; decisions, Keystone 9, 18, 22; contract "Sidecar facts"; ADR 0012; C19.
+uWSGI moves to a Unix socket, so clients can reach it only through the sidecar.
 """
 
 from __future__ import annotations
@@ -20,21 +18,18 @@ from .proxy import SOCKET
 
 PORT: Final = 5050
 NAME: Final = "federation-proxy"
-"""The sidecar's container."""
 BASE: Final = f"{FOLDER}/httpd-base.conf"
 SAML: Final = "saml"
-"""Component label of the one pod that answers SAML when there are several replicas (ADR 0012)."""
+"""Component label of the pod that handles SAML when there are several replicas (ADR 0012)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sidecar:
-    """What federated pods run and mount besides the rest.
+    """The sidecar's image and files.
 
     Args:
-        image: of the sidecar.
-        secret: name of the Secret with every file of it.
-        mounts: where these files are.
-        elsewhere: SAML is answered by the Deployment `<keystone>-saml`, not by these pods.
+        secret: name of the Secret that contains the files.
+        forwards_saml: the Deployment `<keystone>-saml` handles SAML for the API pods.
     """
 
     image: str
@@ -44,18 +39,17 @@ class Sidecar:
 
     @property
     def saml(self) -> bool:
-        """Whether a SAML backend is served."""
         return any(mount.volume == MELLON_VOLUME for mount in self.mounts)
 
 
 def image_of(deployment: JsonObject | None) -> str:
-    """Image of the sidecar in a live Deployment's template, "" when it has none."""
+    """Return the sidecar image of a live Deployment, or ""."""
     pods_spec = ((deployment or {}).get("spec") or {}).get("template", {}).get("spec") or {}
     return next((item["image"] for item in pods_spec.get("containers") or () if item["name"] == NAME), "")
 
 
 def federated(keystone: Keystone, plain: JsonObject, sidecar: Sidecar, *, component: str = "api") -> JsonObject:
-    """The template of API pods with the sidecar in front; `component` says which of the two Deployments they belong to."""
+    """Return the template with the sidecar added. `component` selects the API or SAML Deployment."""
     pod = plain["spec"]
     api, *others = pod["containers"]
     here = sidecar.saml and (component == SAML or not sidecar.elsewhere)
@@ -68,7 +62,7 @@ def federated(keystone: Keystone, plain: JsonObject, sidecar: Sidecar, *, compon
 
 
 def _behind(keystone: Keystone, api: JsonObject) -> JsonObject:
-    """The container of Keystone, on the socket. Whether it is ready, the sidecar's probe says: it asks through both."""
+    """Move Keystone to the socket. The sidecar's readiness probe covers both containers."""
     plain = {name: value for name, value in api.items() if name not in ("ports", "readinessProbe")}
     return {
         **plain,
@@ -122,10 +116,10 @@ def _proxy(keystone: Keystone, sidecar: Sidecar, *, here: bool) -> JsonObject:
         "image": sidecar.image,
         "command": ["apache2", "-DFOREGROUND", "-f", BASE, *(["-D", "SAML_HERE"] if here else [])],
         "env": [{"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}],
-        # The name by which the Service finds a pod's port: plain pods carry it too, under their own number.
+        # Pods without a sidecar use the same port name, so the Service matches both during a rollout.
         "ports": [{"name": pods.PUBLIC, "containerPort": PORT, "protocol": "TCP"}],
         "resources": {"requests": {"cpu": "25m", "memory": "64Mi"}, "limits": {"memory": "256Mi"}},
-        # Asks through both: Keystone's first answer is what the pod waits for, and the readiness probe would look again five seconds later only.
+        # Detects Keystone's first response sooner than the readiness probe's five-second period.
         "startupProbe": {
             "httpGet": {"path": "/v3", "port": PORT}, "periodSeconds": 2, "timeoutSeconds": 8, "failureThreshold": 150,
         },
@@ -141,7 +135,7 @@ def _proxy(keystone: Keystone, sidecar: Sidecar, *, here: bool) -> JsonObject:
 
 
 def _mount(volume: str, part: str) -> JsonObject:
-    """A file, or a folder of regular files. Mounted whole, every file of a Secret is a link, and httpd is to see none (decision 9)."""
+    """Use subPath, so that Apache sees regular files instead of a Secret volume's symlinks."""
     return {"name": volume, "mountPath": f"{FOLDER}/{part}", "subPath": part, "readOnly": True}
 
 

@@ -1,8 +1,6 @@
-"""The projection of all federated backends into one sidecar.
+"""Combine the federated backends of a Keystone into one sidecar configuration.
 
-Enters: the backends that name a Keystone, with what they are made from, and what is the Keystone's own. Leaves: the files of the sidecar,
-where they are mounted, what keystone.conf must say, and for each backend that is left out the reason. One bad backend never harms a
-sibling; the order of the backends never matters. Source: spec/keystone.md 3.3 to 3.6, 4.5, 7 (S1, S2, C5, C8, C9, C10); decisions, Keystone 9, 10, 12.
+An invalid backend never affects the others, and the input order does not matter.
 """
 
 from __future__ import annotations
@@ -35,12 +33,12 @@ BASE_KEY: Final = "httpd-base.conf"
 AUTHORITIES_KEY: Final = "ca-bundle.pem"
 
 Served: TypeAlias = tuple[str, Projected]
-"""A backend's name and what it projects."""
+"""A backend's name and files."""
 
 
 @dataclass(frozen=True, slots=True)
 class Mount:
-    """A file of the sidecar: a data key of the federation Secret, the volume that carries it, its path below the sidecar's folder."""
+    """A key of the federation Secret, with its volume and its path below the sidecar's directory."""
 
     volume: str
     key: str
@@ -49,14 +47,14 @@ class Mount:
 
 @dataclass(frozen=True, slots=True)
 class Ground:
-    """What is the Keystone's own.
+    """The sidecar settings that come from the Keystone.
 
     Args:
-        base: public URL without `/v3`.
-        image: the sidecar's image is declared.
-        running: a sidecar runs, declared or not.
-        passphrase: of session cookies; None while its Secret does not exist, a Fault when the Secret cannot be used.
-        next_certificate: PEM of the key pair that a rollover has staged, b"" without one.
+        base: the public URL without `/v3`.
+        image: whether a sidecar image is declared.
+        passphrase: encrypts session cookies. None until its Secret exists.
+        next_certificate: the PEM certificate staged for a rollover, if any.
+        running: whether a sidecar is deployed, declared or not.
     """
 
     base: str
@@ -69,16 +67,13 @@ class Ground:
 
 @dataclass(frozen=True, slots=True)
 class Federation:
-    """What is projected.
+    """The projected sidecar configuration.
 
     Args:
-        files: data of the federation Secret by key; empty: no sidecar. It may be there with nobody attached, see `project_all`.
-        attached: names of the backends whose files these are.
-        total: federated backends that are not being deleted.
-        facts: what keystone.conf says; None without a sidecar.
-        needs_passphrase: a backend waits for the Secret of the passphrase.
-        needs_pair: a SAML backend wants the generated key pair.
-        sp: the service provider's metadata, as soon as its key pair and the address are there.
+        files: the federation Secret's data, or empty if there is no sidecar.
+        total: the number of federated backends that are not terminating.
+        facts: settings for keystone.conf, or None without a sidecar.
+        sp: the service provider metadata, once its key pair and URL are known.
     """
 
     files: Mapping[str, bytes] = field(default_factory=dict, repr=False)
@@ -93,15 +88,15 @@ class Federation:
 
     @property
     def saml(self) -> bool:
-        """Whether a SAML backend is served: sessions live in one process tree (decisions, Keystone 11, 22)."""
+        """Whether a SAML backend is served. Its sessions are local to one Apache instance."""
         return any(mount.volume == MELLON_VOLUME for mount in self.mounts)
 
 
 def project_all(backends: Iterable[Attached], ground: Ground) -> Federation:
-    """The projection of these backends, by name; terminating ones are left out silently.
+    """Project the federated backends, ignoring terminating ones.
 
-    The sidecar stays, with nothing but denials, as long as a backend may still be open in Keystone: without it, its paths would be reachable
-    with forged claims until the backend's own controller has closed them (S1). So it does when its image is no longer declared.
+    While any provider may still be enabled in Keystone, the sidecar stays and denies its paths, even if the image is no
+    longer declared. Without it, clients could log in with forged claims.
     """
     everyone = list(backends)
     items = sorted((item for item in everyone if item.backend.spec.type != "LDAP"), key=lambda item: item.name)
@@ -144,7 +139,6 @@ def digest_key(name: str) -> str:
 
 
 def _served(alive: Sequence[Attached], clashes: Mapping[str, str], ground: Ground) -> tuple[list[Served], list[Left]]:
-    """Those that can be projected, and why the others cannot."""
     served: list[Served] = []
     left: list[Left] = []
     for item in alive:
@@ -178,9 +172,9 @@ def _one(item: Attached, clashes: Mapping[str, str], ground: Ground) -> Projecte
 
 
 def _open(item: Attached) -> bool:
-    """Whether Keystone may let people in through this backend: it did, and nobody has said since that it does not.
+    """Whether the backend's provider may still be enabled in Keystone.
 
-    One that leaves says so as soon as its identity provider is disabled, and from then on needs no sidecar: the pods roll once, not twice.
+    A terminating backend needs no sidecar once it reports its provider disabled, which saves a rollout.
     """
     found = {condition.type: condition for condition in item.backend.status.conditions}
     objects = found.get("FederationObjectsReady")
@@ -196,7 +190,7 @@ def _generates(item: Attached) -> bool:
 
 
 def _sp(first: Sequence[Attached], ground: Ground) -> SpMetadata | None:
-    """Of the one SAML backend that may be served: it takes the key pair and the address, not the provider's metadata (C5)."""
+    """Build the service provider metadata. It does not depend on the identity provider's metadata."""
     found = next((item for item in first if item.backend.spec.saml), None)
     base = base_of(ground.base)
     if found is None or base is None:
@@ -210,7 +204,7 @@ def _sp(first: Sequence[Attached], ground: Ground) -> SpMetadata | None:
 
 
 def _facts(parts: Sequence[Part]) -> FederationFacts:
-    """SAML's attribute wins where both types share a protocol; the protocol in Keystone has its own in any case."""
+    """SAML's attribute wins if both types share a protocol name. Each protocol object also has its own."""
     oidc = {
         name: part.remote_id_attribute for part in parts if part.type == "OIDC" for name in ("openid", part.protocol)
     }
@@ -221,14 +215,13 @@ def _facts(parts: Sequence[Part]) -> FederationFacts:
 
 @dataclass(frozen=True, slots=True)
 class _Frame:
-    """What surrounds the backends' own files."""
+    """Builds the federation Secret from the backends' files and the shared settings."""
 
     ground: Ground
     headers: frozenset[str]
     sp: SpMetadata | None
 
     def files(self, served: Sequence[Served]) -> dict[str, bytes]:
-        """All data of the federation Secret."""
         parts = tuple(found.part for _, found in served if found.part)
         base = base_of(self.ground.base)
         passphrase = self.ground.passphrase if isinstance(self.ground.passphrase, str) else ""
@@ -244,12 +237,11 @@ class _Frame:
 
 
 def _once(parts: Sequence[Part]) -> Iterable[bytes]:
-    """Each certificate of all bundles, once."""
     return dict.fromkeys(pem for part in parts if part.authorities for pem in certificates(part.authorities))
 
 
 def _fitting(served: Sequence[Served], frame: _Frame, order: Sequence[str]) -> tuple[list[Served], list[Left]]:
-    """Those that fit into one Secret together, taken in this order and given back by name."""
+    """Select the backends that fit in one Secret, in priority order. Return them sorted by name."""
     kept: list[Served] = []
     left: list[Left] = []
     total = _size(frame.files(())) + (len(frame.sp.document) if frame.sp else 0) + _GLOBALS
@@ -265,7 +257,7 @@ def _fitting(served: Sequence[Served], frame: _Frame, order: Sequence[str]) -> t
 
 _LIGHTER: Final = "make caBundleSecretRef or the metadata of a backend smaller, or use another Keystone"
 _GLOBALS: Final = 16384
-"""Bytes that the directives of a module as a whole take at most."""
+"""Upper bound for the server-wide directives, in bytes."""
 
 
 def _weight(found: Projected) -> int:
@@ -281,7 +273,7 @@ def _size(files: Mapping[str, bytes]) -> int:
 
 
 def _mounts(served: Sequence[Served], files: Mapping[str, bytes]) -> Iterator[Mount]:
-    """Every file that the sidecar reads; the digests are read by controllers only."""
+    """Yield the files that the sidecar reads. Only the controllers read the digests."""
     own = {BASE_KEY: (CONFIG_VOLUME, BASE_KEY), CONFIG_KEY: (CONFIG_VOLUME, f"conf.d/{CONFIG_KEY}")}
     own |= {AUTHORITIES_KEY: (METADATA_VOLUME, f"metadata/{AUTHORITIES_KEY}")}
     own |= {key: (MELLON_VOLUME, f"mellon/{key}") for key in ("sp-key.pem", "sp-cert.pem", "sp-metadata.xml")}

@@ -1,8 +1,6 @@
-"""The part of the sidecar's configuration that all backends make together: proxy.conf.
+"""Render proxy.conf, which contains secrets and must never be logged.
 
-Enters: what each backend hands over, header names, the public address, the passphrase. Leaves: text that holds secrets, never printed. What
-no backend protects is denied, and nothing that a client claims of itself reaches Keystone. Source: spec/keystone.md 3.4, 7 (S2, S9);
-decisions, Keystone 10, 18, 21; cases B16, B17, B21, B22, B26.
+Federation paths that no backend protects are denied, and claim headers from clients are stripped.
 """
 
 from __future__ import annotations
@@ -20,20 +18,19 @@ from moorage.render import apache
 from .redirect import redirect_uri
 
 SOCKET: Final = "/run/keystone/keystone.sock"
-"""Where uWSGI listens, in a folder that both containers share."""
+"""uWSGI's socket, in a directory that both containers mount."""
 AUTHORITIES: Final = f"{FOLDER}/metadata/ca-bundle.pem"
-"""CA bundles of all providers; certificates of the image's own /etc/ssl/certs stay trusted beside it."""
+"""The CA bundles of all providers. The image's system CAs remain trusted too."""
 ABSENT: Final = f"/v3/OS-FEDERATION/identity_providers/{NOBODY}/protocols/mapped/auth"
-"""A provider that nobody has. Its path reaches Keystone, whose 404 shows that the database answers: the health check asks there, without a
-token."""
+"""The path of a nonexistent provider. Keystone's 404 proves database access without needing a token."""
 _UPSTREAM: Final = "http://localhost/"
 _EXCHANGES: Final = "^/+v3/+auth/+OS-FEDERATION/+saml2(/+ecp)?/*$"
-"""Where Keystone gives its own assertions, by POST."""
+"""The paths at which Keystone issues its own SAML assertions."""
 _FEDERATED: Final = (
     "(?i)^/+v3/+(auth/+)?OS-FEDERATION/+(identity_providers/+[^/]+/+protocols/+[^/]+/+(auth|websso)|websso/+[^/]+)/*$"
 )
 _SESSIONS: Final = {"client-cookie-persistent": "client-cookie:persistent"}
-"""Session types that the module calls otherwise (C1)."""
+"""Session types that mod_auth_openidc spells differently."""
 _ALWAYS: Final = frozenset(
     f"{module}-{claim}"
     for module, claims in {
@@ -43,7 +40,7 @@ _ALWAYS: Final = frozenset(
     }.items()
     for claim in claims.split()
 )
-"""Claims that no client may bring, whoever is attached."""
+"""Claim headers that are stripped regardless of the attached backends."""
 _ORIGIN: Final = (
     "X-FORWARDED-PROTO",
     "X-FORWARDED-HOST",
@@ -53,19 +50,18 @@ _ORIGIN: Final = (
 )
 _FOR: Final = "X-FORWARDED-FOR"
 _PATIENCE: Final = "10"
-"""Seconds that a provider has for an answer; the module's own 60 are long enough to hold every worker."""
+"""Seconds to wait for a provider. The module's default of 60 could tie up every worker."""
 
 
 @dataclass(frozen=True, slots=True)
 class Assembly:
-    """What proxy.conf is made from.
+    """The inputs of proxy.conf.
 
     Args:
-        parts: of the backends that are served, by name.
-        stripped: headers, spelled with dashes, of every attached backend, also of those that are not served.
-        base: the public address, None while it is unusable: then nothing is served.
-        dashboards: URLs that may receive a browser.
-        passphrase: of session cookies; needed with an OIDC part.
+        parts: the served backends, sorted by name.
+        stripped: the claim headers of all attached backends, served or not.
+        base: the public URL, or None if it is unusable and nothing is served.
+        passphrase: encrypts session cookies. Required for OIDC.
     """
 
     parts: tuple[Part, ...]
@@ -76,16 +72,11 @@ class Assembly:
 
     @property
     def oidc(self) -> tuple[Part, ...]:
-        """The OIDC parts."""
         return tuple(part for part in self.parts if part.type == "OIDC")
 
 
 def proxy_conf(given: Assembly) -> str:
-    """proxy.conf. Sections follow each other from the general to the particular, since the last one that fits a path decides.
-
-    Raises:
-        UnsafeText: a value cannot be written.
-    """
+    """Render sections from general to specific, because the last match wins. Raises UnsafeText for a bad value."""
     return apache.text(
         (
             apache.PREAMBLE,
@@ -95,7 +86,7 @@ def proxy_conf(given: Assembly) -> str:
             _hop(),
             apache.section("LocationMatch", _FEDERATED, (apache.directive("Require", "all", "denied"),)),
             apache.section("Location", ABSENT, (apache.directive("Require", "all", "granted"),)),
-            # Keystone 30 drops the connection of a GET there (an assertion of its own fails), which people would see as a broken gateway.
+            # Keystone 30 fails an assertion and drops the connection on a GET, which would appear as a 502.
             apache.section("LocationMatch", _EXCHANGES, (apache.directive("AllowMethods", "POST", "OPTIONS"),)),
             *((part.fragment,) for part in given.parts),
             redirect_uri(part.remote_id for part in given.oidc) if given.oidc else (),
@@ -105,7 +96,7 @@ def proxy_conf(given: Assembly) -> str:
 
 
 def _module(given: Assembly) -> Iterator[str]:
-    """mod_auth_openidc as a whole."""
+    """Yield the server-wide mod_auth_openidc directives."""
     if not given.oidc or given.base is None:
         return
     shared = given.oidc[0].shared
@@ -120,7 +111,7 @@ def _module(given: Assembly) -> Iterator[str]:
     yield apache.directive("OIDCCookieSameSite", "On")
     yield apache.directive("OIDCCacheEncrypt", "On")
     yield apache.directive("OIDCOAuthTokenIntrospectionInterval", "-1")
-    # A provider that keeps silent holds a worker, and there are as many for all of Keystone as httpd-base.conf says.
+    # An unresponsive provider occupies workers that all Keystone requests share.
     yield apache.directive("OIDCHTTPTimeoutLong", _PATIENCE)
     yield apache.directive("OIDCHTTPTimeoutShort", _PATIENCE)
     yield apache.directive("OIDCRedirectURLsAllowed", *_allowed(given.base, given.dashboards))
@@ -131,22 +122,22 @@ def _module(given: Assembly) -> Iterator[str]:
 
 
 def _allowed(base: Base, dashboards: Iterable[str]) -> tuple[str, ...]:
-    """Where a browser may be sent: anywhere on the Keystone's own host, and to these very addresses."""
+    """Allow redirects to Keystone's own host and to the exact dashboard URLs."""
     own = f"^{re.escape(base.url)}/"
     return (own, *(f"^{re.escape(trusted_dashboard(url))}$" for url in dashboards))
 
 
 def _strip(headers: frozenset[str]) -> Iterator[str]:
-    """A WSGI server folds dashes, underscores and case, so each spelling goes; and PAOS, which would start another kind of login."""
+    """Strip every spelling that a WSGI server treats as equal, and PAOS, which would start an ECP login."""
     for header in sorted(headers | {"PAOS"}):
         for name in spellings(header):
             yield apache.directive("RequestHeader", "unset", name, "early")
 
 
 def _origin(base: Base | None) -> Iterator[str]:
-    """Where the client came from and by which address: said by the sidecar, from the declared address and the connection (S9)."""
+    """Replace the client's forwarding headers with values from the public URL and the connection."""
     yield apache.directive("RequestHeader", "unset", "FORWARDED", "early")
-    # mod_proxy takes away what the client's Connection header names, and would take what the sidecar says of person and origin.
+    # mod_proxy removes the headers listed in Connection, which would let a client drop claims and forwarding headers.
     yield apache.directive("RequestHeader", "unset", "CONNECTION", "early")
     yield apache.directive("RequestHeader", "unset", "CONNECTION")
     for header in _ORIGIN:
@@ -155,7 +146,7 @@ def _origin(base: Base | None) -> Iterator[str]:
     for name in spellings(_FOR):
         if name != _FOR:
             yield apache.directive("RequestHeader", "unset", name, "early")
-    # mod_auth_openidc may be told to look at what the gateway put here, so it is replaced late only.
+    # Replace this one late, because mod_auth_openidc may be configured to read the gateway's value.
     yield apache.directive("RequestHeader", "set", "X-Forwarded-For", "expr=%{REMOTE_ADDR}")
     if base is not None:
         yield apache.directive("RequestHeader", "set", "X-Forwarded-Proto", base.scheme, "early")
@@ -164,7 +155,7 @@ def _origin(base: Base | None) -> Iterator[str]:
 
 
 def _hop() -> apache.Lines:
-    """Everything goes to Keystone through the socket. httpd adds no header of its own: what a hop is told is written above."""
+    """Proxy everything to Keystone's socket, without Apache's own forwarding headers."""
     return (
         apache.directive("ProxyPreserveHost", "On"),
         apache.directive("ProxyAddHeaders", "Off"),
@@ -174,6 +165,6 @@ def _hop() -> apache.Lines:
 
 
 def _alone(parts: tuple[Part, ...]) -> tuple[Part, ...]:
-    """Those whose protocol nobody else uses: a protocol alone says which provider is meant."""
+    """Return the backends whose protocol name alone identifies the provider."""
     used = Counter(part.protocol for part in parts)
     return tuple(part for part in parts if used[part.protocol] == 1)

@@ -1,8 +1,7 @@
-"""What may be asked of the OIDC redirect URI: answers of attached providers, logins at them, and the way out.
+"""Restrict the public OIDC redirect URI to logins, callbacks and logouts of attached providers.
 
-Enters: issuers of the providers that are served. Leaves: lines of httpd that decide before mod_auth_openidc looks at a request. Everybody can
-reach this path, and the module alone would fetch what a stranger names there (discovery, WebFinger, registration, request objects) and
-give out what belongs to sessions. Source: spec/keystone.md 7 (S6); mod_auth_openidc 2.4.12, `oidc_handle_redirect_uri_request`.
+Unrestricted, mod_auth_openidc would fetch client-supplied URLs (discovery, WebFinger, registration, request objects)
+and expose session data. See `oidc_handle_redirect_uri_request` in version 2.4.12.
 """
 
 from __future__ import annotations
@@ -18,24 +17,20 @@ _COMMANDS: Final = (
     "disc_user", "auth_request_params", "scopes", "login_hint", "jwks", "session", "refresh", "request_uri", "remove_at_cache",
     "revoke_session", "info", "dpop", "metrics", "status",
 )  # fmt: skip
-"""Parameters by which the module does more than a login needs; `logout` stays, and its target is bounded by OIDCRedirectURLsAllowed."""
+"""Denied query parameters. `logout` is allowed, and OIDCRedirectURLsAllowed limits its target."""
 _ISSUER: Final = "iss"
 _PLAIN: Final = frozenset("-_~")
-"""What no encoder changes, besides letters and digits."""
+"""Punctuation that is never percent-encoded."""
 _LITERAL: Final = frozenset(":/?@!$'()*,;=")
-"""What encoders leave as it is, or do not."""
+"""Punctuation that only some clients percent-encode."""
 
 
 def redirect_uri(issuers: Iterable[str]) -> apache.Lines:
-    """The section that protects it.
-
-    Raises:
-        UnsafeText: an issuer cannot be written.
-    """
+    """Render the Location section. Raises UnsafeText for a bad issuer."""
     known = (_query("=~", f"{_named(_ISSUER)}{_spelled(issuer)}(?:&|$)") for issuer in issuers)
     lines = (
         apache.directive("AuthType", "openid-connect"),
-        # Another spelling of the path is none of the module's, which would show everybody the list of providers.
+        # For other spellings of the path, the module would otherwise list all providers.
         apache.directive("OIDCUnAuthAction", "401"),
         "<RequireAll>",
         "    " + _query("!~", _named("|".join(_COMMANDS))),
@@ -50,7 +45,7 @@ def redirect_uri(issuers: Iterable[str]) -> apache.Lines:
 
 
 def weight(issuer: str) -> int:
-    """Bytes that one more issuer adds."""
+    """Estimate the bytes that an issuer adds."""
     return 64 + len(_spelled(issuer))
 
 
@@ -59,12 +54,12 @@ def _query(operator: str, pattern: str) -> str:
 
 
 def _named(name: str) -> str:
-    """A parameter of the query as the module finds it: names are compared as they were sent."""
+    """Match a query parameter as the module does, without decoding its name."""
     return f"(?:^|&)(?:{name})="
 
 
 def _spelled(issuer: str) -> str:
-    """The issuer in every encoding that a provider or browser uses; there is no backslash, `${` or quote in it."""
+    """Build a regex for every encoding of the issuer. It contains no backslash, `${` or double quote."""
     return "".join(_character(character) for character in issuer)
 
 

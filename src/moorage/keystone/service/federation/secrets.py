@@ -1,8 +1,6 @@
-"""Secrets of federation that outlive the generations of the sidecar's files: passphrase, key pair of the service provider, its metadata.
+"""Rules for the session passphrase, the SAML key pair and the service provider metadata (ADR 0013).
 
-Rules of `decide`. Each Secret is made once and never over one that is there; a content that cannot serve is the matter of the backends
-that need it, never of the whole Keystone. Enters: the snapshot. Leaves: Met, a plan, or why nothing can be done.
-Source: spec/keystone.md 1.3, 3.6; decisions, Keystone 12; C5, C10; ADR 0013.
+Generated Secrets never overwrite existing ones. Invalid content affects only the backends that need it.
 """
 
 from __future__ import annotations
@@ -27,8 +25,7 @@ STAGED_SECRET: Final = "-saml-sp-next"  # noqa: S105
 
 
 def made(state: KeystoneState) -> Satisfied | Plan:
-    """The passphrase with the first OIDC backend, the key pair with the first SAML backend that does not bring one: whatever else it
-    lacks, its metadata can be handed to the provider (C5)."""
+    """Generate the passphrase and key pair on first need, so that SP metadata is available before the backend works."""
     desired = state.wanted.federation
     if desired.needs_passphrase:
         return Plan("FederationSecrets", (MakePassphrase(f"{state.name}{PASSPHRASE_SECRET}"), *_forgotten(state)))
@@ -38,7 +35,7 @@ def made(state: KeystoneState) -> Satisfied | Plan:
 
 
 def _lost(state: KeystoneState) -> tuple[Tell, ...]:
-    """A word about a pair that was there before: its certificate stands in metadata that the provider may have."""
+    """Warn when replacing a lost key pair, since the provider may have registered its certificate."""
     live = state.child(SECRET, f"{state.name}{METADATA_SUFFIX}")
     if live is None or not state.owns(live):
         return ()
@@ -47,7 +44,7 @@ def _lost(state: KeystoneState) -> tuple[Tell, ...]:
 
 
 def _forgotten(state: KeystoneState) -> tuple[Tell, ...]:
-    """A word about a passphrase that was there before: an OIDC backend was in use."""
+    """Warn when replacing a lost passphrase that was in use."""
     if not any(item.projected and item.backend.spec.oidc for item in state.inputs.backends):
         return ()
     text = f'Secret "{state.name}{PASSPHRASE_SECRET}" was gone, so a new passphrase was made: people who signed in with OIDC sign in once more'
@@ -55,7 +52,7 @@ def _forgotten(state: KeystoneState) -> tuple[Tell, ...]:
 
 
 def _rollover(state: KeystoneState) -> Plan | None:
-    """One step of the rollover that an annotation asks for. Doing it again changes nothing."""
+    """Return the next idempotent step of the rollover that the annotation requests."""
     alive = _saml(state) if state.wanted.federation.needs_pair else []
     asked = {(item.backend.metadata.annotations or {}).get(ROLLOVER, "") for item in alive[:1]}
     present, staged = state.inputs.pair, state.inputs.staged
@@ -70,13 +67,13 @@ def _rollover(state: KeystoneState) -> Plan | None:
 
 
 def _foreign(state: KeystoneState, secret: JsonObject) -> bool:
-    """Whether another object controls it; a pair that a person put there has no controller."""
+    """Whether another object controls the Secret. A user-supplied pair has no controller."""
     owners = secret["metadata"].get("ownerReferences") or ()
     return any(owner.get("controller") for owner in owners) and not state.owns(secret)
 
 
 def exported(state: KeystoneState) -> Satisfied | Plan | Waiting:
-    """What a person registers at the provider, written as soon as key pair and address are known, and removed with the last SAML backend."""
+    """Publish the SP metadata as soon as possible, and remove it with the last SAML backend."""
     name, desired = f"{state.name}{METADATA_SUFFIX}", state.wanted.federation.sp
     live = state.child(SECRET, name)
     if live is not None and not state.owns(live):
@@ -101,13 +98,13 @@ def _export(state: KeystoneState, live: JsonObject | None) -> Plan:
 
 
 def _saml(state: KeystoneState) -> list[Attached]:
-    """SAML backends that stay, the one that may be served first."""
+    """Return the SAML backends that are not terminating, in priority order."""
     found = [item for item in state.inputs.backends if item.backend.spec.saml is not None and not item.terminating]
     return sorted(found, key=lambda item: precedence(item.backend))
 
 
 def renewed(state: KeystoneState) -> Inputs:
-    """The inputs with the Secrets of this module as they live now; the very same object when none of them changed."""
+    """Update the inputs with the live federation Secrets. Return the same object if none changed."""
     inputs = state.inputs
     live = {
         suffix: state.child(SECRET, state.name + suffix) for suffix in (PASSPHRASE_SECRET, PAIR_SUFFIX, STAGED_SECRET)

@@ -1,8 +1,4 @@
-"""The SAML service provider's metadata: what an identity provider is told about this Keystone.
-
-Enters: the public address, names, certificates. Leaves: XML, the same bytes for the same input. Source: spec/keystone.md 3.6; SAML 2.0
-metadata 2.4; decisions, Keystone 12, 21; case B43; ADR 0013.
-"""
+"""Render deterministic SAML service provider metadata (SAML 2.0 Metadata, section 2.4)."""
 
 from __future__ import annotations
 
@@ -22,26 +18,21 @@ _DS: Final = "http://www.w3.org/2000/09/xmldsig#"
 _PROTOCOL: Final = "urn:oasis:names:tc:SAML:2.0:protocol"
 _BINDINGS: Final = "urn:oasis:names:tc:SAML:2.0:bindings"
 _NAME_ID: Final = "urn:oasis:names:tc:SAML:1.1:nameid-format:unspecified"
-"""Without a format mellon asks for transient names, and a person is somebody else at each login (decision 21)."""
+"""Without a format, mellon requests transient IDs, which would create a new user at each login."""
 
 
 @dataclass(frozen=True, slots=True)
 class SpMetadata:
-    """The service provider's entityID and its document."""
-
     entity_id: str
     document: bytes
 
 
 def sp_metadata(base: str, provider: str, protocol: str, certificates: tuple[bytes, ...]) -> SpMetadata:
-    """The descriptor of this service provider.
+    """Build the descriptor. Raises ValueError for an invalid certificate.
 
     Args:
-        base: public URL without `/v3`.
-        certificates: PEM; the first is in use. The others are those of a rollover: they sign later, and nothing is encrypted for them yet.
-
-    Raises:
-        ValueError: what stands for a certificate is none.
+        base: the public URL without `/v3`.
+        certificates: the active PEM certificate, then staged ones, which are published for signing only.
     """
     endpoints = base + mellon_path(provider, protocol)
     entity_id = f"{endpoints}/metadata"
@@ -56,7 +47,7 @@ def _lines(endpoints: str, entity_id: str, certificates: tuple[bytes, ...]) -> I
     for certificate in certificates:
         yield _key("signing", certificate)
     yield _key("encryption", certificates[0])
-    # By POST first: mellon cannot verify the signature of an answer that comes by Redirect, and shows an error page after the logout.
+    # Prefer POST. mellon cannot verify a logout response sent by Redirect and shows an error page.
     for binding in ("HTTP-POST", "HTTP-Redirect"):
         yield f'    <md:SingleLogoutService Binding="{_BINDINGS}:{binding}" Location="{_attribute(endpoints)}/logout"/>'
     yield f"    <md:NameIDFormat>{_NAME_ID}</md:NameIDFormat>"

@@ -1,8 +1,7 @@
-"""The two key repositories as rules: made once, rotated by schedule, never lost.
+"""Rules that create and rotate the Fernet and credential key repositories (ADR 0010).
 
-Fernet keys rotate by themselves: a token lives for hours, its key for weeks. Credential keys protect rows of the database:
-before a rotation drops a key, a Job encrypts every stored credential with the primary, and only its success lets the
-rotation go on. Enters: the snapshot. Leaves: Met, a plan or a wait. Source: ADR 0010; keystone `credential_rotate`.
+Fernet keys outlive their tokens, so they rotate freely. Credential keys protect database rows, so a Job must re-encrypt
+all credentials with the primary key before each rotation.
 """
 
 from __future__ import annotations
@@ -39,8 +38,6 @@ __all__ = ["credential_keys", "credential_rotation", "fernet_keys", "rotations",
 
 @dataclass(frozen=True, slots=True)
 class _Repository:
-    """One repository: how it is called, what the spec says, what lives."""
-
     word: str
     step: Step
     secret: str
@@ -66,7 +63,7 @@ def _repository(seen: KeystoneState, word: str) -> _Repository:
 
 
 def fernet_keys(seen: KeystoneState) -> Satisfied | Plan | Stalled:
-    """The keys of the tokens, and their rotation."""
+    """Create or rotate the token keys."""
     found = _repository(seen, "Fernet")
     if answer := _usable(seen, found):
         return answer
@@ -79,13 +76,13 @@ def fernet_keys(seen: KeystoneState) -> Satisfied | Plan | Stalled:
 
 
 def credential_keys(seen: KeystoneState) -> Satisfied | Plan | Stalled:
-    """The keys of stored credentials; their rotation comes last, when the database is known to be served."""
+    """Create the credential keys. `credential_rotation` runs later, once the database is available."""
     found = _repository(seen, "Credential")
     return _usable(seen, found) or _met(found)
 
 
 def credential_rotation(seen: KeystoneState) -> Satisfied | Plan | Stalled | Waiting:
-    """Encrypt everything with the primary, then rotate."""
+    """Re-encrypt stored credentials with the primary key, then rotate."""
     found = _repository(seen, "Credential")
     assert found.live is not None
     if plan := _staged(found):
@@ -100,7 +97,7 @@ def credential_rotation(seen: KeystoneState) -> Satisfied | Plan | Stalled | Wai
 
 
 def _without_job(seen: KeystoneState, found: _Repository) -> Plan | None:
-    """Remove the Job of the last rotation; a present one of another version must not be mistaken for the next."""
+    """Remove the previous rotation's Job, so that it cannot be mistaken for the next one."""
     assert found.live is not None
     live = seen.child(JOB, f"{seen.name}-credential-migrate")
     if live is None or not seen.owns(live) or job_state(live) == "ending":
@@ -110,7 +107,7 @@ def _without_job(seen: KeystoneState, found: _Repository) -> Plan | None:
 
 
 def _usable(seen: KeystoneState, found: _Repository) -> Plan | Stalled | None:
-    """A repository that cannot serve is never replaced: its keys may be all that opens what is stored."""
+    """Never replace an invalid repository: it may contain the only keys for the stored data."""
     if found.live is None:
         return Plan(found.step, (MakeKeys(found.secret), *_lost(seen, found)))
     if why := problem(keys_of(found.live)):
@@ -125,7 +122,7 @@ def _usable(seen: KeystoneState, found: _Repository) -> Plan | Stalled | None:
 
 
 def _lost(seen: KeystoneState, found: _Repository) -> tuple[Tell, ...]:
-    """A word about keys that were there before: no Deployment is made without them."""
+    """Warn about lost keys. An existing Deployment proves that there were keys before."""
     if seen.child(DEPLOYMENT, seen.name) is None:
         return ()
     harm = "tokens of before are refused" if found.word == "Fernet" else "stored credentials cannot be read"
@@ -134,7 +131,7 @@ def _lost(seen: KeystoneState, found: _Repository) -> tuple[Tell, ...]:
 
 
 def _foreign(seen: KeystoneState, secret: JsonObject) -> bool:
-    """Keys that a person brought have no controller and are used; those of another controller are not."""
+    """Whether another object controls the Secret. User-supplied keys have no controller and are accepted."""
     owners = secret["metadata"].get("ownerReferences") or ()
     return any(owner.get("controller") for owner in owners) and not seen.owns(secret)
 
@@ -162,7 +159,7 @@ def _met(found: _Repository) -> Satisfied:
 
 
 def rotations(seen: KeystoneState) -> Iterator[datetime | None]:
-    """When each repository is to be rotated next; None where rotation is suspended."""
+    """Yield each repository's next rotation time, or None if it is missing or suspended."""
     for word in _WORDS:
         found = _repository(seen, word)
         if found.live is None or found.settings.suspend:

@@ -1,9 +1,8 @@
-"""Key repositories as Keystone reads them, and the plan of their rotation.
+"""Validate and rotate key repositories, as `keystone-manage fernet_rotate` does (ADR 0010).
 
-Key 0 is staged: every node knows it one rotation before anybody signs with it. The highest is the primary and signs. Those
-between only read. A rotation makes the staged key the primary, adds a fresh staged key and drops the oldest; the
-primary of before is always kept, so whatever it signed stays readable.
-Pure: fresh keys and the time come in as values. Source: keystone `fernet_rotate`; spec/keystone.md 1.3; ADR 0010.
+Key 0 is staged, so every node has it one rotation before it is used. The highest key is the primary, which encrypts;
+the others only decrypt. A rotation promotes the staged key, adds a new one and drops the oldest. The previous primary
+is always kept.
 """
 
 from __future__ import annotations
@@ -23,19 +22,18 @@ ROTATED_AT: Final = "moorage.internal/rotated-at"
 ROTATES: Final = "moorage.internal/rotates"
 _FORM: Final = re.compile(r"[A-Za-z0-9_-]{43}=")
 LEAST: Final = 2
-"""Fewest keys of a working repository: the staged one and the primary."""
+"""A repository needs a staged key and a primary."""
 
 Keys = Mapping[str, str]
-"""Keys by index, "0" to "n", each 44 characters of URL-safe base64 over 32 bytes."""
+"""Keys by decimal index. Each is 32 bytes in URL-safe base64."""
 
 
 def initial(staged: str, primary: str) -> dict[str, str]:
-    """A new repository of two fresh keys, as `keystone-manage fernet_setup` makes it."""
     return {"0": staged, "1": primary}
 
 
 def rotate(keys: Keys, fresh: str, most: int) -> dict[str, str]:
-    """The repository after one rotation, at most `most` keys; `most` below 3 counts as 3."""
+    """Rotate once, keeping at most `max_keys` keys. A limit below 3 counts as 3."""
     indexes = sorted(int(index) for index in keys)
     rotated = {index: keys[str(index)] for index in indexes if index}
     rotated[indexes[-1] + 1] = keys["0"]
@@ -46,7 +44,7 @@ def rotate(keys: Keys, fresh: str, most: int) -> dict[str, str]:
 
 
 def problem(keys: Keys, most: int | None = None) -> str:
-    """Why these keys cannot serve, in one phrase without a key; "" when they can."""
+    """Explain why the keys are invalid without revealing them, or return ""."""
     if most is not None and not LEAST + 1 <= len(keys) <= max(most, 3) + 1:
         return f"{len(keys)} keys, wanted 3 to {max(most, 3) + 1}"
     if len(keys) < LEAST:
@@ -71,7 +69,7 @@ def _is_key(text: str) -> bool:
 
 
 def keys_of(secret: JsonObject) -> dict[str, str]:
-    """The keys of a live Secret; bytes that are no text become replacement characters, which no key holds."""
+    """Decode a Secret's keys. Invalid UTF-8 becomes replacement characters, which fail validation."""
     data = secret.get("data") or {}
     return {index: base64.b64decode(value).decode(errors="replace") for index, value in data.items()}
 
@@ -82,16 +80,12 @@ def primary(keys: Keys) -> int:
 
 
 def next_rotation(schedule: str, since: datetime) -> datetime:
-    """The first time that the schedule names after `since`, UTC. However long ago that was, it is one rotation.
-
-    Raises:
-        InputError: the schedule is no cron expression.
-    """
+    """Return the first scheduled time after `since`. Several missed times cause only one rotation."""
     return cron.read(schedule).next(since)
 
 
 def rotated_at(secret: JsonObject) -> datetime:
-    """When a repository was last rotated, else made. A note that is no time counts as none: the next rotation writes it anew."""
+    """Return the last rotation time, or the creation time if the annotation is missing or invalid."""
     meta = secret["metadata"]
     return (
         cron.moment((meta.get("annotations") or {}).get(ROTATED_AT))
@@ -101,29 +95,26 @@ def rotated_at(secret: JsonObject) -> datetime:
 
 
 def version_of(secret: JsonObject) -> str:
-    """What a staged rotation was derived from: uid and resourceVersion of the repository, nothing of its content."""
+    """Identify a Secret's version without revealing anything about its content."""
     return f"{secret['metadata'].get('uid', '')}.{secret['metadata'].get('resourceVersion', '')}"
 
 
 @dataclass(frozen=True, slots=True)
 class Commit:
-    """Make the staged keys the repository, then remove the staging Secret."""
+    """Replace the repository with the staged keys, then remove the staging Secret."""
 
     keys: Keys = field(repr=False)
 
 
 @dataclass(frozen=True, slots=True)
 class Discard:
-    """Remove a staging Secret that does not belong to the present repository, or cannot be used."""
+    """Remove an outdated or invalid staging Secret."""
 
     why: str
 
 
 def staged_step(repository: JsonObject, staging: JsonObject, most: int) -> Commit | Discard:
-    """What becomes of a staging Secret that exists: validated and committed, or discarded with its reason.
-
-    The staged set must follow from the present one: the primary stays and the staged key becomes the new primary.
-    """
+    """Commit the staged keys only if they keep the current primary and promote the current key 0."""
     origin = (staging["metadata"].get("annotations") or {}).get(ROTATES)
     if origin != version_of(repository):
         return Discard("it belongs to another version of the repository")
@@ -138,5 +129,4 @@ def staged_step(repository: JsonObject, staging: JsonObject, most: int) -> Commi
 
 
 def due(repository: JsonObject, schedule: str, suspend: bool, now: datetime) -> bool:
-    """Whether a rotation is to be staged now."""
     return not suspend and next_rotation(schedule, rotated_at(repository)) <= now
