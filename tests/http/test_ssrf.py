@@ -226,9 +226,9 @@ async def test_a_service_of_one_machine_mode_is_judged_by_its_address() -> None:
 @pytest.mark.parametrize(
     ("url", "says"),
     [
-        ("ftp://127.0.0.1/", "no http or https URL"),
-        ("file:///etc/passwd", "no http or https URL"),
-        ("https://", "no http or https URL"),
+        ("ftp://127.0.0.1/", "not an http or https URL"),
+        ("file:///etc/passwd", "not an http or https URL"),
+        ("https://", "not an http or https URL"),
         ("https://[::1", "no URL"),
         ("https://127.0.0.1:99999/", "no URL"),
         ("https://127.0.0.1:6379/", "port 6379"),

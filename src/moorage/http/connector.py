@@ -28,7 +28,7 @@ class Connector(aiohttp.TCPConnector):
     def __init__(self, **options: Any) -> None:
         super().__init__(**options)
         self._protocols: WeakSet[ResponseHandler] = WeakSet()
-        self._factory = partial(_Protocol, self._protocols)
+        self._factory = partial[ResponseHandler](_Protocol, self._protocols)
 
     def close_idle(self) -> None:
         for idle in self._conns.values():

@@ -169,7 +169,7 @@ async def test_a_server_that_is_not_there_is_unreachable(http: Calls) -> None:
 
 @pytest.mark.parametrize("url", ["", "nothing", "http://", "http://[::1", "ftp://a.example", "http://a.example:99999"])
 async def test_an_address_that_is_none_is_an_error_of_ours(http: Calls, url: str) -> None:
-    with pytest.raises(InvalidResponse, match="no http or https URL"):
+    with pytest.raises(InvalidResponse, match="not an http or https URL"):
         await PocketID(http, Server(url, SecretText("key"))).get_current_version()
 
 
