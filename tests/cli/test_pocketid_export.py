@@ -216,8 +216,8 @@ def test_names_are_valid_and_no_two_alike_and_what_cannot_be_said_is_told(server
         "client 'Closed' (id closed", "client 'a\\u202egnp x' (id bidi", "client 'Old' (id old",
     ]  # fmt: skip
     said = (
-        "nobody may use it (restricted, without a group), which no manifest says; give it a group first",
-        "take them out",
+        "it is restricted but has no groups, which a manifest cannot express; give it a group first",
+        "remove them",
         "javascript: URL",
     )
     assert all(line.endswith(why) for line, why in zip(left, said, strict=True))

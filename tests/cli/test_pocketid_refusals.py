@@ -44,8 +44,8 @@ def test_an_address_and_a_key_that_cannot_be_used_are_told(moorage: Run, tmp_pat
         (("--url", url), "--url: needs an API key"),
         (("--url", url, "--api-key-file", "none"), "none: no such file or directory"),
         (("--url", url, "--api-key-file", "empty"), "--api-key-file empty: is empty"),
-        (("--url", "id.example.org", "--api-key-file", "-"), "--url id.example.org: is no http or https URL"),
-        (("--url", "http://[", "--api-key-file", "-"), "--url http://[: is no http or https URL"),
+        (("--url", "id.example.org", "--api-key-file", "-"), "--url id.example.org: is not an http or https URL"),
+        (("--url", "http://[", "--api-key-file", "-"), "--url http://[: is not an http or https URL"),
         (("--url", url, "--instance", "main"), "--url: cannot stand beside --instance"),
         (("--api-key-file", "-"), "--api-key-file: belongs to --url"),
     ):
@@ -69,7 +69,7 @@ def test_a_server_that_is_down_or_refuses_the_key_is_told(moorage: Run, fake: tu
     assert (code, line.startswith(f"error: Pocket-ID at {gone}: ")) == (3, True), line
     assert line.endswith("Check the address, and that the server runs")
     code, line = said(moorage, "export", "--url", fake[1], "--api-key-file", "-", given="another-key-0123456789")
-    assert (code, line.endswith("Is the API key of this server, and still valid?")) == (3, True), line
+    assert (code, line.endswith("Check that the API key belongs to this server and is still valid")) == (3, True), line
     assert "another-key" not in line
 
 
@@ -132,7 +132,7 @@ def test_which_instance_is_meant_is_asked_when_it_is_not_clear(
     code, line = said(moorage, "export", "--instance", "one", *where)
     assert (
         code,
-        line.endswith("no label selects it alone, so no manifest could name it. Give it a label that no other one has"),
+        line.endswith("no label selects it alone, so no manifest could name it. Give it a unique label"),
     ) == (2, True)
     asyncio.run(put(instance("two", fake[1], env="test")))
     done = moorage("pocketid", "export", "--instance", "one", *where)

@@ -60,7 +60,7 @@ def test_several_matches_are_listed_in_one_order() -> None:
     """The message is the same on every pass, however the cache orders its objects."""
     told = {chosen(None, found) for found in ([MAIN, TEST], [TEST, MAIN])}
     assert told == {
-        "the object has no instanceSelector and 2 PocketIDInstances are there for it, exactly one may be:"
+        "the object has no instanceSelector, so it matches 2 PocketIDInstances, but exactly one is required:"
         " id/main (env=prod), id/test (env=test); select one by its labels"
     }
 

@@ -21,7 +21,7 @@ REQUESTS: Final = Counter(
 )
 SECONDS: Final = Histogram(
     f"{PREFIX}pocketid_api_request_duration_seconds",
-    "Seconds that a request took, by operation.",
+    "Request duration in seconds, by operation.",
     ("operation",),
     buckets=(0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0),
 )
@@ -30,17 +30,20 @@ OPERATIONS: Final = Counter(
 )
 READY: Final = Series("gauge", f"{PREFIX}resource_ready", "1 while the resource is Ready, else 0.", _OBJECT)
 INSTANCES: Final = Series(
-    "gauge", f"{PREFIX}instance_info", "1 for each instance: what it runs, how, and where.",
+    "gauge", f"{PREFIX}instance_info", "1 for each instance, labeled with its version, deployment type and URL.",
     ("namespace", "name"), ("version", "deployment_type", "app_url"),
 )  # fmt: skip
 MEMBERS: Final = Series(
-    "gauge", f"{PREFIX}usergroup_member_count", "Members of the group, however they came.", ("namespace", "name")
+    "gauge",
+    f"{PREFIX}usergroup_member_count",
+    "Number of group members, including unmanaged ones.",
+    ("namespace", "name"),
 )
 API_KEYS: Final = Counter(
     f"{PREFIX}api_key_operations", "API keys of users that were created and deleted.", ("instance_namespace", "instance_name", "operation")
 )  # fmt: skip
 EXTERNAL_DELETIONS: Final = Counter(
-    f"{PREFIX}external_deletions", "Objects that somebody else deleted at Pocket-ID.", ("kind",)
+    f"{PREFIX}external_deletions", "Objects deleted from Pocket-ID outside the operator.", ("kind",)
 )
 for _kind in ("PocketIDUser", "PocketIDUserGroup", "PocketIDOIDCClient"):
     EXTERNAL_DELETIONS.labels(_kind)

@@ -108,7 +108,7 @@ def _simulate(
         case MakeApiKey():
             return _with_secret(deployed, "APIKey", render.api_key(instance, SecretText(PLACEHOLDER)))
         case Remove() | SetKeyFinalizer() | RetainClaim():
-            raise AssertionError("nothing lives here that could be removed or held")
+            raise AssertionError("offline rendering has no live objects to change")
 
 
 def _with_secret(deployed: WorkloadState, step: Step, secret: JsonObject) -> WorkloadState:

@@ -49,7 +49,7 @@ def boolean_annotations(*annotations: str) -> Check[Any]:
         for name in annotations:
             value = (obj.metadata.annotations or {}).get(name, "false")
             if value not in ("true", "false") and not value.startswith(REPLACING):
-                yield f'metadata.annotations[{name}]: asks for nothing as it stands, {value!r}: write "true"'
+                yield f'metadata.annotations[{name}]: {value!r} has no effect; use "true"'
 
     return words
 
@@ -91,13 +91,13 @@ def same_instance_siblings(review: Review) -> Iterator[JsonObject]:
 def one_line(path: str, value: str | None) -> Iterator[FieldError]:
     """A complaint about a name that people would not see as it is."""
     if value is not None and has_unseen(value):
-        yield invalid(path, value, "must not contain control characters or line breaks; take them out")
+        yield invalid(path, value, "must not contain control characters or line breaks; remove them")
 
 
 def lines(path: str, value: str | None) -> Iterator[FieldError]:
     """A complaint about a text of several lines that cannot be stored everywhere: a NUL is in no text of PostgreSQL."""
     if value is not None and has_controls(value):
-        yield invalid(path, value, "must not contain control characters but tabs and line breaks; take them out")
+        yield invalid(path, value, "must not contain control characters other than tabs and line breaks; remove them")
 
 
 def claims(declared: Iterable[Claim] | None) -> Iterator[Finding]:
@@ -105,13 +105,16 @@ def claims(declared: Iterable[Claim] | None) -> Iterator[Finding]:
     for index, item in enumerate(declared or ()):
         yield from one_line(f"spec.customClaims[{index}].key", item.key)
         if item.key in RESERVED_CLAIMS:
-            yield f"spec.customClaims[{index}].key: Pocket-ID sets claim {item.key} by itself: the server will refuse it; take it out, or rename it"
+            yield (
+                f"spec.customClaims[{index}].key: Pocket-ID reserves claim {item.key}: the server will refuse it;"
+                " remove or rename it"
+            )
 
 
 def limit(path: str, value: str | None, most: int) -> Iterator[str]:
     """A warning when a value is longer than Pocket-ID admits; the server's word, so the pass would fail (decisions, Admission 4)."""
     if value is not None and len(value) > most:
-        yield f"{path}: Pocket-ID admits at most {most} characters, this has {len(value)}: the server will refuse it"
+        yield f"{path}: Pocket-ID allows at most {most} characters, this has {len(value)}: the server will refuse it"
 
 
 def duplicates(path: str, values: Iterable[tuple[str, Any]], what: str) -> Iterator[FieldError]:

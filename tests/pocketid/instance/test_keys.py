@@ -77,7 +77,7 @@ async def test_another_key_never_takes_the_place_of_the_one_that_is_held(here: S
         assert said == "True/Ready"
         return
     assert said == "False/EncryptionKeyChanged"
-    assert "set the former key again" in message
+    assert "restore the previous key" in message
     assert "another-key" not in message
 
 

@@ -169,7 +169,7 @@ async def test_an_upgrade_restarts_the_pod_in_place_and_is_told(here: Scene) -> 
     await here.drive()
     assert await here.ready() == ("True/Ready", f"Pocket-ID 2.17.0 runs at http://{NAME}.pocket-id.svc:1411")
     assert [event.message for event in here.told if event.reason == "ServerUpgraded"] == [
-        "Pocket-ID 2.17.0 runs in the place of 2.14.0"
+        "Pocket-ID 2.17.0 replaced 2.14.0"
     ]
 
 
@@ -210,7 +210,7 @@ async def test_a_volume_grows_and_what_cannot_change_is_told(here: Scene) -> Non
     await here.drive()
     said, message = await here.ready()
     assert said == "False/VolumeFixed"
-    assert message.startswith("spec.persistence.size: a volume of 2Gi does not shrink to 1Gi;")
+    assert message.startswith("spec.persistence.size: a volume of 2Gi cannot shrink to 1Gi;")
 
 
 async def test_a_claim_of_a_person_is_waited_for_and_never_changed(here: Scene) -> None:
@@ -261,7 +261,7 @@ async def test_a_secret_of_somebody_else_is_no_key_of_ours(here: Scene, name: st
     await here.drive()
     said, message = await here.ready()
     assert said == "False/ForeignObject"
-    assert f'Secret "{name}" exists and is not ours' in message
+    assert f'Secret "{name}" exists and does not belong to this instance' in message
     assert await here.secret_data(name) == {"token": "somebody-elses-secret"}
 
 
@@ -345,6 +345,6 @@ async def test_a_namespace_that_ends_gets_nothing_new_and_ends(here: Scene) -> N
     assert (await here.names())["Deployment"] == []
     assert await here.ready() == (
         "False/Deleting",
-        "what was deployed is deleted; the volume and the encryption key stay in the namespace for an instance of the same name",
+        "deleting the deployed objects; the volume and the encryption key stay in the namespace for an instance of the same name",
     )
     await here.client.patch(KIND.resource, here.key, {"metadata": {"finalizers": None}})

@@ -149,7 +149,7 @@ async def test_the_grants_of_a_permission_go_with_it_and_others_stay(here: Scene
 async def test_what_only_the_server_refuses_is_told_with_its_limit(here: Scene) -> None:
     """Nothing is sent, the message stays the same, another look comes in minutes."""
     await here.make(KIND, NAME, resource=AUDIENCE, permissions=[{"key": "k", "name": "n" * 51}])
-    text = "spec.permissions[0].name: Pocket-ID admits at most 50 characters, this has 51: the server will refuse it"
+    text = "spec.permissions[0].name: Pocket-ID allows at most 50 characters, this has 51: the server will refuse it"
     assert await here.settle(NAME) == Waiting("ReconcileError", text, after=300.0)
     assert here.fake.journal.writes() == []
     assert message(await here.stored(KIND, NAME)) == text

@@ -42,7 +42,7 @@ async def test_an_api_that_exists_is_neither_taken_over_nor_deleted_from_elsewhe
     await here.settle(NAME)
     stored = await here.stored(KIND, NAME)
     assert ready(stored) == "False/NotPermitted"
-    assert "name pocket-id in spec.adminNamespaces of PocketIDInstance identity/main" in message(stored)
+    assert "add pocket-id to spec.adminNamespaces of PocketIDInstance identity/main" in message(stored)
     assert stored is not None
     assert "apiID" not in stored["status"]
     await here.delete(KIND, NAME)

@@ -144,7 +144,7 @@ async def test_only_members_that_we_added_are_taken_out(here: Scene) -> None:
     group.users.add(eve)
     await here.edit(KIND, NAME, users={"usernames": ["bob"], "userRefs": [{"name": "nobody"}]})
     outcome = await here.settle(NAME)
-    told = "spec.users: PocketIDUser pocket-id/nobody does not exist; until each of userRefs is found or removed, nobody is taken out (1 would be)"
+    told = "spec.users: PocketIDUser pocket-id/nobody does not exist; no members are removed until all userRefs resolve (1 would be)"
     assert outcome == Waiting("UserNotFound", told, after=120.0)
     assert group.users == {ada, bob, eve}
     await here.edit(KIND, NAME, users={"userRefs": None})
@@ -231,7 +231,7 @@ async def test_deletion_waits_for_clients_that_name_the_group(here: Scene) -> No
     assert stored is not None
     assert stored["metadata"]["finalizers"] == [FINALIZER, CLIENT_FINALIZER]
     await here.delete(KIND, NAME)
-    text = "deletion waits until these PocketIDOIDCClients name it no more: pocket-id/app"
+    text = "deletion waits until these PocketIDOIDCClients no longer reference it: pocket-id/app"
     assert await here.settle(NAME) == Waiting("DeletionBlocked", text, after=5.0, keep=True)
     assert ready(await here.stored(KIND, NAME)) == "True/DeletionBlocked"
     assert group.id in here.fake.store.groups
@@ -325,7 +325,7 @@ async def test_a_server_that_limits_the_rate_is_left_alone_for_as_long_as_it_say
     await here.make(KIND, NAME, customClaims=[{"key": "a", "value": "b"}])
     async with here.world() as world:
         outcome = await Reconciler(CONTROLLER, world)(Key(NAMESPACE, NAME))
-    assert outcome == Waiting("APIClientError", "Pocket-ID asks us to slow down (429)", after=42.0)
+    assert outcome == Waiting("APIClientError", "Pocket-ID is rate limiting requests (429)", after=42.0)
     assert len(here.fake.journal.writes()) == 1
     assert isinstance(await here.settle(NAME), Done)
 

@@ -48,7 +48,7 @@ async def test_a_group_that_people_are_in_is_not_taken_over_from_elsewhere(here:
     await here.settle(NAME)
     stored = await here.stored(KIND, NAME)
     assert ready(stored) == "False/NotPermitted"
-    assert "name pocket-id in spec.adminNamespaces of PocketIDInstance identity/main" in message(stored)
+    assert "add pocket-id to spec.adminNamespaces of PocketIDInstance identity/main" in message(stored)
     assert stored is not None
     assert "groupID" not in stored["status"]
     assert here.fake.journal.writes() == []
@@ -73,7 +73,7 @@ async def test_clients_of_other_namespaces_that_are_listed_from_elsewhere_are_to
     await here.settle(NAME, told)
     assert ready(await here.stored(KIND, NAME)) == "True/Reconciled"
     (event,) = [event for event in told if event.reason == "NotPermitted"]
-    assert "identity/wiki is of another namespace" in event.message
+    assert "identity/wiki is in another namespace" in event.message
 
 
 async def test_a_group_that_is_made_by_hand_after_the_resource_was_is_not_taken_over(here: Scene) -> None:
@@ -124,7 +124,7 @@ async def test_a_group_whose_id_was_lost_is_had_again_once_it_stands_in_the_stat
     stored = await here.stored(KIND, NAME)
     assert ready(stored) == "False/NotPermitted"
     assert (
-        "have its id written into status.groupID (kubectl edit --subresource=status) if it was made here before"
+        "have its id written to status.groupID (kubectl edit --subresource=status) if this namespace created it"
         in message(stored)
     )
     await here.says(KIND, NAME, groupID=group.id)

@@ -106,7 +106,7 @@ async def test_what_may_be_anybodys_stays_and_is_told(tmp_path: Path, case: Case
         await unanswered(here, case, "drop_after" if made else "drop_before")
         told = await deleted(here, case)
         assert len(case.there(here)) == len(told) == made
-        assert all("may be there for this resource" in event.message for event in told)
+        assert all("may belong to this resource" in event.message for event in told)
 
 
 @each

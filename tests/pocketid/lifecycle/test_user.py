@@ -142,7 +142,7 @@ async def test_values_come_from_secrets_and_follow_them(here: Scene) -> None:
     await here.secret("who", username="countess", mail="c@example.org\n", firstName="Augusta")
     source = {"valueFrom": {"secretKeyRef": {"name": "who", "key": "address"}}}
     await here.make(KIND, NAME, userInfoSecretRef={"name": "who"}, email=source)
-    text = "spec.email: key address of Secret who is missing, empty or no UTF-8 text"
+    text = "spec.email: key address of Secret who is missing, empty or not UTF-8 text"
     assert await here.settle(NAME) == Waiting("ValueNotFound", text, after=120.0)
     await here.edit(KIND, NAME, email={"valueFrom": {"secretKeyRef": {"name": "who", "key": "mail"}}})
     assert isinstance(await here.settle(NAME), Done)

@@ -44,7 +44,7 @@ async def refused(here: Scene, asked: str) -> None:
     stored = await here.stored(KIND, NAME)
     assert ready(stored) == "False/NotPermitted"
     assert asked in message(stored)
-    assert "name pocket-id in spec.adminNamespaces of PocketIDInstance identity/main" in message(stored)
+    assert "add pocket-id to spec.adminNamespaces of PocketIDInstance identity/main" in message(stored)
     assert stored is not None
     assert "userID" not in stored["status"]
     assert here.fake.journal.writes() == []
@@ -84,7 +84,7 @@ async def test_a_person_who_is_applied_again_is_had_again_once_the_id_stands_in_
     await here.settle(NAME)
     stored = await here.stored(KIND, NAME)
     assert ready(stored) == "False/NotPermitted"
-    assert "have its id written into status.userID (kubectl edit --subresource=status)" in message(stored)
+    assert "have its id written to status.userID (kubectl edit --subresource=status)" in message(stored)
     home = {"namespace": HOME, "name": "main", "url": here.url}
     await here.says(KIND, NAME, userID=id, instance=home)
     await here.settle(NAME)
@@ -96,7 +96,7 @@ async def test_nobody_becomes_an_administrator_from_elsewhere(here: Scene) -> No
     """Neither at once nor by an edit."""
     await here.make(KIND, NAME, admin=True, apiKeys=[{"name": "key"}])
     await here.settle(NAME)
-    await refused(here, "spec.admin makes an administrator")
+    await refused(here, "spec.admin creates an administrator")
 
 
 async def test_a_user_of_its_own_is_made_from_elsewhere_and_a_lost_answer_is_known_again(here: Scene) -> None:

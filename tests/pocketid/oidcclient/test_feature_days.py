@@ -269,7 +269,10 @@ async def test_an_api_says_which_namespaces_may_have_its_permissions(here: Scene
     await here.settle()
     ready, message = await here.ready()
     assert ready == "False/APIAccessReconcileError"
-    assert "PocketIDAPI default/orders admits no clients of namespace apps: spec.allowedNamespaces there" in message
+    assert (
+        "PocketIDAPI default/orders does not allow clients from namespace apps: see its spec.allowedNamespaces"
+        in message
+    )
     assert here.fake.store.grants == {}
     await here.client.patch(API.resource, named, {"spec": {"allowedNamespaces": ["apps"]}})
     await here.settle()

@@ -79,9 +79,9 @@ async def test_the_instance_says_how_many_they_are_and_whose_and_no_tenant_is_to
     await here.attach()
     (said,) = (await here.client.get(INSTANCE.resource, INSTANCE_KEY))["status"]["conditions"]
     assert (said["status"], said["reason"]) == ("True", "Ready")
-    assert "clients are too large for the list that all share and are looked at one by one" in said["message"]
+    assert "clients are too large for the shared cache and are fetched individually" in said["message"]
     assert (
-        "of them of namespace crowd: a ResourceQuota on count/pocketidoidcclients.pocketid.internal bounds them"
+        "of them in namespace crowd: limit them with a ResourceQuota on count/pocketidoidcclients.pocketid.internal"
         in said["message"]
     )
     await here.settle()

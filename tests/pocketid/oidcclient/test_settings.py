@@ -208,8 +208,8 @@ async def test_a_key_that_is_there_stays_whatever_the_server_is_thought_to_lack(
         await passes(CONTROLLER, world, KEY)
         ready, message = await here.ready()
         assert ready == "False/UnsupportedVersion"
-        assert "the server says that it has 2.17.0, and did not take it over at " in message
-        assert f"sent again at {began + timedelta(hours=1):%H:}" in message or began.minute == 59
+        assert "the server reports version 2.17.0 but ignored the field at " in message
+        assert f"retrying at {began + timedelta(hours=1):%H:}" in message or began.minute == 59
         assert [item["subject"] for item in identities(here, id)] == ["mine"]
         here.later(hours=1)
         for key in (KEY, Key(NAMESPACE, "other")):

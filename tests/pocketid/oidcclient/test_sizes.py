@@ -31,7 +31,7 @@ def test_the_bound_holds_for_all_lists_together_in_bytes() -> None:
     found = excess(declared(**half | {"federatedIdentities": [{"issuer": "https://k.example.com"}]}))
     assert found is not None
     assert found.path == "spec.callbackUrls"
-    assert f"may have {LIMIT} together" in found.why
+    assert f"limited to {LIMIT} in total" in found.why
 
 
 @pytest.mark.parametrize("field", ["callbackUrls", "logoutCallbackUrls", "federatedIdentities"])
@@ -50,7 +50,7 @@ async def test_a_client_that_is_older_than_the_bound_is_stalled_with_field_size_
     ready, message = await here.ready()
     assert ready == "False/APIClientError"
     assert message.startswith("spec.callbackUrls has 35")
-    assert "make several clients" in message
+    assert "split the client" in message
     assert here.writes() == []
     await here.edit(callbackUrls=[CALLBACK], logoutCallbackUrls=None)
     await here.settle()
@@ -93,5 +93,5 @@ async def test_keys_that_a_config_map_holds_count_too(here: Scene) -> None:
     await here.settle()
     ready, message = await here.ready()
     assert ready == "False/PublicKeyError"
-    assert f"may have {LIMIT}" in message
+    assert f"limit of {LIMIT}" in message
     assert here.writes() == []

@@ -96,7 +96,7 @@ async def test_the_key_of_a_plain_user_makes_no_instance_ready(apart: Scene) -> 
     state, message = await ready(here, INSTANCE, THEIR_INSTANCE)
     assert state == "False/NotAdministrator"
     assert 'Secret team-b/pocketid-key, key "token"' in message
-    assert "put an API key of an administrator there" in message
+    assert "use an administrator's API key" in message
     await here.client.patch(SECRETS, Key("team-b", "pocketid-key"), {"stringData": {"token": here.fake.api_key}})
     await here.attach(THEIR_INSTANCE)
     assert (await ready(here, INSTANCE, THEIR_INSTANCE))[0] == "True/Ready"

@@ -71,7 +71,7 @@ async def test_what_may_be_ours_or_anybodys_stays_and_is_told(admitting: Scene, 
     await deleted(admitting, KEY)
     (id,) = admitting.fake.store.clients
     (message,) = told(admitting, "ClientOrphaned")
-    assert f"client {id} may be there" in message
+    assert f"client {id} may belong to this resource" in message
 
 
 async def test_nothing_is_told_where_nothing_was_made(admitting: Scene) -> None:

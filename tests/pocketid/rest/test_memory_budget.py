@@ -60,7 +60,9 @@ def test_a_list_that_is_too_much_is_refused_while_it_is_read() -> None:
     evil = scale(weights, "evil", "team")
     for step in range(1, 7):
         evil.measure("/clients", 10 * step * MIB)
-    with pytest.raises(InvalidResponse, match="the lists of all instances would take more than 100 MiB of memory"):
+    with pytest.raises(
+        InvalidResponse, match="the cached lists of all instances would take more than 100 MiB of memory"
+    ):
         evil.measure("/clients", 70 * MIB)
     evil.finish("/clients", kept=False)
     assert weights_of(weights) == {"main": 40, "evil": 0}
@@ -152,6 +154,6 @@ async def test_walks_at_the_same_time_are_bounded_together_and_what_is_kept_is_l
         while server.asked == asked and not walks[server].done():  # noqa: ASYNC110
             await asyncio.sleep(0)
     assert len(await walks[main]) == 2
-    with pytest.raises(InvalidResponse, match="those of this namespace take the most"):
+    with pytest.raises(InvalidResponse, match="this namespace uses the most"):
         await walks[evil]
     assert weights_of(weights) == {"main": 40, "evil": 0}

@@ -34,13 +34,16 @@ def audience(api: PocketIDAPI, _review: Review) -> Iterator[Finding]:
     """The audience is one word, and is what tokens will carry."""
     resource = api.spec.resource
     if has_unseen(resource) or any(char.isspace() for char in resource):
-        yield invalid("spec.resource", resource, "must not contain blanks or control characters")
+        yield invalid("spec.resource", resource, "must not contain whitespace or control characters")
     elif not normalized(resource):
-        yield invalid("spec.resource", resource, "must be more than slashes")
+        yield invalid("spec.resource", resource, "must not consist only of slashes")
     elif "#" in resource or not _URI.match(resource):
-        yield "spec.resource: Pocket-ID wants a URI without a fragment, such as https://api.example.com or urn:example:api: the server will refuse this"
+        yield (
+            "spec.resource: Pocket-ID requires a URI without a fragment, such as https://api.example.com or"
+            " urn:example:api: the server will refuse this"
+        )
     elif normalized(resource) != resource:
-        yield f"spec.resource: Pocket-ID takes slashes at the end away; tokens carry {normalized(resource)}"
+        yield f"spec.resource: Pocket-ID removes trailing slashes; tokens carry {normalized(resource)}"
 
 
 def server_limits(api: PocketIDAPI, _review: Review) -> Iterator[Finding]:
@@ -60,7 +63,7 @@ def limits(api: PocketIDAPI) -> Iterator[str]:
     path = "spec.name" if spec.name else "metadata.name"
     yield from limit(path, name, NAME_LIMIT)
     if len(name) < 2:
-        yield f"{path}: Pocket-ID wants names of at least 2 characters: set spec.name"
+        yield f"{path}: Pocket-ID requires names of at least 2 characters: set spec.name"
     for index, item in enumerate(spec.permissions or ()):
         yield from limit(f"spec.permissions[{index}].key", item.key, KEY_LIMIT)
         yield from limit(f"spec.permissions[{index}].name", item.name, PERMISSION_NAME_LIMIT)
@@ -71,7 +74,7 @@ def siblings(api: PocketIDAPI, review: Review) -> Iterator[Finding]:
     """Two resources never claim one audience; the later one is told."""
     for other in same_instance_siblings(review):
         if normalized(other["spec"]["resource"]) == normalized(api.spec.resource):
-            detail = f"is claimed by PocketIDAPI {other['metadata']['name']} already"
+            detail = f"is already claimed by PocketIDAPI {other['metadata']['name']}"
             yield duplicate("spec.resource", api.spec.resource, detail)
 
 

@@ -32,7 +32,9 @@ async def _apply_plan(ctx: ReconcileContext, state: ApiState, plan: Plan) -> Api
         case Create():
             return await create_object(ctx, EXTERNAL_KIND, state, partial(_create, client, plan))
         case Rename(id, name):
-            return record_update(EXTERNAL_KIND, state, apis, await client.update_api(id, name), f"named API {name!r}")
+            return record_update(
+                EXTERNAL_KIND, state, apis, await client.update_api(id, name), f"renamed API to {name!r}"
+            )
         case SetPermissions(id, permissions):
             response = await client.update_api_permissions(id, permissions)
             return record_update(EXTERNAL_KIND, state, apis, response, f"set permissions of API {response.name!r}")
@@ -62,7 +64,10 @@ async def _revoke(state: ApiState, client: PocketID, plan: Revoke) -> ApiState:
     except NotFound:
         return replace(state, disallowed=left)
     name = next((item.name for item in state.disallowed if item.id == plan.client_id), "")
-    message = f"took back what client {name!r} (id {plan.client_id}) held: it is no client of a namespace that spec.allowedNamespaces admits"
+    message = (
+        f"revoked the grants of client {name!r} (id {plan.client_id}): it does not belong to a namespace in"
+        " spec.allowedNamespaces"
+    )
     event = Event("Warning", "AccessRevoked", message)
     return replace(state, disallowed=left, events=(*state.events, event))
 

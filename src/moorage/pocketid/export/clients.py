@@ -28,7 +28,7 @@ def client_draft(client: Client, name: str, inventory: Inventory, refs: Refs) ->
     """A client with groups, API access and SCIM."""
     if client.is_group_restricted and not client.groups:
         return Undeclarable(
-            "nobody may use it (restricted, without a group), which no manifest says; give it a group first"
+            "it is restricted but has no groups, which a manifest cannot express; give it a group first"
         )
     grants = [item for item in inventory.grants.get(client.id, ()) if item.access.grants_anything]
     lost = sorted(item.api.resource for item in grants if (API.kind, item.api.id) not in refs)

@@ -58,13 +58,13 @@ def connection_from_url(url: str, key_file: str | None) -> Connection:
         usable = has_password = False
     if has_password:
         raise InputError(
-            "--url", "holds a user or a password", "Write the address only; the API key goes into --api-key-file"
+            "--url", "contains a username or password", "Write the address only; the API key goes into --api-key-file"
         )
     if not usable:
-        raise InputError(f"--url {url}", "is no http or https URL", "Write it like https://id.example.org")
+        raise InputError(f"--url {url}", "is not an http or https URL", "Write it like https://id.example.org")
     key = text_of(key_file).strip("\r\n")
     if not key:
-        raise InputError(f"--api-key-file {key_file}", "is empty", "Put an API key of the Pocket-ID into it")
+        raise InputError(f"--api-key-file {key_file}", "is empty", "Put a Pocket-ID API key in the file")
     return Connection(Server(url.rstrip("/"), SecretText(key)))
 
 
@@ -104,9 +104,7 @@ async def connection_from_instance(client: Client, instance: JsonObject) -> Conn
         secret = {}
     key = data_text(secret, name)
     if not key:
-        raise EnvironmentError_(
-            what, f"Secret {source} has no API key under {name}", "Create it, or mend the reference"
-        )
+        raise EnvironmentError_(what, f"Secret {source} has no API key under {name}", "Create it, or fix the reference")
     return Connection(Server(info.url, SecretText(key)), await _service_ip(client, info.url))
 
 
@@ -143,7 +141,7 @@ def _refuse() -> None:
 
 def _remedy(error: PocketIDError) -> str:
     if isinstance(error, Unauthorized):
-        return "Is the API key of this server, and still valid?"
+        return "Check that the API key belongs to this server and is still valid"
     if isinstance(error, Forbidden):
         return "The API key must be an administrator's"
     return "Check the address, and that the server runs"

@@ -70,7 +70,7 @@ def user_draft(user: User, name: str) -> Drafted:
     joined = " ".join(filter(None, (user.first_name, user.last_name)))
     if joined and not user.display_name:
         return Undeclarable(
-            "has a first or last name but no display name, so that one would be made; give it one first"
+            "has a first or last name but no display name, so adoption would generate one; set a display name first"
         )
     spec = omit_empty(
         userID=user.id if re.fullmatch(UUID, user.id) else None,

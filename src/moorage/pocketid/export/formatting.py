@@ -55,7 +55,7 @@ def notes(found: Export) -> Iterator[str]:
     for item in found.left_out:
         yield f"left out: {item}"
     if found.skipped:
-        yield f"skipped: {len(found.skipped)} that a resource or the directory declares already"
+        yield f"skipped: {len(found.skipped)} already managed by a resource or the directory"
 
 
 def _counted(found: Export) -> str:

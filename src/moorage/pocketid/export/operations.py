@@ -98,7 +98,7 @@ def _selector(instance: JsonObject, everything: tuple[JsonObject, ...]) -> Mappi
         found = select(desired, key.namespace, everything)
         if isinstance(found, Selected) and found.key == key:
             return dict(selector)
-    fix = "Give it a label that no other one has"
+    fix = "Give it a unique label"
     raise InputError(f"PocketIDInstance {key}", "no label selects it alone, so no manifest could name it", fix)
 
 

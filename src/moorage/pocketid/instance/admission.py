@@ -29,7 +29,7 @@ _SHARED: Final = frozenset(
 )
 """Fields that an external instance uses, or that a default fills in."""
 _LOCAL_SUFFIXES: Final = (".svc", ".svc.cluster.local", "localhost")
-_INLINE_WARNING: Final = "stands in the resource for all who may read it; a Secret (valueFrom) keeps it"
+_INLINE_WARNING: Final = "is visible to anyone who can read the resource; use a Secret (valueFrom)"
 
 
 def addresses(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
@@ -41,17 +41,20 @@ def addresses(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
         if url is not None:
             yield from _address(path, url)
     if spec.external is not None and _is_cleartext(spec.external.url):
-        yield "spec.external.url: over http the API key crosses the network in clear; use https"
+        yield "spec.external.url: http sends the API key unencrypted; use https"
     if (
         spec.external is not None
         and review.old is not None
         and {*conflict_keys(review.old)} - {*conflict_keys(review.object)}
     ):
-        yield "spec.external.url: on another server everything is made anew, and what is at the old one stays there with secrets that work; the address of the same server may change"
+        yield (
+            "spec.external.url: if this is a different server, all objects are recreated there and the old ones"
+            " remain with valid secrets; changing the address of the same server is safe"
+        )
     if spec.external is None and spec.app_url is None:
-        yield "spec.appUrl: without it tokens are issued in the name of an address inside the cluster, which browsers do not know"
+        yield "spec.appUrl: without it, the token issuer is a cluster-internal address that browsers cannot reach"
     if spec.app_url is not None and urlsplit(spec.app_url).path.strip("/"):
-        yield "spec.appUrl: Pocket-ID wants an origin without a path: the server will not start"
+        yield "spec.appUrl: Pocket-ID requires an origin without a path: the server will not start"
 
 
 def _address(path: str, url: str) -> Iterator[FieldError]:
@@ -59,7 +62,7 @@ def _address(path: str, url: str) -> Iterator[FieldError]:
     if parts is None or not parts.hostname or any(char.isspace() for char in url):
         yield invalid(path, url, "must be a URL with a host")
     elif parts.username is not None or parts.password is not None:
-        yield invalid(path, f"{parts.scheme}://...@{parts.hostname}", "must not hold credentials")
+        yield invalid(path, f"{parts.scheme}://...@{parts.hostname}", "must not contain credentials")
     elif parts.query or parts.fragment:
         yield invalid(path, url, "must have neither a query nor a fragment")
 
@@ -91,11 +94,11 @@ def deployment(instance: PocketIDInstance, _review: Review) -> Iterator[Finding]
         yield from _unused(spec)
         return
     for reason in names.dns1035_label(instance.metadata.name):
-        yield invalid("metadata.name", instance.metadata.name, f"is the name of the Service, too: {reason}")
+        yield invalid("metadata.name", instance.metadata.name, f"is also used as the Service name: {reason}")
     if fault := _size_error(spec.volume.size):
         yield invalid("spec.persistence.size", spec.volume.size, fault)
     if spec.timezone is not None and not _is_zone(spec.timezone):
-        yield invalid("spec.timezone", spec.timezone, "is no time zone of the IANA database, such as Europe/Berlin")
+        yield invalid("spec.timezone", spec.timezone, "is not an IANA time zone, such as Europe/Berlin")
     for index, item in enumerate(spec.env or ()):
         if not isinstance(item.get("name"), str) or not item["name"]:
             yield required(f"spec.env[{index}].name", "a variable needs a name")

@@ -42,11 +42,13 @@ _LETTERS: Final = string.ascii_letters + string.digits
 _UNSERVED: Final = {
     "StatefulSet": (
         "DeploymentUnavailable",
-        "this API server knows no StatefulSets (one-machine mode has Deployments): create the instance anew with deploymentType Deployment",
+        "this API server does not support StatefulSets (one-machine mode has Deployments): recreate the"
+        " instance with deploymentType Deployment",
     ),
     HTTP_ROUTES.kind: (
         "RouteUnavailable",
-        "this API server knows no HTTPRoutes of gateway.networking.k8s.io/v1: install the Gateway API, or set spec.route.enabled to false",
+        "this API server does not support gateway.networking.k8s.io/v1 HTTPRoutes: install the Gateway API,"
+        " or set spec.route.enabled to false",
     ),
 }
 """What an instance may want and an API server may lack."""
@@ -152,7 +154,7 @@ async def _create_encryption_key(
     result, created = await children.create_or_read(ctx, SECRETS, manifest)
     if not created:
         return _with_secret(deployed, result)
-    how = "holds the encryption key that was made" if key is None else "holds the encryption key that was given"
+    how = "holds the generated encryption key" if key is None else "holds the supplied encryption key"
     note = Event("Normal", "EncryptionKeyHeld", f'Secret "{name}" {how}: keep a backup of it')
     return replace(_with_secret(deployed, result), events=(*deployed.events, note))
 
@@ -171,7 +173,7 @@ async def _create_api_key(
     if live is not None:
         body = {**live, "apiVersion": "v1", "kind": "Secret", "data": manifest["data"]}
         result = await ctx.replace(SECRETS, body)
-        note = Event("Warning", "APIKeyReplaced", f'Secret "{name}" held no usable API key; it holds a new one')
+        note = Event("Warning", "APIKeyReplaced", f'Secret "{name}" had no usable API key; generated a new one')
         return replace(_with_secret(deployed, result), events=(*deployed.events, note))
     secret, _ = await children.create_or_read(ctx, SECRETS, manifest)
     return _with_secret(deployed, secret)

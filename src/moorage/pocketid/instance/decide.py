@@ -71,8 +71,9 @@ def _not_administrator(state: InstanceState, message: str) -> str:
     )
     key = external.api_key_secret_ref.key if external is not None else KEY_TOKEN
     return (
-        f'the API key in Secret {state.instance.metadata.namespace}/{name}, key "{key}", is valid and may not see clients, so its owner is no administrator:'
-        f" put an API key of an administrator there, or make its owner one in Pocket-ID ({message})"
+        f'the API key in Secret {state.instance.metadata.namespace}/{name}, key "{key}", is valid but cannot'
+        " list clients, so its owner is not an administrator: use an administrator's API key, or promote its"
+        f" owner in Pocket-ID ({message})"
     )
 
 
@@ -81,7 +82,7 @@ def version_is_supported(state: InstanceState) -> Decision:
     lookup = state.probe
     if lookup is None or isinstance(lookup, ProbeFailure) or lookup.is_supported:
         return None
-    message = f"Pocket-ID {lookup.text} is not supported: versions from 2.14.0 and before 3.0.0 are"
+    message = f"Pocket-ID {lookup.text} is not supported: the version must be at least 2.14.0 and below 3.0.0"
     return Waiting("UnsupportedVersion", message, after=state.resync)
 
 

@@ -36,12 +36,12 @@ def wait_for_dependents(state: InstanceState) -> Decision:
     passed, bound = _since(state.instance.metadata.deletion_timestamp, state.now), state.bound
     if bound.deleting and passed < MAX_WAIT:
         message = (
-            f"deletion waits until these are deleted at the server: {_listed(bound.deleting)}; it waits ten minutes at most;"
-            f' annotation {LEAVE}: "true" leaves them there at once'
+            f"waiting up to ten minutes for these to be deleted from the server: {_listed(bound.deleting)}; set"
+            f' annotation {LEAVE}: "true" to leave them there and stop waiting'
         )
         return Waiting(BLOCKED, message, after=_POLL)
     if bound.active and passed < GRACE:
-        message = f"deletion waits half a minute, in case these are deleted, too: {_listed(bound.active)}"
+        message = f"waiting 30 seconds in case these are also deleted: {_listed(bound.active)}"
         return Waiting(BLOCKED, message, after=GRACE - passed)
     return None
 
@@ -61,7 +61,7 @@ def finalize(state: InstanceState) -> Decision:
     left = (*state.bound.deleting, *state.bound.active)
     if not left:
         return Finalized()
-    message = f"the instance goes; these belong to it and cannot be deleted at the server any more: {_listed(left)}"
+    message = f"the instance is deleted, so these can no longer be deleted from the server: {_listed(left)}"
     return Finalized((Event("Warning", "ObjectsLeft", message),))
 
 

@@ -110,12 +110,15 @@ def oversized_clients_warning(ctx: ReconcileContext, instance: JsonObject) -> st
     if not sketched:
         return ""
     ids = {client.id for client in sketched}
-    message = f"{len(ids)} clients are too large for the list that all share and are looked at one by one"
+    message = f"{len(ids)} clients are too large for the shared cache and are fetched individually"
     namespaces = Counter(_namespaces(ctx, instance, ids))
     if not namespaces:
         return message
     namespace, count = min(namespaces.items(), key=lambda item: (-item[1], item[0]))
-    return f"{message}, {count} of them of namespace {namespace}: a ResourceQuota on count/{CLIENT.resource.plural}.{CLIENT.resource.group} bounds them"
+    return (
+        f"{message}, {count} of them in namespace {namespace}: limit them with a ResourceQuota on"
+        f" count/{CLIENT.resource.plural}.{CLIENT.resource.group}"
+    )
 
 
 def _namespaces(ctx: ReconcileContext, instance: JsonObject, ids: set[str]) -> list[str]:

@@ -54,7 +54,7 @@ def report(state: InstanceState, outcome: Outcome) -> Report:
     if isinstance(outcome, Done) and state.instance.metadata.deletion_timestamp:
         return Report((conditions.false(READY, "Deleting", "deletion is under way"),), status)
     if isinstance(outcome, Done):
-        message = f"the running server at {state.url} is used{_size_warning(state)}"
+        message = f"using the existing server at {state.url}{_size_warning(state)}"
         return Report(
             (conditions.true(READY, "Ready", message),), status, (Event("Normal", "ServerAttached", message),)
         )
@@ -86,7 +86,7 @@ def _deployed(state: InstanceState, deployed: WorkloadState, outcome: Outcome, s
     if inherited := inherited_settings(state, deployed):
         status["inheritedSettings"] = list(inherited)
     if isinstance(outcome, Done) and (state.instance.metadata.deletion_timestamp or deployed.namespace_ends):
-        message = f"what was deployed is deleted{_retention_note(state)}"
+        message = f"deleting the deployed objects{_retention_note(state)}"
         return Report((conditions.false(READY, "Deleting", message),), status)
     if isinstance(outcome, Done):
         assert isinstance(state.probe, Version)
@@ -127,4 +127,4 @@ def _is_ours(state: InstanceState, deployed: WorkloadState, name: str) -> bool:
 def _upgraded(state: InstanceState, lookup: Version | None) -> Iterator[Event]:
     before = state.instance.status.version
     if lookup is not None and before is not None and before != lookup.text:
-        yield Event("Normal", "ServerUpgraded", f"Pocket-ID {lookup.text} runs in the place of {before}")
+        yield Event("Normal", "ServerUpgraded", f"Pocket-ID {lookup.text} replaced {before}")

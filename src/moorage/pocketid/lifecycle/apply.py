@@ -26,7 +26,7 @@ from .observe import ExternalKind, conflict_message, failure_of, other_owners, o
 from .state import ExternalResourceState, PatchStatus, SetFinalizer, TakeOwnership
 
 T = TypeVar("T", bound=Identified)
-StateT = TypeVar("Seen", bound=ExternalResourceState[Any, Any])
+StateT = TypeVar("StateT", bound=ExternalResourceState[Any, Any])
 
 
 async def perform(
@@ -108,7 +108,7 @@ async def delete_object(
     async with _ownership_lock(ctx, external, state, id):
         if successors := other_owners(ctx, state, external, id):
             message = (
-                f"{external.noun} {id} is that of {external.kind.kind} {key_of(successors[0])} and stays in Pocket-ID"
+                f"{external.noun} {id} belongs to {external.kind.kind} {key_of(successors[0])} and stays in Pocket-ID"
             )
             return replace(state, gone=True, events=(*state.events, Event("Normal", "Retained", message)))
         try:

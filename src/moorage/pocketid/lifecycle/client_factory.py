@@ -185,7 +185,7 @@ def instance_info(instance: JsonObject) -> InstanceInfo:
         url=url.rstrip("/"),
         issuer=(spec.get("appUrl") or url).rstrip("/"),
         ready=ready is not None and ready.is_true and recorded,
-        why=ready.message if ready is not None and recorded else "it was not looked at yet",
+        why=ready.message if ready is not None and recorded else "it has not been checked yet",
         version=Version.of(status["version"]) if status.get("version") else None,
         terminating=is_terminating(instance),
         min_spacing=(spec.get("OIDCClientRotation") or {}).get("minSpacing"),
@@ -229,9 +229,7 @@ def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | Clie
         return ClientUnavailable(f"Secret {source} with the API key does not exist")
     api_key = data_text(secret, name)
     if not api_key:
-        return ClientUnavailable(
-            f"key {name} of Secret {source} is missing, empty or no UTF-8 text; it holds the API key"
-        )
+        return ClientUnavailable(f"the API key under key {name} of Secret {source} is missing, empty or not UTF-8 text")
     certificate, own = _certificate(ctx, instance), _serves_tls(instance)
     if own and certificate is None:
         return ClientUnavailable("the Secret that spec.tls names holds no certificate under tls.crt")

@@ -18,7 +18,7 @@ def wait_for_clients(state: ExternalResourceState[Any, Any]) -> Decision:
     """The object stays whole until the last client lets go."""
     if not state.referring:
         return None
-    message = f"deletion waits until these PocketIDOIDCClients name it no more: {', '.join(state.referring)}"
+    message = f"deletion waits until these PocketIDOIDCClients no longer reference it: {', '.join(state.referring)}"
     return Waiting(BLOCKED, message, after=BLOCKED_POLL, keep=True)
 
 

@@ -38,14 +38,14 @@ from .state import REFUSED_POLL, ExternalResourceState, RequestFailure
 
 _DIRECTORY: Final = ("ldap_user_update", "ldap_user_group_update")
 T = TypeVar("T", bound=Identified)
-StateT = TypeVar("Seen", bound=ExternalResourceState[Any, Any])
+StateT = TypeVar("StateT", bound=ExternalResourceState[Any, Any])
 
 
 def failure_of(error: PocketIDError) -> RequestFailure:
     """How long an error keeps us from trying again: seconds when it may pass by itself, minutes when a person must act."""
     match error:
         case RateLimited():
-            return RequestFailure("Pocket-ID asks us to slow down (429)", after=error.wait, stops=True)
+            return RequestFailure("Pocket-ID is rate limiting requests (429)", after=error.wait, stops=True)
         case Unreachable() | ServerFailed():
             return RequestFailure(str(error), stops=True)
         case Unauthorized():
@@ -160,7 +160,10 @@ async def observe_deletion(
     state = replace(state, found=None)
     if conflict or not state.binding.trusted:
         return state
-    message = f"{external.noun} {getattr(there, external.name_attribute)!r} (id {there.id}) may be there for this resource, whose status has no id: it stays; delete it by hand if it is not wanted"
+    message = (
+        f"{external.noun} {getattr(there, external.name_attribute)!r} (id {there.id}) may belong to this"
+        " resource, but the status has no id, so it was kept; delete it manually if it is not needed"
+    )
     return replace(state, events=(*state.events, Event("Warning", "LeftBehind", message)))
 
 
@@ -168,11 +171,14 @@ def _lost_event(state: ExternalResourceState[Any, Any], external: ExternalKind) 
     """Somebody deleted the counterpart, or the instance was pointed at another server."""
     here, bound = state.binding.instance, state.resource.status.instance
     if here is not None and bound is not None and bound.url not in ("", here.url):
-        message = f"{external.noun} {state.known_id} is not at {here.url}, where the instance points now; at {bound.url} it stays"
+        message = (
+            f"{external.noun} {state.known_id} does not exist at the instance's new address {here.url}; it remains"
+            f" at {bound.url}"
+        )
         return Event("Warning", "InstanceMoved", message)
     metrics.EXTERNAL_DELETIONS.labels(external.kind.kind).inc()
     return Event(
-        "Warning", "DeletedElsewhere", f"{external.noun} {state.known_id} is gone from Pocket-ID; it is made again"
+        "Warning", "DeletedElsewhere", f"{external.noun} {state.known_id} is gone from Pocket-ID; recreating it"
     )
 
 
@@ -190,7 +196,8 @@ def conflict_message(ctx: ReconcileContext, state: ExternalResourceState[Any, An
     for other in other_owners(ctx, state, external, id):
         if state.known_id != id or age(other) < (meta.creation_timestamp or "", meta.uid):
             return (
-                f"{external.kind.kind} {key_of(other)} has it already; name another one here, or delete one of the two"
+                f"{external.kind.kind} {key_of(other)} already owns it; choose another name, or delete one of the two"
+                " resources"
             )
     return ""
 

@@ -34,7 +34,7 @@ SHARED_EVENTS: Final = (
 def ready_of(state: ExternalResourceState[Any, Any], outcome: Outcome) -> Condition:
     """The one condition."""
     if isinstance(outcome, Done):
-        return conditions.true(READY, "Reconciled", "Pocket-ID holds what is declared")
+        return conditions.true(READY, "Reconciled", "Pocket-ID matches the spec")
     if outcome.reason == BLOCKED:
         return conditions.true(READY, BLOCKED, outcome.message)
     stored = conditions.find(stored_conditions(state.resource), READY)

@@ -10,7 +10,7 @@ from moorage.runtime.spec import Finalized
 
 from .state import REFUSED_POLL, ExternalResourceState, PatchStatus, RequestFailure, SetFinalizer, TakeOwnership
 
-WRITE_NOT_APPLIED: Final = "Pocket-ID took the write and answers with other values"
+WRITE_NOT_APPLIED: Final = "Pocket-ID accepted the write but returns different values"
 
 Decision: TypeAlias = Any
 """A plan of the kind, an Outcome, Released, or None for "go on"."""

@@ -69,14 +69,17 @@ def addresses(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
         if text is not None and _SCRIPT.match(text):
             yield _no_script(f"spec.{field}", text)
     if spec.launch_url is not None and not _is_link(spec.launch_url):
-        yield f"spec.launchUrl: {spec.launch_url!r} has no scheme, or nothing behind it: the server will refuse it; write one such as https://app.example.org"
+        yield (
+            f"spec.launchUrl: {spec.launch_url!r} has no scheme, or nothing after it: the server will refuse it;"
+            " use a URL such as https://app.example.org"
+        )
     called = {
         "backchannelLogoutUrl": spec.backchannel_logout_url,
         "scim.endpoint": spec.scim.endpoint if spec.scim else None,
     }
     for field, text in called.items():
         if text is not None and not _SCRIPT.match(text) and not _is_url(text):
-            yield f"spec.{field}: {text!r} is no URL with a scheme and a host: the server will refuse it"
+            yield f"spec.{field}: {text!r} is not a URL with a scheme and a host: the server will refuse it"
 
 
 def _fetched_urls(spec: Spec) -> dict[str, tuple[str | None, str]]:
@@ -95,7 +98,7 @@ def _fetched_urls(spec: Spec) -> dict[str, tuple[str | None, str]]:
 
 def _callback(path: str, url: str) -> Iterator[Finding]:
     if has_unseen(url) or any(map(str.isspace, url)):
-        yield invalid(path, url, "must not contain blanks or control characters")
+        yield invalid(path, url, "must not contain whitespace or control characters")
     elif _SCRIPT.match(url):
         yield _no_script(path, url)
     elif url == "*":
@@ -104,7 +107,11 @@ def _callback(path: str, url: str) -> Iterator[Finding]:
         yield f"{path}: {url!r} has no scheme such as https: the server will refuse it"
     elif found[2] and "@" in found[2]:
         host = found[2].rpartition("@")[2]
-        yield invalid(path, url, f"must not hold a user: browsers go to {host!r}, what stands before the @ is no host")
+        yield invalid(
+            path,
+            url,
+            f"must not contain a username: browsers go to {host!r}, because the part before the @ is not the host",
+        )
     elif found[1].lower() in ("http", "https", "*") and found[2]:
         yield from _wildcard_warnings(path, url, found[1], found[2])
 
@@ -118,13 +125,16 @@ def _wildcard_warnings(path: str, url: str, scheme: str, authority: str) -> Iter
         return
     if star and not _OWN_DOMAIN.fullmatch(behind):
         foreign = f"{before.replace('*', '')}attacker{behind or '.example'}"
-        yield f"{path}: {url!r} admits {foreign!r}, too; let the wildcard stand before a dot and your own domain, as in https://*.example.org/cb"
+        yield (
+            f"{path}: {url!r} also matches {foreign!r}; put the wildcard before a dot and your own domain, as in"
+            " https://*.example.org/cb"
+        )
     if scheme == "*":
-        yield f"{path}: {url!r} admits http, where others can read the code; write https"
+        yield f"{path}: {url!r} also matches http, which exposes the authorization code; use https"
 
 
 def _open_redirect_warning(path: str, url: str) -> str:
-    return f"{path}: {url!r} admits every address, an attacker's too; name the application's own host"
+    return f"{path}: {url!r} matches every address, including an attacker's; use the application's own host"
 
 
 def _no_script(path: str, url: str) -> FieldError:
@@ -164,7 +174,10 @@ def server_limits(client: PocketIDOIDCClient, _review: Review) -> Iterator[Findi
         yield from limit(path, spec.name or client.metadata.name, NAME_LIMIT)
         yield from one_line("spec.name", spec.name)
         if spec.client_id and not _ORDINARY_ID.fullmatch(spec.client_id):
-            yield "spec.clientID: Pocket-ID admits letters, digits, `.`, `_` and `-` only: the server will refuse it; recreate this resource with another one"
+            yield (
+                "spec.clientID: Pocket-ID allows letters, digits, `.`, `_` and `-` only: the server will refuse it;"
+                " recreate this resource with another one"
+            )
 
 
 def size(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
@@ -190,7 +203,7 @@ def keys(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
                 detail = f"gives the Secret key {prefix}_<name> more than {_KEY_LIMIT} characters"
                 yield invalid(path, access.api_ref.name, detail)
             if key in given:
-                yield duplicate(path, access.api_ref.name, f"its Secret key {key} is that of {given[key]}")
+                yield duplicate(path, access.api_ref.name, f"its Secret key {key} collides with {given[key]}")
 
 
 def apis(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
@@ -200,7 +213,10 @@ def apis(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
     for index, access in enumerate(client.spec.api_access or ()):
         name, namespace = access.api_ref.name, access.api_ref.namespace or here
         if found.setdefault(name, namespace) != namespace:
-            detail = f"is granted from namespace {found[name]} already; both would be one key of the credentials Secret"
+            detail = (
+                f"is already granted from namespace {found[name]}; both would use the same key in the credentials"
+                " Secret"
+            )
             yield duplicate(f"spec.apiAccess[{index}].apiRef.name", name, detail)
 
 
@@ -211,7 +227,7 @@ def secret(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
         detail = "is the credentials Secret of this client; the declared secret must come from another one"
         yield invalid("spec.clientSecretRef.name", name, detail)
     if desired.name is None and desired.enabled and names.dns1123_subdomain(name):
-        detail = f"with {SECRET_SUFFIX} appended it is no name of a Secret; set spec.secret.name"
+        detail = f"is not a valid Secret name once {SECRET_SUFFIX} is appended; set spec.secret.name"
         yield invalid("metadata.name", client.metadata.name, detail)
     for key, value in (desired.additional_labels or {}).items():
         path = f"spec.secret.additionalLabels[{key}]"
@@ -256,7 +272,7 @@ def identities(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]
             path = f"spec.federatedIdentities[{index}].publicKeys[{at}].value"
             if found := sorted(PRIVATE & _members(entry.value)):
                 detail = (
-                    f"holds private or symmetric key material ({', '.join(found)}); only public keys may stand here"
+                    f"contains private or symmetric key material ({', '.join(found)}); only public keys are allowed"
                 )
                 yield forbidden(path, detail)
             elif "keys" in entry.value:
@@ -269,10 +285,10 @@ def identities(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]
 
 def _jwk_warnings(path: str, key: Mapping[str, Any]) -> Iterator[str]:
     if not key.get("kid"):
-        yield f"{path}: Pocket-ID wants a kid in every key: the server will refuse it"
+        yield f"{path}: Pocket-ID requires a kid in every key: the server will refuse it"
     if missing := [name for name in _MEMBERS.get(str(key.get("kty")), ("kty",)) if not isinstance(key.get(name), str)]:
         quoted = '; write "y" with its quotes, kubectl reads a bare y as true' if "y" in missing else ""
-        yield f"{path}: {', '.join(missing)} must be there, as text: the server will refuse it{quoted}"
+        yield f"{path}: {', '.join(missing)} must be set, as a string: the server will refuse it{quoted}"
 
 
 def _members(value: Any) -> set[str]:
@@ -294,7 +310,7 @@ def siblings(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
         if not same_instance(review.object, other):
             continue
         if client.spec.client_id is not None and spec.get("clientID") == client.spec.client_id:
-            yield duplicate("spec.clientID", client.spec.client_id, f"is claimed by PocketIDOIDCClient {name} already")
+            yield duplicate("spec.clientID", client.spec.client_id, f"is already claimed by PocketIDOIDCClient {name}")
         elif _display_name(review.object) == _display_name(other) and not (
             client.spec.client_id or spec.get("clientID")
         ):

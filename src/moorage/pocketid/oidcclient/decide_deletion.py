@@ -25,7 +25,7 @@ def wait_for_groups(state: ClientState) -> Decision:
         return None
     names = ", ".join(state.groups.listed_by)
     message = (
-        f"PocketIDUserGroup {names} lists this client; take it out of spec.allowedOIDCClients, or delete the group"
+        f"PocketIDUserGroup {names} lists this client; remove it from spec.allowedOIDCClients, or delete the group"
     )
     return Waiting(BLOCKED, message, after=BLOCKED_POLL)
 
@@ -50,20 +50,23 @@ def finalize_without_deleting(state: ClientState) -> Decision:
     """Without an id nothing was made; without an instance there is nobody to ask. One that is held back keeps no client alive, nor its secrets."""
     id = _id(state)
     if isinstance(state.lookup, Ambiguous):
-        reason = "has no id" if not state.client.status.client_id else "proves not that it is the one that was made"
-        message = f"client {', '.join(state.lookup.ids)} may be there for this resource, whose status {reason}: it stays; delete it by hand if it is not wanted"
+        reason = "has no id" if not state.client.status.client_id else "does not prove ownership"
+        message = (
+            f"client {', '.join(state.lookup.ids)} may belong to this resource, but the status {reason}, so it was"
+            " kept; delete it manually if it is not needed"
+        )
         return Finalized((*state.events, Event("Warning", "ClientOrphaned", message)))
     if not id or state.gone:
         return Finalized(state.events)
     if state.held_back:
-        message = f"client {id} is that of PocketIDOIDCClient {state.conflict} and stays in Pocket-ID"
+        message = f"client {id} belongs to PocketIDOIDCClient {state.conflict} and stays in Pocket-ID"
         return Finalized((*state.events, Event("Normal", "ClientRetained", message)))
     if message := state.binding.retention_message(
         f"client {id}", by_policy=state.client.spec.deletion_policy == "Retain"
     ):
         return Finalized((*state.events, Event("Normal", "ClientRetained", message)))
     if state.instance is None and not state.binding.selection_error:
-        message = f"client {id} is let go: its PocketIDInstance is gone, so nobody can be asked"
+        message = f"client {id} is orphaned: its PocketIDInstance is gone"
         return Finalized((*state.events, Event("Warning", "ClientOrphaned", message)))
     return None
 

@@ -26,7 +26,7 @@ _CLIENT: Final = ("namespace", "name")
 ROTATIONS: Final = Series(
     "counter",
     f"{PREFIX}oidcclient_secret_rotations",
-    "Client secrets made, by reason and result.",
+    "Client secrets generated, by reason and result.",
     _CLIENT,
     ("result", "trigger"),
 )
@@ -36,7 +36,7 @@ RETIRED: Final = Series(
 DEFERRED: Final = Series(
     "counter",
     f"{PREFIX}oidcclient_rotation_deferred",
-    "Looks at a rotation that is due and cannot happen.",
+    "Reconciles that deferred a due rotation.",
     _CLIENT,
     ("reason",),
 )
@@ -47,10 +47,10 @@ _GAUGES: Final = {
         "allowed_group_count": "Groups that may use the client.",
         "pkce_supported": "1 when the client was seen to use PKCE that is not required.",
         "rotation_enabled": "1 while the client secret is rotated on schedule.",
-        "rotation_interval_seconds": "Time between rotations, of those that have an interval.",
-        "last_rotation_timestamp_seconds": "When the client secret was last made.",
-        "next_rotation_timestamp_seconds": "When it is due, of those that have an interval.",
-        "rotation_window_open": "1 while the window of rotations is open.",
+        "rotation_interval_seconds": "Time between rotations, for clients with an interval.",
+        "last_rotation_timestamp_seconds": "When the client secret was last generated.",
+        "next_rotation_timestamp_seconds": "When the next rotation is due, for clients with an interval.",
+        "rotation_window_open": "1 while the rotation window is open.",
         "rotation_window_next_open_timestamp_seconds": "When the window opens next.",
         "rotation_window_next_close_timestamp_seconds": "When the window closes next.",
     }.items()

@@ -212,7 +212,10 @@ def apis_of(ctx: ReconcileContext, state: ClientState) -> tuple[Apis, Mapping[Ke
         found = _desired_grant(key, api, entry, state.instance)
         if api is not None and not admits(api, state.key.namespace):
             disallowed.add((api.get("status") or {}).get("apiID") or "")
-            reason = f"PocketIDAPI {key} admits no clients of namespace {state.key.namespace}: spec.allowedNamespaces there says which"
+            reason = (
+                f"PocketIDAPI {key} does not allow clients from namespace {state.key.namespace}: see its"
+                " spec.allowedNamespaces"
+            )
             found = Fault("APIAccessReconcileError", reason)
         if isinstance(found, Fault):
             faults.append(found)

@@ -92,7 +92,7 @@ def _events(state: ClientState, ready: Condition) -> tuple[Event, ...]:
     events = list(state.events)
     found = state.found
     if found is not None and state.replaced and not state.is_unproven:
-        told = f"client {found.id} was deleted in Pocket-ID, and somebody made another one under its id"
+        told = f"client {found.id} was deleted in Pocket-ID, and another client was created with the same id"
         events.append(Event("Warning", "ClientLost", told))
     if found is not None and adopts(state) and not weakened_settings(state):
         events.append(Event("Normal", "ClientAdopted", f"adopted client {found.name!r} (id {found.id})"))
@@ -111,7 +111,7 @@ def _retained_events(state: ClientState) -> list[Event]:
     """That a client was not deleted where it was left, once the status forgets that place."""
     if state.held_back or state.left_behind or denial_reason(state):
         return []
-    reason = "that instance and the selected one stand for one server"
+    reason = "that instance and the selected one point to the same server"
     return [
         Event(
             "Normal",

@@ -39,8 +39,8 @@ def excess(spec: Spec) -> Excess | None:
     most = max(sizes, key=lambda name: sizes[name])
     return Excess(
         f"spec.{most}",
-        f"has {sizes[most]} bytes as JSON; {', '.join(cache)} may have {LIMIT} together, these have {sum(sizes.values())}:"
-        " take out what is not used, let one wildcard stand for many addresses, or make several clients",
+        f"has {sizes[most]} bytes as JSON; {', '.join(cache)} are limited to {LIMIT} in total but have"
+        f" {sum(sizes.values())}: remove unused entries, use wildcards, or split the client",
     )
 
 
@@ -49,4 +49,4 @@ def too_many_keys(identities: Sequence[JsonObject]) -> str:
     size = len(wire.dumps(identities))
     if size <= LIMIT:
         return ""
-    return f"with the keys that they refer to they have {size} bytes as JSON, and may have {LIMIT}: take out keys that are not used"
+    return f"including referenced keys, they have {size} bytes as JSON, above the limit of {LIMIT}: remove unused keys"

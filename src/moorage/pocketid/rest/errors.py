@@ -155,12 +155,13 @@ _BY_STATUS: Final[Mapping[int, type[PocketIDError]]] = {
     401: Unauthorized, 403: Forbidden, 408: ServerFailed, 409: AlreadyExists, 429: RateLimited,
 }  # fmt: skip
 _REMEDIES: Final[Mapping[str, str]] = {
-    "validation_failed": "correct in the resource what is sent as these fields",
-    "reserved_claim": "Pocket-ID sets that claim by itself: take it out of customClaims, or rename it",
-    "duplicate_claim": "keep one of the claims of that name",
-    "already_in_use": "something else in Pocket-ID has it: choose another one, or remove it there",
+    "validation_failed": "correct these fields in the resource",
+    "reserved_claim": "Pocket-ID reserves that claim: remove it from customClaims, or rename it",
+    "duplicate_claim": "remove the duplicate claim",
+    "already_in_use": "another object in Pocket-ID uses this value: choose another one, or remove it there",
     "user_disabled": "enable the owner of the API key in Pocket-ID, or use another key",
-    "not_signed_in": "give it a valid API key of an administrator: in the Secret that spec.external.apiKeySecretRef of the instance names, or in the file of --api-key-file",
+    "not_signed_in": "put a valid API key of an administrator in the Secret named by the instance's"
+    " spec.external.apiKeySecretRef, or in --api-key-file",
 }
 """What a person does about a refusal whose own words do not tell."""
 _LOGO_FIELDS: Final = frozenset({"logoUrl", "darkLogoUrl"})

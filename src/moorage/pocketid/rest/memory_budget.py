@@ -133,7 +133,10 @@ class MemoryBudget:
 
     def enforce(self) -> None:
         """Let go of what is worth least until the rest is not too much."""
-        reason = f"the lists of all instances would take more than {self.limit >> 20} MiB of memory, and those of this namespace take the most"
+        reason = (
+            f"the cached lists of all instances would take more than {self.limit >> 20} MiB of memory, and this"
+            " namespace uses the most"
+        )
         while sum(usage.weight for usage in self.servers.values()) > self.limit:
             self._eviction_candidate().evict_because(reason)
 

@@ -118,7 +118,7 @@ class Clients(Caller):
         call = Call("create_oidc_client_secret", "POST", f"{_client(id)}/secrets", body=body)
         created = made_secret_of(await self.ask(call))
         if value and created.value != value:
-            raise InvalidResponse(call.request, "the server keeps another secret than the one it was given")
+            raise InvalidResponse(call.request, "the server stored a different secret than the one sent")
         return created
 
     async def delete_oidc_client_secret(self, id: str, secret_id: str) -> None:

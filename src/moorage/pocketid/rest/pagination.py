@@ -79,10 +79,10 @@ async def list_all(
                     return found
                 del found  # the next walk must not hold them beside its own
     except TimeoutError:
-        raise Unreachable(f"GET {listing.path}", f"the list was not whole after {SECONDS_LIMIT:.0f} seconds") from None
+        raise Unreachable(f"GET {listing.path}", f"the list was incomplete after {SECONDS_LIMIT:.0f} seconds") from None
     finally:
         caller.scale.finish(listing.name, kept=whole and not listing.search and listing.session is None)
-    raise InvalidResponse(f"GET {listing.path}", f"the list changed during each of {MAX_ATTEMPTS} walks")
+    raise InvalidResponse(f"GET {listing.path}", f"the list changed during each of {MAX_ATTEMPTS} attempts")
 
 
 async def _read(
@@ -124,7 +124,7 @@ async def _read_pages(
 def _count(listing: Paged, pagination: dict[str, Any], name: str) -> int:
     value = pagination.get(name)
     if not isinstance(value, int) or isinstance(value, bool) or value < 0:
-        raise InvalidResponse(f"GET {listing.path}", f"the answer has no {name}")
+        raise InvalidResponse(f"GET {listing.path}", f"the response has no {name}")
     return value
 
 

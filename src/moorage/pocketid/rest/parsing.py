@@ -60,10 +60,10 @@ def object_of(what: str, item: Any, *required: str) -> JsonObject:
         Nonsense: it is none.
     """
     if not isinstance(item, dict):
-        raise InvalidResponse(what, "the answer does not hold one")
+        raise InvalidResponse(what, "the response does not contain one")
     for name in required:  # read for each client of a list: a generator would cost more than the look
         if not isinstance(item.get(name), str):
-            raise InvalidResponse(what, "the answer does not hold one")
+            raise InvalidResponse(what, "the response does not contain one")
     return item
 
 
@@ -74,7 +74,7 @@ def list_of(what: str, items: Any) -> list[Any]:
         Nonsense: it is none.
     """
     if items is not None and not isinstance(items, list):
-        raise InvalidResponse(what, "the answer is no list")
+        raise InvalidResponse(what, "the response is not a list")
     return list(items or ())
 
 
@@ -103,7 +103,7 @@ def made_secret_of(response: Any) -> MadeSecret:
     """A secret just created, with its value."""
     value = object_of("created secret", response, "id", "secret")["secret"]
     if not value:
-        raise InvalidResponse("created secret", "the answer does not tell its value")
+        raise InvalidResponse("created secret", "the response does not include its value")
     return MadeSecret(_parse(ClientSecret, response), SecretText(value))
 
 

@@ -55,7 +55,8 @@ class Rows(Generic[T]):
         if self.weight > MAX_LIST_SIZE or self.read_bytes > MAX_READ_SIZE:
             raise ListTooLarge(
                 self.what,
-                f"the list would take more than {MAX_LIST_SIZE >> 20} MiB of memory; whoever administers the server takes out, or makes smaller, what weighs most in it",
+                f"the list would take more than {MAX_LIST_SIZE >> 20} MiB of memory; ask the server's administrator to"
+                " remove or shrink the largest entries",
             )
 
     def _truncate_largest(self, truncate: Callable[[T], T | None]) -> None:

@@ -157,7 +157,7 @@ class Users(Caller):
         response = await self.answer(call)
         found = next((response.cookies[name] for name in _COOKIES if response.cookies.get(name)), "")
         if not found:
-            raise InvalidResponse(call.request, "the answer holds no session")
+            raise InvalidResponse(call.request, "the response contains no session")
         return SecretText(found)
 
 

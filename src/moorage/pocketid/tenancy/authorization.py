@@ -46,7 +46,7 @@ class OwnershipProof:
         found = state.found
         if found is None or found.id == state.known_id or self.is_marked(state):
             return ""
-        action = f"{self.noun} {found.name!r} exists already, and would be taken over"
+        action = f"{self.noun} {found.name!r} already exists and would be taken over"
         return deny_if_untrusted(state, action, adoption_remedies(self.field))
 
 
@@ -61,14 +61,17 @@ def deny_if_untrusted(state: ExternalResourceState[Any, Any], asked: str, furthe
 def denial_message(asked: str, namespace: str, instance: Key, further: str = "") -> str:
     """What is asked, which namespace may not have it, and the ways out."""
     return (
-        f"{asked}, which namespace {namespace} may not: {further}declare it in namespace {instance.namespace},"
-        f" or name {namespace} in spec.adminNamespaces of PocketIDInstance {instance}"
+        f"{asked}, which is not permitted for namespace {namespace}: {further}declare it in namespace"
+        f" {instance.namespace}, or add {namespace} to spec.adminNamespaces of PocketIDInstance {instance}"
     )
 
 
 def adoption_remedies(field: str) -> str:
     """The ways out where something is there: one for what was made here before, and the status is lost, or the resource was deleted and it stayed."""
-    return f"take another name, have what is there deleted in Pocket-ID, have its id written into status.{field} (kubectl edit --subresource=status) if it was made here before, "
+    return (
+        "choose another name, have the existing object deleted in Pocket-ID, have its id written to"
+        f" status.{field} (kubectl edit --subresource=status) if this namespace created it, "
+    )
 
 
 def initial_name(state: ExternalResourceState[Any, Any], declared: str) -> str:

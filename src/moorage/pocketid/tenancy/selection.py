@@ -243,11 +243,13 @@ def _labels(instance: JsonObject) -> dict[str, str]:
 
 def _many(selector: LabelSelector | None, found: Sequence[JsonObject]) -> str:
     how = (
-        "the object has no instanceSelector and"
+        "the object has no instanceSelector, so it matches"
         if _is_empty(selector)
-        else f"instanceSelector {_shown(selector)} matches and"
+        else f"instanceSelector {_shown(selector)} matches"
     )
-    return f"{how} {len(found)} PocketIDInstances are there for it, exactly one may be: {_listed(found)}; select one by its labels"
+    return (
+        f"{how} {len(found)} PocketIDInstances, but exactly one is required: {_listed(found)}; select one by its labels"
+    )
 
 
 def _none(
@@ -257,8 +259,8 @@ def _none(
         return "there is no PocketIDInstance in any namespace; create one"
     if matching:
         return (
-            f"no PocketIDInstance that matches admits objects of namespace {namespace}: {_listed(matching)};"
-            f" add {namespace} to spec.allowedNamespaces of the right one"
+            f"no matching PocketIDInstance allows namespace {namespace}: {_listed(matching)}; add {namespace} to"
+            " spec.allowedNamespaces of the right one"
         )
     return f"instanceSelector {_shown(selector)} matches no PocketIDInstance; there are: {_listed(everything)}"
 

@@ -38,7 +38,7 @@ class Permission(Model):
     """One permission, which tokens carry as a scope."""
 
     key: str = field(
-        doc="Key, the scope itself: visible ASCII without quote and backslash.",
+        doc="Scope name: visible ASCII, excluding double quotes and backslashes.",
         min_length=1,
         max_length=255,
         pattern=PERMISSION_KEY,
@@ -49,7 +49,7 @@ class Permission(Model):
             ),
         ),
     )
-    name: str = field(doc="Name that people see.", min_length=1, max_length=255)
+    name: str = field(doc="Display name.", min_length=1, max_length=255)
     description: str | None = field(None, doc="What the permission allows.", max_length=500)
     cimd_access: bool = field(False, doc="Whether clients with a metadata document have it, when cimdAccess is on.")
 
@@ -58,7 +58,7 @@ class Spec(Model):
     """One API."""
 
     resource: str = field(
-        doc="Audience of the tokens, usually a URI. Immutable; Pocket-ID takes slashes at its end away.",
+        doc="Token audience, usually a URI. Immutable. Pocket-ID removes trailing slashes.",
         min_length=1,
         max_length=255,
         example="https://api.example.com",
@@ -69,7 +69,7 @@ class Spec(Model):
     )
     permissions: tuple[Permission, ...] | None = field(
         None,
-        doc="Permissions of the API, exactly these; one that is taken out is taken from every client.",
+        doc="Complete list of permissions. Removing one revokes it from every client.",
         max_items=100,
         list_type="map",
         list_map_keys=("key",),
@@ -78,7 +78,9 @@ class Spec(Model):
         None, doc="Whether every client with a metadata document may use the API; absent leaves it as it is."
     )
     allowed_namespaces: tuple[Annotated[str, NAMESPACE], ...] | None = namespaces(
-        "Namespaces whose clients may have permissions of the API, beside its own. Absent: all that the instance admits; []: its own only. While it is set, whatever other clients hold is taken back, grants by hand included."
+        "Other namespaces whose clients may be granted access. Unset allows every namespace that the instance"
+        " allows; [] allows only the API's own. When set, grants to all other clients are revoked, including"
+        " manual ones."
     )
     instance_selector: LabelSelector | None = selector_field()
     deletion_policy: Literal["Delete", "Retain"] = policy_field("Delete")
@@ -87,9 +89,9 @@ class Spec(Model):
 class PermissionStatus(Model):
     """A permission in Pocket-ID."""
 
-    id: str = field(doc="Id in Pocket-ID.")
-    key: str = field(doc="Key, the scope itself.")
-    name: str = field(doc="Name that people see.")
+    id: str = field(doc="ID in Pocket-ID.")
+    key: str = field(doc="Scope name.")
+    name: str = field(doc="Display name.")
     cimd_access: bool = field(False, doc="Whether clients with a metadata document have it.", default_in_schema=False)
 
 
@@ -99,9 +101,9 @@ class Status(BoundStatus):
     awaited_id: str | None = field(
         None,
         alias="awaitedID",
-        doc="Id of the API that another resource has, and leaves to this one when it is deleted.",
+        doc="ID of the API that this resource takes over when its current owner is deleted.",
     )
-    api_id: str | None = field(None, alias="apiID", doc="Id in Pocket-ID.")
+    api_id: str | None = field(None, alias="apiID", doc="ID in Pocket-ID.")
     name: str | None = field(None, doc="Name in Pocket-ID.")
     resource: str | None = field(None, doc="Audience as Pocket-ID holds it.")
     created_at: str | None = field(None, doc="When it was created.", format="date-time")
@@ -114,8 +116,8 @@ class Status(BoundStatus):
 class PocketIDAPI(Resource):
     """One API in Pocket-ID."""
 
-    spec: Spec = field(doc="What is wanted.")
-    status: Status = field(Status(), doc="What was observed.", default_in_schema=False)
+    spec: Spec = field(doc="Desired state.")
+    status: Status = field(Status(), doc="Observed state.", default_in_schema=False)
 
 
 KIND: Final = Kind(

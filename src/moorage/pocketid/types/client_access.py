@@ -89,7 +89,7 @@ class GroupRef(Model):
     name: str | None = field(None, doc="Name of a PocketIDUserGroup.", min_length=1, max_length=253, pattern=SUBDOMAIN)
     namespace: str | None = namespace_name("Namespace of the PocketIDUserGroup; default: that of the resource.")
     group_name: str | None = field(None, doc="Exact name of a group in Pocket-ID.", min_length=2, max_length=255)
-    group_id: str | None = field(None, alias="groupID", doc="Id of a group in Pocket-ID.", min_length=1, max_length=64)
+    group_id: str | None = field(None, alias="groupID", doc="ID of a group in Pocket-ID.", min_length=1, max_length=64)
 
 
 class ApiAccess(Model):
@@ -109,11 +109,11 @@ class ApiAccess(Model):
 
     api_ref: ObjectName = field(doc="The PocketIDAPI.")
     delegated_permissions: tuple[Annotated[str, PERMISSION], ...] | None = field(
-        None, doc="Keys of permissions that the client may have for a user.", max_items=100, list_type="atomic"
+        None, doc="Permissions that the client may request on behalf of a user.", max_items=100, list_type="atomic"
     )
     client_permissions: tuple[Annotated[str, PERMISSION], ...] | None = field(
         None,
-        doc="Keys of permissions that the client has of its own (client credentials). Confidential clients only.",
+        doc="Permissions for the client credentials flow. Confidential clients only.",
         max_items=100,
         list_type="atomic",
     )
@@ -122,7 +122,8 @@ class ApiAccess(Model):
     )
     client_access: bool | None = field(
         None,
-        doc="Whether the client may use the API of its own; default: whether clientPermissions lists any. Confidential clients only.",
+        doc="Whether the client credentials flow is allowed; default: whether clientPermissions lists any."
+        " Confidential clients only.",
     )
 
     @property
@@ -149,10 +150,10 @@ class Logo(Model):
     """Logos of the client, by URL; `{{name}}` stands for the name of the icon."""
 
     auto_generate: bool | None = field(
-        None, doc="Whether the operator's default templates are used; default: as the operator is set."
+        None, doc="Whether to use the operator's default URL templates; default: the operator's AUTOGENERATE_LOGOS."
     )
     name_override: str | None = field(
-        None, doc="What `{{name}}` stands for; default: the name of the resource.", min_length=1, max_length=253
+        None, doc="Value substituted for `{{name}}`; default: the name of the resource.", min_length=1, max_length=253
     )
     logo_url: str | None = field(None, doc="Template of the light logo's URL.", max_length=2048)
     dark_logo_url: str | None = field(None, doc="Template of the dark logo's URL.", max_length=2048)

@@ -40,7 +40,8 @@ class SecretKeys(Model):
     )
     scopes: str = _key(
         "scopes",
-        "the client permissions for the only API, separated by blanks; with `_<apiRef.name>` appended those for each API",
+        "the space-separated client permissions for the only API; with `_<apiRef.name>` appended it holds"
+        " those for each API",
     )
 
 
@@ -60,15 +61,15 @@ class CredentialsSecret(Model):
     )
     store_client_secret: bool = field(
         True,
-        doc="Whether the client secret is stored. With false an existing secret is never replaced, and that of a client which already"
-        " existed is left alone.",
+        doc="Whether to store the client secret. If false, an existing secret is never replaced, and an adopted"
+        " client's secrets are left alone.",
     )
     keys: SecretKeys | None = field(None, doc="Names of the keys.")
     additional_labels: dict[str, str] | None = field(
-        None, doc="Further labels of the Secret; `managed-by` stays ours.", max_properties=64
+        None, doc="Additional labels for the Secret. `managed-by` cannot be overridden.", max_properties=64
     )
     additional_annotations: dict[str, str] | None = field(
-        None, doc="Further annotations of the Secret; the operator's own win.", max_properties=64
+        None, doc="Additional annotations for the Secret. The operator's own take priority.", max_properties=64
     )
 
     @property

@@ -19,36 +19,35 @@ class MoveRecord(Model):
     client_id: str | None = field(
         None,
         alias="clientID",
-        doc="Client ID there; absent from before it is made until that was seen, where the id is declared.",
+        doc="Client ID on that instance. A declared ID is recorded only after the client is observed there.",
     )
-    unproven: bool | None = field(None, doc="As `unproven` of the status, of this client.")
+    unproven: bool | None = field(None, doc="Same as `status.unproven`, for this client.")
 
 
 class SecretStatus(Model):
     """One client secret on the server. Nothing here tells a character of it."""
 
     created: str = field(doc="When it was created.", format="date-time")
-    retires: str | None = field(
-        None, doc="When it is deleted at the earliest; absent for the current one.", format="date-time"
-    )
-    active: bool = field(doc="Whether it authenticates today.")
+    retires: str | None = field(None, doc="Earliest deletion time; absent for the current secret.", format="date-time")
+    active: bool = field(doc="Whether the secret is currently valid.")
     current: bool = field(False, doc="Whether it is the one in the credentials Secret.", default_in_schema=False)
 
 
 class ClientSecretMark(Model):
     """The client secret that was made or pushed last: by what it is told from others that begin alike. No character of it is here."""
 
-    id: str = field(doc="Its id in Pocket-ID.")
+    id: str = field(doc="ID in Pocket-ID.")
     source: str | None = field(
         None,
         doc="The declared secret that was pushed under it: `<name>/<key>@<resourceVersion>`; absent when none was.",
     )
     digest: str | None = field(
-        None, doc="A digest of a secret that Pocket-ID drew: the stored one is replaced when it has another."
+        None, doc="Digest of a generated secret. A stored value that does not match is replaced."
     )
     first: str | None = field(
         None,
-        doc="Id of the first secret with the same declared value, where that was pushed again: the overlap of what it replaced began then.",
+        doc="If the same declared value was pushed repeatedly, the ID of the first copy. The overlap counts from"
+        " its creation.",
     )
 
 
@@ -57,7 +56,9 @@ class Credentials(Model):
 
     secret_name: str = field(doc="Name of the Secret.")
     client_secret_key: str | None = field(None, doc="Key that holds the client secret; absent when it holds none.")
-    labels: tuple[str, ...] = field((), doc="Labels that were put on it.", list_type="atomic", default_in_schema=False)
+    labels: tuple[str, ...] = field(
+        (), doc="Labels that the operator added.", list_type="atomic", default_in_schema=False
+    )
 
 
 class Status(BoundStatus):
@@ -66,17 +67,16 @@ class Status(BoundStatus):
     client_id: str | None = field(None, alias="clientID", doc="Client ID in Pocket-ID.")
     unproven: bool | None = field(
         None,
-        doc="True since the resource selects no instance, another one, or is held back: whoever has a client with this declared id by now, nobody looks."
-        " Where the instance does not trust the namespace, only a secret that this status tells of proves that it is still ours.",
+        doc="True if the client with this declared ID went unobserved because the resource selected no instance,"
+        " selected another one, or had a conflict. An untrusted namespace must then prove ownership with a"
+        " secret recorded in this status.",
     )
     moving: tuple[MoveRecord, ...] | None = field(
         None,
-        doc="Clients of this resource at other instances than `instance`, as long as it moves: each is deleted there once the client is at its new home.",
+        doc="Clients on other instances during a move. Each is deleted once the move completes.",
         list_type="atomic",
     )
-    held_back_by: str | None = field(
-        None, doc="`namespace/name` of the resource that has the client which this one claims."
-    )
+    held_back_by: str | None = field(None, doc="`namespace/name` of the conflicting resource that owns the client.")
     name: str | None = field(None, doc="Name in Pocket-ID.")
     client_type: Literal["standard", "cimd"] | None = field(
         None, doc="Whether Pocket-ID holds it as provisioned (standard) or from a metadata document (cimd)."
@@ -87,7 +87,7 @@ class Status(BoundStatus):
         None, doc="Redirect URIs after a logout in Pocket-ID.", list_type="atomic"
     )
     allowed_user_group_ids: tuple[str, ...] | None = field(
-        None, alias="allowedUserGroupIDs", doc="Ids of the groups that may use it.", list_type="atomic"
+        None, alias="allowedUserGroupIDs", doc="IDs of the groups that may use it.", list_type="atomic"
     )
     groups_vanished: bool | None = field(
         None,
@@ -95,12 +95,12 @@ class Status(BoundStatus):
         " spec.allowedUserGroups says who may use it.",
     )
     managed_apis: tuple[str, ...] | None = field(
-        None, alias="managedAPIs", doc="Ids of the APIs that this resource granted.", list_type="atomic"
+        None, alias="managedAPIs", doc="IDs of the APIs that this resource granted.", list_type="atomic"
     )
     managed_api_permission_ids: tuple[str, ...] | None = field(
         None,
         alias="managedAPIPermissionIDs",
-        doc="Ids of the permissions that this resource granted.",
+        doc="IDs of the permissions that this resource granted.",
         list_type="atomic",
     )
     cimd_granted_apis: tuple[str, ...] | None = field(
@@ -120,15 +120,15 @@ class Status(BoundStatus):
     dark_logo_reachable: bool | None = field(
         None, doc="Whether Pocket-ID could fetch the dark logo; absent when there is none."
     )
-    scim_provider_id: str | None = field(None, alias="scimProviderID", doc="Id of the SCIM provider.")
+    scim_provider_id: str | None = field(None, alias="scimProviderID", doc="ID of the SCIM provider.")
     scim_generation: int | None = field(
-        None, doc="Generation up to which every SCIM provider that this resource made is accounted for."
+        None, doc="Last generation for which all SCIM providers created by this resource are accounted for."
     )
-    last_rotated_at: str | None = field(None, doc="When the client secret was last made.", format="date-time")
+    last_rotated_at: str | None = field(None, doc="When the client secret was last generated.", format="date-time")
     client_secret_source_version: str | None = field(
         None, doc="The declared secret that was pushed last: `<name>/<key>@<resourceVersion>`."
     )
-    client_secret: ClientSecretMark | None = field(None, doc="The client secret that was made or pushed last.")
+    client_secret: ClientSecretMark | None = field(None, doc="The most recently generated or pushed client secret.")
     initial_secret_pending: bool | None = field(
         None,
         doc="True from when the client was created until its first secret is stored, so that a restart still stores one.",

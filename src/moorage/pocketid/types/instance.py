@@ -56,7 +56,7 @@ class ClientRotation(Model):
 
     min_spacing: str | None = field(
         None,
-        doc="Least time between two scheduled rotations of any clients; a duration in Go syntax.",
+        doc="Minimum time between scheduled rotations across all clients; a duration in Go syntax.",
         max_length=64,
         example="4h",
         rules=(
@@ -93,20 +93,24 @@ class Spec(Model):
         ),
     )
 
-    external: External | None = field(None, doc="A server that runs already; it is used, never changed.")
-    encryption_key: deployed.EncryptionKey | None = field(None, doc="Key of a server to deploy.")
+    external: External | None = field(
+        None, doc="An existing server. The operator does not change its deployment or configuration."
+    )
+    encryption_key: deployed.EncryptionKey | None = field(
+        None, doc="Encryption key. Setting it makes the operator deploy the server."
+    )
     deletion_policy: Literal["Delete", "Retain"] = field(
         "Retain",
-        doc="What becomes of a deployed server's volume and encryption key when this resource is deleted: Retain keeps them for an"
-        " instance of the same name, Delete deletes them.",
+        doc="What happens to a deployed server's volume and encryption key when this resource is deleted: Retain"
+        " keeps them for an instance of the same name, Delete deletes them.",
     )
     allowed_namespaces: tuple[Annotated[str, NAMESPACE], ...] | None = namespaces(
-        "Namespaces whose objects may belong to the instance, beside its own. Absent: all; []: its own only."
+        "Other namespaces that may use the instance. Unset allows all; [] allows only the instance's own."
     )
     admin_namespaces: tuple[Annotated[str, NAMESPACE], ...] | None = namespaces(
-        "Namespaces, beside the instance's own, whose PocketIDUsers may be administrators, whose objects may take over who and"
-        " what exists already, and whose groups may let people into clients of other namespaces: whoever may write users there can do anything at"
-        " this server. Absent: none."
+        "Other namespaces that may create administrators, adopt existing objects, and grant groups access to"
+        " clients in other namespaces. Anyone who can write PocketIDUsers there has full control of the"
+        " server. Default: none."
     )
     client_rotation: ClientRotation | None = field(
         None, alias="OIDCClientRotation", doc="How often clients rotate their secrets."
@@ -133,45 +137,44 @@ class Spec(Model):
     )
     s3: deployed.S3 | None = field(None, doc="Files in an object store.")
     env: tuple[dict[str, Any], ...] | None = field(
-        None, doc="Further variables, as in a container; they win.", max_items=256, list_type="atomic"
+        None,
+        doc="Additional container environment variables. They override generated ones.",
+        max_items=256,
+        list_type="atomic",
     )
-    persistence: deployed.Persistence | None = field(None, doc="The volume with the data; one of 1Gi by default.")
+    persistence: deployed.Persistence | None = field(None, doc="Data volume; 1Gi by default.")
     resources: dict[str, Any] | None = field(None, doc="Requests and limits, as in a container.")
-    pod_security_context: dict[str, Any] | None = field(None, doc="Security of the pod.")
-    container_security_context: dict[str, Any] | None = field(None, doc="Security of the container.")
+    pod_security_context: dict[str, Any] | None = field(None, doc="Pod security context.")
+    container_security_context: dict[str, Any] | None = field(None, doc="Container security context.")
     host_users: bool = field(True, doc="Whether the pod shares the host's user namespace.")
-    labels: dict[str, str] | None = field(None, doc="Labels of what is deployed.", max_properties=64)
-    annotations: dict[str, str] | None = field(None, doc="Annotations of what is deployed.", max_properties=64)
-    pod_template: dict[str, Any] | None = field(None, doc="Further fields of the pod template, merged into it.")
-    service_template: dict[str, Any] | None = field(None, doc="Further fields of the Service, merged into it.")
-    readiness_probe: dict[str, Any] | None = field(None, doc="Readiness probe in place of ours.")
-    liveness_probe: dict[str, Any] | None = field(None, doc="Liveness probe in place of ours.")
+    labels: dict[str, str] | None = field(None, doc="Labels for the deployed objects.", max_properties=64)
+    annotations: dict[str, str] | None = field(None, doc="Annotations for the deployed objects.", max_properties=64)
+    pod_template: dict[str, Any] | None = field(None, doc="Additional fields of the pod template, merged into it.")
+    service_template: dict[str, Any] | None = field(None, doc="Additional fields of the Service, merged into it.")
+    readiness_probe: dict[str, Any] | None = field(None, doc="Overrides the default readiness probe.")
+    liveness_probe: dict[str, Any] | None = field(None, doc="Overrides the default liveness probe.")
     metrics: deployed.Metrics | None = field(None, doc="The server's own metrics.")
     route: deployed.Route | None = field(None, doc="An HTTPRoute.")
-    tls: deployed.Tls | None = field(None, doc="TLS of the server itself.")
+    tls: deployed.Tls | None = field(None, doc="TLS termination in the server.")
     smtp: deployed.Smtp | None = field(None, doc="The mail server.")
-    email_notifications: deployed.EmailNotifications | None = field(None, doc="What users get mail about.")
+    email_notifications: deployed.EmailNotifications | None = field(None, doc="Email notification settings.")
     ldap: deployed.Ldap | None = field(None, doc="A directory.")
-    logging: deployed.Logging | None = field(None, doc="What the server logs.")
+    logging: deployed.Logging | None = field(None, doc="Logging settings.")
     tracing: deployed.Tracing | None = field(None, doc="Traces.")
-    ui: deployed.Ui | None = field(None, doc="How the server looks.")
-    user_management: deployed.UserManagement | None = field(None, doc="What users may do.")
+    ui: deployed.Ui | None = field(None, doc="User interface settings.")
+    user_management: deployed.UserManagement | None = field(None, doc="Account and sign-up settings.")
     webauthn: dict[str, str] | None = field(
-        None, doc="Settings of passkeys: the variable WEBAUTHN_<KEY> for each key.", max_properties=32
+        None, doc="Passkey settings. Each key sets the variable WEBAUTHN_<KEY>.", max_properties=32
     )
-    geoip: deployed.Geoip | None = field(None, doc="Places of addresses in the audit log.")
+    geoip: deployed.Geoip | None = field(None, doc="IP geolocation for the audit log.")
     audit_log_retention_days: Annotated[int | None, Env("AUDIT_LOG_RETENTION_DAYS")] = field(
         None, doc="Days that the audit log is kept.", minimum=1, format="int64"
     )
-    analytics_disabled: Annotated[bool, Env("ANALYTICS_DISABLED")] = field(
-        False, doc="Whether the server does not report that it is used."
-    )
+    analytics_disabled: Annotated[bool, Env("ANALYTICS_DISABLED")] = field(False, doc="Disables usage analytics.")
     version_check_disabled: Annotated[bool, Env("VERSION_CHECK_DISABLED")] = field(
-        False, doc="Whether the server does not look for new versions."
+        False, doc="Disables the check for new versions."
     )
-    rate_limiting_disabled: Annotated[bool, Env("DISABLE_RATE_LIMITING")] = field(
-        False, doc="Whether the server answers any number of requests."
-    )
+    rate_limiting_disabled: Annotated[bool, Env("DISABLE_RATE_LIMITING")] = field(False, doc="Disables rate limiting.")
     local_ipv6_ranges: Annotated[str | None, Env("LOCAL_IPV6_RANGES")] = field(
         None, alias="localIPv6Ranges", doc="IPv6 networks that count as local, separated by commas.", max_length=1024
     )
@@ -181,7 +184,7 @@ class Spec(Model):
     timezone: Annotated[str | None, Env("TZ")] = field(None, doc="Time zone of the server.", max_length=64)
     cimd_url_allowlist: Annotated[tuple[str, ...] | None, Env("CIMD_URL_ALLOWLIST")] = field(
         None,
-        doc="URLs whose metadata documents make clients; wildcards are allowed.",
+        doc="Allowed URLs of client metadata documents; wildcards are supported.",
         max_items=256,
         list_type="atomic",
     )
@@ -225,8 +228,8 @@ class Status(Model):
 class PocketIDInstance(Resource):
     """One Pocket-ID server."""
 
-    spec: Spec = field(doc="What is wanted.")
-    status: Status = field(Status(), doc="What was observed.", default_in_schema=False)
+    spec: Spec = field(doc="Desired state.")
+    status: Status = field(Status(), doc="Observed state.", default_in_schema=False)
 
 
 KIND: Final = Kind(
@@ -235,7 +238,7 @@ KIND: Final = Kind(
     kind="PocketIDInstance",
     plural="pocketidinstances",
     model=PocketIDInstance,
-    doc="PocketIDInstance is a Pocket-ID server, one that runs already or one that is deployed.",
+    doc="PocketIDInstance is an external Pocket-ID server, or one that the operator deploys.",
     short_names=("pidinstance",),
     categories=CATEGORIES,
     columns=(

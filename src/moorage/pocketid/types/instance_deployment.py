@@ -27,7 +27,7 @@ class Sensitive(Model):
 
     rules = (Rule("has(self.value) != has(self.valueFrom)", "exactly one of value and valueFrom must be set"),)
 
-    value: str | None = field(None, doc="The value itself; a Secret keeps it better.", min_length=1, max_length=4096)
+    value: str | None = field(None, doc="Inline value. Prefer a Secret.", min_length=1, max_length=4096)
     value_from: SecretSource | None = field(None, doc="Where the value is kept.")
 
 
@@ -44,12 +44,10 @@ class EncryptionKey(Model):
         ),  # no minLength: its complaint would print the key
     )
 
-    value: str | None = field(
-        None, doc="The key itself, at least 16 characters; a Secret keeps it better.", max_length=4096
-    )
+    value: str | None = field(None, doc="Inline key of at least 16 characters. Prefer a Secret.", max_length=4096)
     value_from: SecretSource | None = field(None, doc="Where the key is kept.")
     generate: bool | None = field(
-        None, doc="Whether a key is made, once, and kept in the Secret that the status names; back that Secret up."
+        None, doc="Generates a key once and stores it in the Secret named in the status. Back up that Secret."
     )
 
 
@@ -58,9 +56,9 @@ class Persistence(Model):
 
     enabled: bool = field(True, doc="Whether data outlives the pod.")
     existing_claim: str | None = field(
-        None, doc="A PersistentVolumeClaim that is there already.", min_length=1, max_length=253
+        None, doc="Name of an existing PersistentVolumeClaim.", min_length=1, max_length=253
     )
-    storage_class: str | None = field(None, doc="Class of the volume.", max_length=253)
+    storage_class: str | None = field(None, doc="Storage class of the volume.", max_length=253)
     size: str = field("1Gi", doc="Size of the volume.", min_length=1, max_length=64)
     access_modes: tuple[str, ...] = field(
         ("ReadWriteOnce",), doc="Access modes of the volume.", max_items=8, list_type="atomic"
@@ -68,31 +66,31 @@ class Persistence(Model):
     path: str = field("/app/data", doc="Where the volume is mounted.", min_length=1, max_length=1024)
     sub_path: str | None = field(None, doc="Folder of the volume that is mounted.", max_length=1024)
     extra_volume_mounts: tuple[dict[str, Any], ...] | None = field(
-        None, doc="Further mounts, as in a container.", max_items=64, list_type="atomic"
+        None, doc="Additional mounts, as in a container.", max_items=64, list_type="atomic"
     )
 
 
 class Metrics(Model):
     """The server's own metrics."""
 
-    enabled: bool = field(False, doc="Whether they are served.")
-    port: int = field(9464, doc="Port on which they are served.", minimum=1, maximum=65535, format="int32")
+    enabled: bool = field(False, doc="Enables the metrics endpoint.")
+    port: int = field(9464, doc="Metrics port.", minimum=1, maximum=65535, format="int32")
 
 
 class Route(Model):
     """An HTTPRoute of the Gateway API."""
 
-    enabled: bool = field(False, doc="Whether there is one.")
+    enabled: bool = field(False, doc="Whether to create the route.")
     parent_refs: tuple[dict[str, Any], ...] | None = field(None, doc="Gateways.", max_items=32, list_type="atomic")
     hostnames: tuple[str, ...] | None = field(
-        None, doc="Names; default: that of appUrl.", max_items=16, list_type="atomic"
+        None, doc="Hostnames; default: the host of appUrl.", max_items=16, list_type="atomic"
     )
     name: str | None = field(
         None, doc="Name of the route; default: that of the instance.", min_length=1, max_length=253
     )
     labels: dict[str, str] | None = field(None, doc="Labels of the route.", max_properties=64)
     annotations: dict[str, str] | None = field(None, doc="Annotations of the route.", max_properties=64)
-    template: dict[str, Any] | None = field(None, doc="Further fields of the route, merged into it.")
+    template: dict[str, Any] | None = field(None, doc="Additional fields of the route, merged into it.")
 
 
 class Tls(Model):
@@ -108,11 +106,11 @@ class S3(Model):
     region: Annotated[str | None, Env("S3_REGION")] = field(None, doc="Region.", max_length=255)
     endpoint: Annotated[str | None, Env("S3_ENDPOINT")] = field(None, doc="Address of the store.", max_length=2048)
     access_key_id: Annotated[Sensitive, Env("S3_ACCESS_KEY_ID")] = field(
-        alias="accessKeyID", doc="Id of the access key."
+        alias="accessKeyID", doc="ID of the access key."
     )
-    secret_access_key: Annotated[Sensitive, Env("S3_SECRET_ACCESS_KEY")] = field(doc="The access key.")
+    secret_access_key: Annotated[Sensitive, Env("S3_SECRET_ACCESS_KEY")] = field(doc="Secret access key.")
     force_path_style: Annotated[bool, Env("S3_FORCE_PATH_STYLE")] = field(
-        False, doc="Whether the bucket stands in the path rather than in the host name."
+        False, doc="Puts the bucket in the URL path instead of the hostname."
     )
     disable_default_integrity_checks: Annotated[bool, Env("S3_DISABLE_DEFAULT_INTEGRITY_CHECKS")] = field(
         False, doc="Whether checksums are left out, for stores that refuse them."
@@ -131,7 +129,7 @@ class Smtp(Model):
         "none", doc="How the connection is secured."
     )
     skip_cert_verify: Annotated[bool, Env("SMTP_SKIP_CERT_VERIFY")] = field(
-        False, doc="Whether the certificate is not verified."
+        False, doc="Skips certificate verification."
     )
 
 
@@ -148,10 +146,10 @@ class EmailNotifications(Model):
         field(False, doc="A login code that users ask for themselves.")
     )
     api_key_expiration: Annotated[bool, Env("EMAIL_API_KEY_EXPIRATION_ENABLED")] = field(
-        False, doc="A key for the API that ends soon."
+        False, doc="An API key that expires soon."
     )
     verification: Annotated[bool, Env("EMAIL_VERIFICATION_ENABLED")] = field(
-        False, doc="Verification of the mail address."
+        False, doc="Verification of the email address."
     )
 
 
@@ -174,7 +172,7 @@ class LdapAttributes(Model):
         None, doc="Last name.", max_length=256
     )
     user_display_name: Annotated[str | None, Env("LDAP_ATTRIBUTE_USER_DISPLAY_NAME")] = field(
-        None, doc="Name that people see.", max_length=256
+        None, doc="Display name.", max_length=256
     )
     user_profile_picture: Annotated[str | None, Env("LDAP_ATTRIBUTE_USER_PROFILE_PICTURE")] = field(
         None, doc="Picture.", max_length=256
@@ -193,7 +191,7 @@ class LdapAttributes(Model):
 class Ldap(Model):
     """A directory from which users and groups are synchronised."""
 
-    enabled: Annotated[bool, Env("LDAP_ENABLED")] = field(True, doc="Whether it is.")
+    enabled: Annotated[bool, Env("LDAP_ENABLED")] = field(True, doc="Enables LDAP synchronization.")
     url: Annotated[str, Env("LDAP_URL")] = field(doc="Address of the directory.", pattern=r"^ldaps?://", max_length=512)
     bind_dn: Annotated[str, Env("LDAP_BIND_DN")] = field(
         alias="bindDN", doc="DN to bind with.", min_length=1, max_length=512
@@ -201,16 +199,16 @@ class Ldap(Model):
     bind_password: Annotated[Sensitive, Env("LDAP_BIND_PASSWORD")] = field(doc="Password to bind with.")
     base: Annotated[str, Env("LDAP_BASE")] = field(doc="Base DN.", min_length=1, max_length=512)
     user_search_filter: Annotated[str | None, Env("LDAP_USER_SEARCH_FILTER")] = field(
-        None, doc="Filter of users.", max_length=1024
+        None, doc="User search filter.", max_length=1024
     )
     user_group_search_filter: Annotated[str | None, Env("LDAP_USER_GROUP_SEARCH_FILTER")] = field(
-        None, doc="Filter of groups.", max_length=1024
+        None, doc="Group search filter.", max_length=1024
     )
     admin_group_name: Annotated[str | None, Env("LDAP_ADMIN_GROUP_NAME")] = field(
         None, doc="Group whose members administer Pocket-ID.", max_length=256
     )
     skip_cert_verify: Annotated[bool, Env("LDAP_SKIP_CERT_VERIFY")] = field(
-        False, doc="Whether the certificate is not verified."
+        False, doc="Skips certificate verification."
     )
     soft_delete_users: Annotated[bool, Env("LDAP_SOFT_DELETE_USERS")] = field(
         True, doc="Whether users that left the directory are disabled rather than deleted."
@@ -225,7 +223,7 @@ class Logging(Model):
     """What the server logs."""
 
     level: Annotated[Literal["debug", "info", "warn", "error"], Env("LOG_LEVEL")] = field(
-        "info", doc="Least severe level."
+        "info", doc="Minimum log level."
     )
     json_: Annotated[bool, Env("LOG_JSON")] = field(False, alias="json", doc="Whether lines are JSON.")
     query_args: Annotated[bool, Env("LOG_QUERY_ARGS")] = field(
@@ -249,12 +247,12 @@ class Ui(Model):
     home_page_url: Annotated[str | None, Env("HOME_PAGE_URL")] = field(
         None, doc="Where users land after a login.", max_length=2048
     )
-    disable_animations: Annotated[bool, Env("DISABLE_ANIMATIONS")] = field(False, doc="Whether nothing moves.")
+    disable_animations: Annotated[bool, Env("DISABLE_ANIMATIONS")] = field(False, doc="Disables animations.")
     session_duration: Annotated[int | None, Env("SESSION_DURATION")] = field(
         None, doc="Session length in minutes. userManagement.sessionDuration takes priority.", minimum=1, format="int64"
     )
     config_disabled: Annotated[bool, Env("UI_CONFIG_DISABLED")] = field(
-        True, doc="Whether settings come from here only, and the page for them is closed."
+        True, doc="Disables the settings page, so that settings come only from this resource."
     )
 
 
@@ -262,10 +260,10 @@ class UserManagement(Model):
     """What users may do with their accounts."""
 
     emails_verified: Annotated[bool, Env("EMAILS_VERIFIED")] = field(
-        False, doc="Whether mail addresses count as verified."
+        False, doc="Whether email addresses count as verified."
     )
     require_user_email: Annotated[bool, Env("REQUIRE_USER_EMAIL")] = field(
-        True, doc="Whether every user needs a mail address."
+        True, doc="Whether every user needs a email address."
     )
     allow_own_account_edit: Annotated[bool, Env("ALLOW_OWN_ACCOUNT_EDIT")] = field(
         True, doc="Whether users may change their own data."
@@ -288,7 +286,7 @@ class Geoip(Model):
     """Places of addresses in the audit log."""
 
     maxmind_license_key: Annotated[Sensitive | None, Env("MAXMIND_LICENSE_KEY")] = field(
-        None, doc="Licence of MaxMind."
+        None, doc="MaxMind license key."
     )
     db_path: Annotated[str | None, Env("GEOLITE_DB_PATH")] = field(None, doc="File of the database.", max_length=1024)
     db_url: Annotated[str | None, Env("GEOLITE_DB_URL")] = field(None, doc="Address of the database.", max_length=2048)

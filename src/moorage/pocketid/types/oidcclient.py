@@ -144,8 +144,8 @@ class Spec(Model):
     client_id: str | None = field(
         None,
         alias="clientID",
-        doc="Client ID; Pocket-ID makes one when it is absent. The https URL of a metadata document makes the client one that the"
-        " document defines. Immutable.",
+        doc="Client ID; generated if unset. An https URL refers to a client metadata document, which then defines"
+        " the client. Immutable.",
         min_length=2,
         max_length=512,
         rules=(
@@ -171,11 +171,13 @@ class Spec(Model):
         list_type="atomic",
     )
     backchannel_logout_url: str | None = field(
-        None, doc="Where Pocket-ID tells of a logout; needs Pocket-ID 2.17.", min_length=1, max_length=2048
+        None, doc="Back-channel logout URL; needs Pocket-ID 2.17.", min_length=1, max_length=2048
     )
-    launch_url: str | None = field(None, doc="Where the application starts.", min_length=1, max_length=2048)
-    logo_url: str | None = field(None, doc="Deprecated, used as it is before logo.logoUrl.", max_length=2048)
-    dark_logo_url: str | None = field(None, doc="Deprecated, used as it is before logo.darkLogoUrl.", max_length=2048)
+    launch_url: str | None = field(None, doc="URL that launches the application.", min_length=1, max_length=2048)
+    logo_url: str | None = field(None, doc="Deprecated. Used verbatim, and overrides logo.logoUrl.", max_length=2048)
+    dark_logo_url: str | None = field(
+        None, doc="Deprecated. Used verbatim, and overrides logo.darkLogoUrl.", max_length=2048
+    )
     logo: Logo | None = field(None, doc="Logos by URL.")
     is_public: bool = field(False, doc="Whether the client has no secret.")
     pkce_enabled: bool = field(False, doc="Whether PKCE is required; Pocket-ID requires it of a public client.")
@@ -183,27 +185,28 @@ class Spec(Model):
     requires_pushed_authorization_requests: bool = field(
         False, doc="Whether authorization requests must be pushed (PAR)."
     )
-    skip_consent: bool = field(False, doc="Whether users are not asked for consent.")
+    skip_consent: bool = field(False, doc="Skips the consent screen.")
     access_token_duration_minutes: int = field(
-        60, doc="Minutes that an access token lives.", minimum=1, maximum=525600, format="int64"
+        60, doc="Access token lifetime in minutes.", minimum=1, maximum=525600, format="int64"
     )
     refresh_token_duration_minutes: int = field(
-        43200, doc="Minutes that a refresh token lives.", minimum=1, maximum=525600, format="int64"
+        43200, doc="Refresh token lifetime in minutes.", minimum=1, maximum=525600, format="int64"
     )
     federated_identities: tuple[FederatedIdentity, ...] | None = field(
         None, doc="Workloads that authenticate as this client without a secret.", max_items=32, list_type="atomic"
     )
     allowed_user_groups: tuple[GroupRef, ...] | None = field(
-        None, doc="The groups whose members alone may use the client.", max_items=256, list_type="atomic"
+        None, doc="Restricts the client to members of these groups.", max_items=256, list_type="atomic"
     )
     api_access: tuple[ApiAccess, ...] | None = field(
         None,
-        doc="APIs that the client may use; a grant that is taken out, or made by hand, is revoked. Absent leaves alone what people granted by hand, [] revokes it.",
+        doc="APIs that the client may use. All other grants are revoked, including manual ones. Unset leaves"
+        " manual grants alone; [] revokes them.",
         max_items=64,
         list_type="atomic",
     )
     secret: CredentialsSecret | None = field(None, doc="The Secret with credentials and endpoints.")
-    scim: Scim | None = field(None, doc="A SCIM service that is told of users and groups.")
+    scim: Scim | None = field(None, doc="SCIM service to provision users and groups to.")
     client_secret_rotation: Rotation | None = field(None, doc="Regeneration of the client secret on a schedule.")
     client_secret_ref: SecretKey | None = field(
         None,
@@ -244,8 +247,8 @@ class Spec(Model):
 class PocketIDOIDCClient(Resource):
     """One OIDC client in Pocket-ID."""
 
-    spec: Spec = field(doc="What is wanted.")
-    status: Status = field(Status(), doc="What was observed.", default_in_schema=False)
+    spec: Spec = field(doc="Desired state.")
+    status: Status = field(Status(), doc="Observed state.", default_in_schema=False)
 
     @property
     def secret_name(self) -> str:

@@ -152,7 +152,8 @@ def policy_field(default: Literal["Delete", "Retain"]) -> Any:
     """The `deletionPolicy` of every kind that has a counterpart on the server."""
     return field(
         default,
-        doc="What becomes of the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain leaves it there.",
+        doc="What happens to the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain"
+        " leaves it there.",
     )
 
 

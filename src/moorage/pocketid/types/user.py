@@ -55,10 +55,10 @@ class ApiKey(Model):
     name: str = field(doc="Name of the key.", min_length=3, max_length=50)
     description: str | None = field(
         None,
-        doc="What the key is for. Pocket-ID gets its first 200 characters, and a mark of the operator.",
+        doc="Purpose of the key. Pocket-ID receives the first 200 characters, followed by an ownership marker.",
         max_length=255,
     )
-    expires_at: str | None = field(None, doc="When the key ends.", format="date-time")
+    expires_at: str | None = field(None, doc="When the key expires.", format="date-time")
     secret_ref: SecretKey | None = field(
         None,
         doc="Secret and key that hold the token; default: `<name of the resource>-<name of the key>-key`, key `token`."
@@ -80,28 +80,33 @@ class Spec(Model):
     user_id: str | None = field(
         None,
         alias="userID",
-        doc="Id of the user in Pocket-ID, a UUID in lower case; one is made when it is absent. Immutable.",
+        doc="User ID in Pocket-ID, a lowercase UUID; generated if unset. Immutable.",
         max_length=36,
         pattern=UUID,
     )
     username: Value | None = _value("Name that the user logs in with; default: the name of the resource.")
     first_name: Value | None = _value("First name.")
     last_name: Value | None = _value("Last name.")
-    email: Value | None = _value("Mail address; `<username>@placeholder.local` when there is none.")
-    display_name: Value | None = _value("Name that people see; default: first and last name.")
+    email: Value | None = _value("Email address; `<username>@placeholder.local` when there is none.")
+    display_name: Value | None = _value("Display name; default: first and last name.")
     user_info_secret_ref: SecretName | None = field(
         None,
-        doc="Secret whose keys username, firstName, lastName, email and displayName stand for the fields that are not given here.",
+        doc="Secret whose keys username, firstName, lastName, email and displayName supply the fields that are"
+        " unset here.",
     )
     admin: bool = field(False, doc="Whether the user administers Pocket-ID.")
     disabled: bool = field(False, doc="Whether the user may not log in.")
     locale: str | None = field(None, doc="Language, such as en or de.", min_length=2, max_length=35)
     custom_claims: tuple[Claim, ...] | None = field(
-        None, doc="Claims of the user's tokens, exactly these.", max_items=128, list_type="map", list_map_keys=("key",)
+        None,
+        doc="Complete list of custom claims for the user's tokens.",
+        max_items=128,
+        list_type="map",
+        list_map_keys=("key",),
     )
     api_keys: tuple[ApiKey, ...] | None = field(
         None,
-        doc="Keys with which the user calls Pocket-ID.",
+        doc="Pocket-ID API keys for the user.",
         max_items=32,
         list_type="map",
         list_map_keys=("name",),
@@ -114,9 +119,9 @@ class ApiKeyStatus(Model):
     """A key that was made."""
 
     name: str = field(doc="Name of the key.")
-    id: str | None = field(None, doc="Id in Pocket-ID.")
+    id: str | None = field(None, doc="ID in Pocket-ID.")
     created_at: str | None = field(None, doc="When it was created.", format="date-time")
-    expires_at: str | None = field(None, doc="When it ends.", format="date-time")
+    expires_at: str | None = field(None, doc="When it expires.", format="date-time")
     last_used_at: str | None = field(None, doc="When it was last used.", format="date-time")
     secret_name: str | None = field(None, doc="Secret that holds its token.")
     secret_key: str | None = field(None, doc="Key in the data of that Secret.")
@@ -125,40 +130,40 @@ class ApiKeyStatus(Model):
 class Status(BoundStatus):
     """What the controller observed; it is its only writer."""
 
-    user_id: str | None = field(None, alias="userID", doc="Id in Pocket-ID.")
+    user_id: str | None = field(None, alias="userID", doc="ID in Pocket-ID.")
     username: str | None = field(None, doc="Name that the user logs in with.")
     is_admin: bool | None = field(None, doc="Whether the user administers Pocket-ID.")
     disabled: bool | None = field(None, doc="Whether the user may not log in.")
     locale: str | None = field(None, doc="Language.")
-    email_verified: bool | None = field(None, doc="Whether the mail address was verified.")
-    ldap_id: str | None = field(None, alias="ldapID", doc="Id in the directory; such a user is read only.")
+    email_verified: bool | None = field(None, doc="Whether the email address was verified.")
+    ldap_id: str | None = field(None, alias="ldapID", doc="ID in the directory; such a user is read only.")
     custom_claims: tuple[Claim, ...] | None = field(
         None, doc="Claims in Pocket-ID.", list_type="map", list_map_keys=("key",)
     )
-    user_info_secret_name: str | None = field(None, doc="Secret with what the user is and, once, the login link.")
+    user_info_secret_name: str | None = field(None, doc="Secret with the user's profile and initial login link.")
     one_time_login_expires_at: str | None = field(
-        None, doc="When the login link in that Secret ends.", format="date-time"
+        None, doc="When the login link in that Secret expires.", format="date-time"
     )
     api_keys: tuple[ApiKeyStatus, ...] | None = field(
-        None, doc="Keys that were made.", list_type="map", list_map_keys=("name",)
+        None, doc="The user's API keys.", list_type="map", list_map_keys=("name",)
     )
     managed_api_key_ids: tuple[str, ...] | None = field(
         None,
         alias="managedAPIKeyIDs",
-        doc="Ids of the keys that this resource made and has not deleted yet, whether a Secret holds them or not.",
+        doc="IDs of the keys that this resource created and has not deleted, whether or not a Secret holds them.",
     )
     pending_api_key_mark: str | None = field(
         None,
         alias="pendingAPIKeyMark",
-        doc="While keys are being made: what their descriptions end with, by which one whose answer was lost is found.",
+        doc="Description suffix of keys being created. It identifies a key whose create response was lost.",
     )
 
 
 class PocketIDUser(Resource):
     """One user in Pocket-ID."""
 
-    spec: Spec = field(Spec(), doc="What is wanted.")
-    status: Status = field(Status(), doc="What was observed.", default_in_schema=False)
+    spec: Spec = field(Spec(), doc="Desired state.")
+    status: Status = field(Status(), doc="Observed state.", default_in_schema=False)
 
 
 KIND: Final = Kind(
@@ -167,7 +172,7 @@ KIND: Final = Kind(
     kind="PocketIDUser",
     plural="pocketidusers",
     model=PocketIDUser,
-    doc="PocketIDUser is a user in Pocket-ID, with a link for the first login and keys for the API.",
+    doc="PocketIDUser is a user in Pocket-ID, with an initial login link and API keys.",
     short_names=("piduser",),
     categories=CATEGORIES,
     columns=(READY_COLUMN, Column("User ID", "string", ".status.userID"), REASON_COLUMN, AGE_COLUMN),

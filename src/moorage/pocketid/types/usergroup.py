@@ -40,7 +40,7 @@ class Members(Model):
         None, doc="Exact user names in Pocket-ID.", max_items=1024, list_type="atomic"
     )
     user_ids: tuple[Annotated[str, _WORD], ...] | None = field(
-        None, alias="userIDs", doc="Ids of users in Pocket-ID.", max_items=1024, list_type="atomic"
+        None, alias="userIDs", doc="IDs of users in Pocket-ID.", max_items=1024, list_type="atomic"
     )
 
 
@@ -50,21 +50,19 @@ class Spec(Model):
     name: str | None = field(
         None, doc="Name in Pocket-ID; default: the name of the resource.", min_length=2, max_length=255
     )
-    friendly_name: str | None = field(None, doc="Name that people see; default: name.", min_length=2, max_length=50)
+    friendly_name: str | None = field(None, doc="Display name; default: name.", min_length=2, max_length=50)
     custom_claims: tuple[Claim, ...] | None = field(
         None,
-        doc="Claims of the members' tokens, exactly these.",
+        doc="Complete list of custom claims for the members' tokens.",
         max_items=128,
         list_type="map",
         list_map_keys=("key",),
     )
-    users: Members | None = field(
-        None, doc="Members of the group, besides those that a directory or Pocket-ID's own pages put in."
-    )
+    users: Members | None = field(None, doc="Group members, in addition to those added by LDAP or in Pocket-ID's UI.")
     allowed_oidc_clients: tuple[ObjectName, ...] | None = field(
         None,
         alias="allowedOIDCClients",
-        doc="PocketIDOIDCClients that the group may use, beside those that name the group themselves.",
+        doc="PocketIDOIDCClients that the group may use, in addition to those that reference the group.",
         max_items=256,
         list_type="atomic",
     )
@@ -78,18 +76,18 @@ class Status(BoundStatus):
     awaited_id: str | None = field(
         None,
         alias="awaitedID",
-        doc="Id of the group that another resource has, and leaves to this one when it is deleted.",
+        doc="ID of the group that this resource takes over when its current owner is deleted.",
     )
-    group_id: str | None = field(None, alias="groupID", doc="Id in Pocket-ID.")
+    group_id: str | None = field(None, alias="groupID", doc="ID in Pocket-ID.")
     name: str | None = field(None, doc="Name in Pocket-ID.")
-    friendly_name: str | None = field(None, doc="Name that people see.")
+    friendly_name: str | None = field(None, doc="Display name.")
     created_at: str | None = field(None, doc="When it was created.", format="date-time")
-    ldap_id: str | None = field(None, alias="ldapID", doc="Id in the directory; such a group is read only.")
-    total_user_count: int | None = field(None, doc="Members, however they came.", format="int64")
+    ldap_id: str | None = field(None, alias="ldapID", doc="ID in the directory; such a group is read only.")
+    total_user_count: int | None = field(None, doc="Number of members, including unmanaged ones.", format="int64")
     managed_user_ids: tuple[str, ...] | None = field(
         None,
         alias="managedUserIDs",
-        doc="Ids of the members that this resource added, or the one that had the group before it.",
+        doc="IDs of the members added by this resource or the group's previous owner.",
         list_type="atomic",
     )
     custom_claims: tuple[Claim, ...] | None = field(
@@ -103,8 +101,8 @@ class Status(BoundStatus):
 class PocketIDUserGroup(Resource):
     """One group in Pocket-ID."""
 
-    spec: Spec = field(Spec(), doc="What is wanted.")
-    status: Status = field(Status(), doc="What was observed.", default_in_schema=False)
+    spec: Spec = field(Spec(), doc="Desired state.")
+    status: Status = field(Status(), doc="Observed state.", default_in_schema=False)
 
 
 KIND: Final = Kind(

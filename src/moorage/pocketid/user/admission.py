@@ -43,12 +43,14 @@ def secrets(user: PocketIDUser, _review: Review) -> Iterator[Finding]:
         path, ref = f"spec.apiKeys[{index}]", key.secret_ref
         name, entry = (ref.name, ref.key) if ref else (f"{user.metadata.name}-{key.name}-key", "token")
         if names.dns1123_subdomain(name):
-            yield invalid(f"{path}.name", key.name, f"gives {name}, which is no name of a Secret; set secretRef")
+            yield invalid(
+                f"{path}.name", key.name, f"results in {name}, which is not a valid Secret name; set secretRef"
+            )
         at = f"{path}.secretRef" if ref else f"{path}.name"
         if name == data:
             yield invalid(at, name, "is the Secret that is written for the user's data")
         if (name, entry) in taken:
-            yield duplicate(at, name, f"is the Secret of the key {taken[name, entry]} already")
+            yield duplicate(at, name, f"is already the Secret for key {taken[name, entry]}")
         taken.setdefault((name, entry), key.name)
 
 
@@ -56,10 +58,16 @@ def server_limits(user: PocketIDUser, review: Review) -> Iterator[Finding]:
     """What only the server refuses is told at once (decisions, Admission 4)."""
     email = user.spec.email
     if email is not None and email.value is not None and "@" not in email.value.strip("@"):
-        yield f"spec.email.value: {email.value!r} is no mail address: the server will refuse it; write one such as ada@example.org"
+        yield (
+            f"spec.email.value: {email.value!r} is not an email address: the server will refuse it; use one such"
+            " as ada@example.org"
+        )
     name = user.spec.username.value if user.spec.username is not None else None
     if name is not None and not _USERNAME.fullmatch(name):
-        yield f"spec.username.value: Pocket-ID admits letters a to z, digits and `_.@-` between them, not {name!r}: the server will refuse it"
+        yield (
+            f"spec.username.value: Pocket-ID allows letters a to z, digits and `_.@-` between them, not {name!r}:"
+            " the server will refuse it"
+        )
     yield from claims(user.spec.custom_claims)
     for field, value in (
         ("username", user.spec.username),
@@ -80,11 +88,11 @@ def siblings(user: PocketIDUser, review: Review) -> Iterator[Finding]:
     for other in same_instance_siblings(review):
         name, user_id = other["metadata"]["name"], user.spec.user_id
         if user_id is not None and other["spec"].get("userID") == user_id:
-            yield duplicate("spec.userID", user_id, f"is claimed by PocketIDUser {name} already")
+            yield duplicate("spec.userID", user_id, f"is already claimed by PocketIDUser {name}")
         mine, theirs = _username(review.object), _username(other)
         if mine is not None and theirs is not None and mine.lower() == theirs.lower():
             path = "spec.username.value" if user.spec.username else "metadata.name"
-            yield duplicate(path, mine, f"is claimed by PocketIDUser {name} already (letter case does not count)")
+            yield duplicate(path, mine, f"is already claimed by PocketIDUser {name} (case-insensitive)")
 
 
 def conflict_keys(obj: JsonObject) -> Iterator[str]:

@@ -160,10 +160,13 @@ async def _try_to_write_keys(ctx: ReconcileContext, state: UserState, plan: Writ
     try:
         return await _write_keys(ctx, state, plan)
     except (BadRequest, Forbidden, Invalid, TooLarge) as error:
-        reason = f"Secret {plan.secret} cannot be written ({error.status} {error.reason}): delete it if it is immutable, else see to quota and admission policies"
+        reason = (
+            f"Secret {plan.secret} cannot be written ({error.status} {error.reason}): delete it if it is"
+            " immutable; otherwise check quota and admission policies"
+        )
         return replace(state, made={}, failed=(*state.failed, (plan, RequestFailure(reason, after=REFUSED_POLL))))
     except (ApiError, ConnectionFailed) as error:
-        reason = f"the write of Secret {plan.secret} failed ({type(error).__name__}); it is tried again"
+        reason = f"writing Secret {plan.secret} failed ({type(error).__name__}); retrying"
         return replace(state, failed=(*state.failed, (plan, RequestFailure(reason, stops=True))))
 
 

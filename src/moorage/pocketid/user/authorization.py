@@ -17,12 +17,12 @@ def denial_reason(state: UserState) -> str:
     """Why the namespace of this user may not have it as declared; "" when it may."""
     there = state.found
     if state.resource.spec.admin:
-        return deny_if_untrusted(state, "spec.admin makes an administrator")
+        return deny_if_untrusted(state, "spec.admin creates an administrator")
     if there is not None and there.is_admin:
         return deny_if_untrusted(state, f"user {there.username!r} is an administrator")
     if there is not None and there.id != state.known_id and not was_created_here(state):
         return deny_if_untrusted(
-            state, f"user {there.username!r} exists already, and would be taken over", adoption_remedies("userID")
+            state, f"user {there.username!r} already exists and would be taken over", adoption_remedies("userID")
         )
     return ""
 

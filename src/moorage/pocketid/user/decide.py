@@ -80,7 +80,9 @@ def secrets_are_ours(state: UserState) -> Decision:
         return None
     names = ", ".join(state.foreign)
     return Waiting(
-        "ForeignSecret", f"Secret {names} exists and is not of this resource; delete or rename it", after=REFUSED_POLL
+        "ForeignSecret",
+        f"Secret {names} exists and does not belong to this resource; delete or rename it",
+        after=REFUSED_POLL,
     )
 
 
@@ -101,7 +103,7 @@ def record_link_expiry(state: UserState) -> Decision:
     if state.found is not None or state.link_until is not None:
         return None
     end = format_timestamp(state.now + LINK_LIFE)
-    return PatchStatus((("oneTimeLoginExpiresAt", end),), "a login link is owed to the user that is made next")
+    return PatchStatus((("oneTimeLoginExpiresAt", end),), "the new user needs a login link")
 
 
 def user_exists(state: UserState) -> Decision:
@@ -187,7 +189,9 @@ def retain_user(state: UserState) -> Decision:
     if state.key_failure:
         which = ", ".join(sorted(state.live_keys)) or state.pending_mark
         events.append(
-            Event("Warning", "LeftBehind", f"API keys {which} stay, delete them by hand: {state.key_failure.message}")
+            Event(
+                "Warning", "LeftBehind", f"API keys {which} remain; delete them manually: {state.key_failure.message}"
+            )
         )
     return Finalized((*state.events, *events))
 

@@ -85,7 +85,7 @@ def create_keys(state: UserState) -> Decision:
         return CreateKey(state.owned.id, state.due_keys[0].name)
     meta = state.resource.metadata
     mark = marker_for_uid(f"{meta.uid}/{meta.resource_version}")
-    return PatchStatus((("pendingAPIKeyMark", f"(moorage {mark})"),), "the mark of the keys that are made next")
+    return PatchStatus((("pendingAPIKeyMark", f"(moorage {mark})"),), "marker for the keys about to be created")
 
 
 def _key_failure_outcome(state: UserState) -> Decision:

@@ -86,7 +86,7 @@ async def _refreshed(ctx: ReconcileContext, state: UserState) -> JsonObject:
         await ctx.refresh(SECRETS, Key(key.namespace, name))
     live = await ctx.client.get(KIND.resource, key)
     if live["metadata"]["uid"] != state.resource.metadata.uid:
-        raise Conflict(409, "Conflict", f"{KIND.kind} {key} was made anew")
+        raise Conflict(409, "Conflict", f"{KIND.kind} {key} was recreated")
     return live
 
 
@@ -203,5 +203,5 @@ def _value(ctx: ReconcileContext, user: PocketIDUser, value: Value) -> tuple[str
     if secret is not None and (reason := protected_secret_error(ctx, secret)):
         return None, reason
     text = data_text(secret, ref.key) if secret is not None else ""
-    missing = f"key {ref.key} of Secret {ref.name} is missing, empty or no UTF-8 text"
+    missing = f"key {ref.key} of Secret {ref.name} is missing, empty or not UTF-8 text"
     return text or None, "" if text or ref.optional else missing

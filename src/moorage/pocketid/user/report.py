@@ -33,7 +33,10 @@ def report(state: UserState, outcome: Outcome) -> Report:
     done = build_report(state, outcome, _status(state))
     if state.owned is None or not state.owned.disabled or not state.stray_keys:
         return done
-    message = f"API keys {', '.join(sorted(state.stray_keys))} of the disabled user open nothing; they can only be deleted, and will be, once it is enabled"
+    message = (
+        f"API keys {', '.join(sorted(state.stray_keys))} do not work while the user is disabled; they will be"
+        " deleted once the user is enabled"
+    )
     return Report(done.conditions, done.status, (*done.events, Event("Warning", "LeftBehind", message)))
 
 

@@ -41,9 +41,9 @@ def limits(group: PocketIDUserGroup) -> Iterator[str]:
     """What Pocket-ID will refuse of the names, a sentence each; of a pass it is the error."""
     name = group.spec.name or group.metadata.name
     if len(name) < 2:
-        yield "metadata.name: Pocket-ID wants names of at least 2 characters: set spec.name"
+        yield "metadata.name: Pocket-ID requires names of at least 2 characters: set spec.name"
     if group.spec.friendly_name is None:
-        yield from limit("spec.friendlyName (it is the name unless it is set)", name, FRIENDLY_LIMIT)
+        yield from limit("spec.friendlyName (defaults to the name)", name, FRIENDLY_LIMIT)
 
 
 def siblings(group: PocketIDUserGroup, review: Review) -> Iterator[Finding]:
@@ -52,7 +52,7 @@ def siblings(group: PocketIDUserGroup, review: Review) -> Iterator[Finding]:
     path = "spec.name" if group.spec.name else "metadata.name"
     for other in same_instance_siblings(review):
         if _name(other) == desired:
-            yield duplicate(path, desired, f"is claimed by PocketIDUserGroup {other['metadata']['name']} already")
+            yield duplicate(path, desired, f"is already claimed by PocketIDUserGroup {other['metadata']['name']}")
 
 
 def conflict_keys(obj: JsonObject) -> Iterator[str]:

@@ -113,7 +113,7 @@ def users_are_found(state: GroupState) -> Decision:
         return None
     message = f"spec.users: {'; '.join(state.missing)}"
     if staying := (state.managed_members - state.members) & _desired_members(state):
-        message += f"; until each of userRefs is found or removed, nobody is taken out ({len(staying)} would be)"
+        message += f"; no members are removed until all userRefs resolve ({len(staying)} would be)"
     return Waiting("UserNotFound", message, after=state.resync)
 
 

@@ -43,7 +43,7 @@ def report(state: GroupState, outcome: Outcome) -> Report:
         Event(
             "Warning",
             "NotPermitted",
-            deny_if_untrusted(state, f"spec.allowedOIDCClients: {name} is of another namespace"),
+            deny_if_untrusted(state, f"spec.allowedOIDCClients: {name} is in another namespace"),
         )
         for name in state.disallowed
     ]

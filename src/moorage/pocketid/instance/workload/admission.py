@@ -76,7 +76,7 @@ def _variables(spec: Spec) -> Iterator[Finding]:
                 "spec.webauthn", key, "must be the name of a setting, such as userVerification or USER_VERIFICATION"
             )
         if has_unseen(value):
-            yield invalid(f"spec.webauthn[{key}]", value, "must not hold control characters")
+            yield invalid(f"spec.webauthn[{key}]", value, "must not contain control characters")
 
 
 def _volume(desired: Persistence) -> Iterator[Finding]:
@@ -102,9 +102,12 @@ def _volume(desired: Persistence) -> Iterator[Finding]:
         }
         for name, is_given in given.items():
             if is_given:
-                yield f"spec.persistence.{name}: has no effect beside existingClaim"
+                yield f"spec.persistence.{name}: has no effect when existingClaim is set"
     if not desired.enabled:
-        yield "spec.persistence.enabled: without a volume files, and the database unless databaseUrl names another, are lost when the pod ends"
+        yield (
+            "spec.persistence.enabled: without a volume, files are lost when the pod stops, and so is the"
+            " database unless databaseUrl is set"
+        )
 
 
 def _templates(instance: PocketIDInstance) -> Iterator[Finding]:
@@ -152,7 +155,7 @@ def _ignored_settings(spec: Spec) -> Iterator[Finding]:
             if getattr(spec, name) is not None:
                 yield f"spec.{Spec.model_fields[name].alias}: the server reads it only while ui.configDisabled is true"
     if spec.route is not None and spec.route.enabled and not spec.route.parent_refs:
-        yield "spec.route.parentRefs: without a Gateway nothing leads to the route"
+        yield "spec.route.parentRefs: the route receives no traffic without a Gateway"
 
 
 def _changed(spec: Spec, review: Review) -> Iterator[Finding]:
@@ -166,8 +169,8 @@ def _changed(spec: Spec, review: Review) -> Iterator[Finding]:
     yield from _volume_changed(spec.volume, before.volume)
     if _differs(spec, before):
         yield (
-            "spec.encryptionKey: the data stays encrypted with the key of before, and the server runs on with that one; the status says how to"
-            " change it"
+            "spec.encryptionKey: the data is encrypted with the previous key, which the server keeps using; the"
+            " status explains how to change it"
         )
 
 
@@ -188,11 +191,11 @@ def _volume_changed(desired: Persistence, before: Persistence) -> Iterator[Field
             yield invalid(
                 f"spec.persistence.{name}",
                 shown,
-                "cannot change once the volume is there; name a claim of your own in existingClaim",
+                "cannot change once the volume exists; use your own claim in existingClaim",
             )
     try:
         shrinks = parse_quantity(desired.size) < parse_quantity(before.size)
     except ValueError:
         return
     if shrinks:
-        yield invalid("spec.persistence.size", desired.size, f"a volume of {before.size} does not shrink")
+        yield invalid("spec.persistence.size", desired.size, f"a volume of {before.size} cannot shrink")

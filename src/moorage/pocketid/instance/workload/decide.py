@@ -100,8 +100,9 @@ def _first_key(state: InstanceState, deployed: WorkloadState) -> Decision:
 def _lost(state: InstanceState) -> str:
     name, claim = name_of(state.instance, ENCRYPTION_KEY), name_of(state.instance, DATA)
     return (
-        f'Secret "{name}" with the generated encryption key is gone, and what the server stored can be read with that key only: restore the'
-        f' Secret from a backup; to begin without the data, delete this PocketIDInstance and PersistentVolumeClaim "{claim}", then create it anew'
+        f'Secret "{name}" with the generated encryption key is missing, and the data cannot be read without'
+        " it: restore the Secret from a backup; to start without the data, delete this PocketIDInstance and"
+        f' PersistentVolumeClaim "{claim}", then recreate the instance'
     )
 
 
@@ -190,7 +191,10 @@ def ensure_volume(state: InstanceState, deployed: WorkloadState) -> Decision:
 def _immutable_changes(desired: JsonObject, live: JsonObject) -> Iterator[str]:
     """What of a volume cannot be changed, with what it is."""
     name, want, have = live["metadata"]["name"], desired["spec"], live["spec"]
-    way = f'PersistentVolumeClaim "{name}" cannot be changed so; set it back, or copy the data to a claim of your own and name that in existingClaim'
+    way = (
+        f'PersistentVolumeClaim "{name}" does not allow this change; revert it, or copy the data to your own'
+        " claim and set existingClaim"
+    )
     if "storageClassName" in want and have.get("storageClassName") != want["storageClassName"]:
         yield f"spec.persistence.storageClass: the volume is of class {have.get('storageClassName')!r}; {way}"
     if sorted(have.get("accessModes") or ()) != sorted(want["accessModes"]):
@@ -198,7 +202,7 @@ def _immutable_changes(desired: JsonObject, live: JsonObject) -> Iterator[str]:
     size = want["resources"]["requests"]["storage"]
     present = ((have.get("resources") or {}).get("requests") or {}).get("storage", "0")
     if parse_quantity(size) < parse_quantity(present):
-        yield f"spec.persistence.size: a volume of {present} does not shrink to {size}; {way}"
+        yield f"spec.persistence.size: a volume of {present} cannot shrink to {size}; {way}"
 
 
 # --- Service and workload
@@ -217,7 +221,10 @@ def image_is_supported(state: InstanceState, deployed: WorkloadState) -> Decisio
     desired = Version.of(_tag(deployed.image))
     if not desired.is_supported:
         oldest, too_new = (".".join(map(str, number)) for number in (OLDEST, TOO_NEW))
-        message = f"spec.image: Pocket-ID {desired.text} is not supported: versions from {oldest} and before {too_new} are; set another tag"
+        message = (
+            f"spec.image: Pocket-ID {desired.text} is not supported: the version must be at least {oldest} and"
+            f" below {too_new}; set another tag"
+        )
         return Stalled("UnsupportedVersion", message)
     return _not_older(state, desired)
 
@@ -237,8 +244,8 @@ def _not_older(state: InstanceState, desired: Version) -> Decision:
     if state.instance.metadata.annotations.get(DOWNGRADE) == "true":
         return None
     message = (
-        f"spec.image: Pocket-ID {desired.text} is older than {running.text}, which has brought its data to a newer form: set the tag back; to go"
-        f' back with a backup of the older data in place, set annotation {DOWNGRADE}: "true"'
+        f"spec.image: Pocket-ID {desired.text} is older than {running.text}, which has migrated the data:"
+        f' revert the tag; to downgrade, restore an older backup and set annotation {DOWNGRADE}: "true"'
     )
     return Stalled("DowngradeRefused", message)
 
@@ -279,7 +286,7 @@ def server_was_probed(state: InstanceState, _deployed: WorkloadState) -> Decisio
     """A pod that became ready while this pass was under way is asked by the next one."""
     if state.probe is not None or state.fault:
         return None
-    return Waiting("Progressing", "the pod runs; the server is about to be asked", after=1.0)
+    return Waiting("Progressing", "the pod is running; waiting for the first server check", after=1.0)
 
 
 # --- beside the server
@@ -301,8 +308,9 @@ def encryption_key_is_unchanged(state: InstanceState, deployed: WorkloadState) -
     if not isinstance(declared, SecretText) or SecretText(declared.reveal().rstrip("\r\n")) == SecretText(held):
         return None
     message = (
-        f'spec.encryptionKey is not the key that the data is encrypted with, which Secret "{name}" holds; the server runs on with that one: set the'
-        f" former key again; if the data was encrypted anew with Pocket-ID's own tool, delete that Secret"
+        f'spec.encryptionKey differs from the key in Secret "{name}", which encrypts the data and is still in'
+        " use: restore the previous key; if you re-encrypted the data with Pocket-ID's own tool, delete that"
+        " Secret"
     )
     return Stalled("EncryptionKeyChanged", message)
 
@@ -322,7 +330,7 @@ def _ensure_once(deployed: WorkloadState, step: Step, make: Callable[[], JsonObj
     try:
         return Ensure(step, make())
     except TemplateError as error:
-        message = f"a template of the spec does not fit: {error}; mend podTemplate, serviceTemplate or route.template"
+        message = f"a template cannot be merged: {error}; fix podTemplate, serviceTemplate or route.template"
         return Stalled("TemplateInvalid", message)
 
 
@@ -332,9 +340,7 @@ def _not_ours(state: InstanceState, live: JsonObject) -> Outcome | None:
     if not is_retained_by(live, state.instance):
         return _foreign(kind, live)
     if is_being_collected(live, state.instance):
-        message = (
-            f'{kind} "{name}" goes with a PocketIDInstance of this name that was deleted; waiting until it is gone'
-        )
+        message = f'{kind} "{name}" belongs to a deleted PocketIDInstance with the same name; waiting until it is gone'
         return Waiting("Progressing", message, after=ROLLOUT_POLL)
     return None
 
@@ -342,7 +348,8 @@ def _not_ours(state: InstanceState, live: JsonObject) -> Outcome | None:
 def _foreign(kind: str, live: JsonObject) -> Outcome:
     name = live["metadata"]["name"]
     return Stalled(
-        "ForeignObject", f'{kind} "{name}" exists and is not ours; delete or rename it, or name the instance otherwise'
+        "ForeignObject",
+        f'{kind} "{name}" exists and does not belong to this instance; delete or rename it, or rename the instance',
     )
 
 

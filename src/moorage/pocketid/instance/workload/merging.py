@@ -42,7 +42,7 @@ def merged(base: JsonObject, patch: JsonObject | None, form: str) -> JsonObject:
 def _safe_message(message: str) -> str:
     """The refusal without what the template holds, which may be secret."""
     _, found, key = message.rpartition("declared merge key: ")
-    return f"an item of a list lacks {key}, by which such items are told apart" if found else "it has an unknown $patch"
+    return f"a list item lacks its merge key {key}" if found else "it has an unknown $patch"
 
 
 @lru_cache(maxsize=1)

@@ -198,7 +198,7 @@ async def _remove(ctx: ReconcileContext, state: ClientState, name: str) -> Clien
             await ctx.delete(SECRETS, secret)
     live = None if kept.live is not None and kept.live["metadata"]["name"] == name else kept.live
     former = None if kept.former is not None and kept.former["metadata"]["name"] == name else kept.former
-    message = Event("Normal", "SecretDeleted", f"deleted credentials Secret {name}, which is not wanted any more")
+    message = Event("Normal", "SecretDeleted", f"deleted credentials Secret {name}, which is no longer needed")
     return state.after(credentials=replace(kept, live=live, former=former)).with_events(message)
 
 

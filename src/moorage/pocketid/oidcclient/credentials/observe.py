@@ -33,7 +33,7 @@ async def confirm_stored(ctx: ReconcileContext, state: ClientState) -> None:
     key = Key(state.key.namespace, state.client.secret_name)
     live = await ctx.refresh(SECRETS, key)
     if stored(state.client, live).value != stored(state.client, state.credentials.live).value:
-        raise Conflict(409, "Conflict", f"Secret {key} changed while the client was looked at")
+        raise Conflict(409, "Conflict", f"Secret {key} changed during the reconcile")
 
 
 def last_rotation(ctx: ReconcileContext, instance: Key, now: datetime) -> str | None:

@@ -137,7 +137,9 @@ def _evaluate(
     return Rotate()
 
 
-_SPACED: Final = "it is the turn of another client of the instance; OIDCClientRotation.minSpacing has not passed yet"
+_SPACED: Final = (
+    "waiting for another client's rotation; the instance's OIDCClientRotation.minSpacing has not passed yet"
+)
 """One text for the whole wait, so that it is one event."""
 
 
@@ -205,7 +207,7 @@ def duration(field: str, text: str) -> timedelta:
     try:
         found = timedelta(seconds=parse_duration(text))
     except (ValueError, OverflowError) as error:
-        raise InputError(f"{field} {text!r}", "is no duration such as 90m or 24h") from error
+        raise InputError(f"{field} {text!r}", "is not a duration such as 90m or 24h") from error
     if abs(found) > _MAX_DURATION:
         raise InputError(f"{field} {text!r}", "is longer than a hundred years")
     return found

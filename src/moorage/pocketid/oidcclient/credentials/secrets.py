@@ -264,7 +264,7 @@ def declared_secret_error(value: SecretText | None, source: str, secret_name: st
     if len(text) < MIN_LENGTH:
         return f"the value of {source} has fewer than {MIN_LENGTH} characters; use a longer one"
     if not _is_printable_ascii(value):
-        return f"the value of {source} holds something else than printable ASCII, such as a line end; write it without"
+        return f"the value of {source} contains characters other than printable ASCII, such as a newline; remove them"
     return None
 
 

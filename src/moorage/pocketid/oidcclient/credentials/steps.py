@@ -78,7 +78,7 @@ def generate_secret(secrets: Secrets) -> Decision:
         return None
     if secrets.discarded >= MINT_ATTEMPTS:
         return Impossible(
-            "Pocket-ID made three secrets in a row that begin like one the client has already; it is tried again"
+            "Pocket-ID generated three secrets in a row with the same prefix as an existing one; retrying later"
         )
     return _free_slot(secrets) or Mint(reason)
 
@@ -94,7 +94,7 @@ def push_declared_value(secrets: Secrets) -> Decision:
         return (
             None
             if created.value == secrets.declared
-            else Impossible("Pocket-ID stored another value than clientSecretRef declares")
+            else Impossible("Pocket-ID stored a different value than clientSecretRef declares")
         )
     if secrets.current is not None and not secrets.changed:
         return None

@@ -47,7 +47,7 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: FeaturePlan) 
             with contextlib.suppress(NotFound):
                 await remote.delete_oidc_client_logo(id, side)
             return _logo(state, side, None).with_events(
-                Event("Normal", "LogoDeleted", f"deleted the {side} logo that was put there by this resource")
+                Event("Normal", "LogoDeleted", f"deleted the {side} logo that this resource had set")
             )
         case CreateScim(endpoint, token):
             result = await remote.create_scim_service_provider(id, endpoint, token)
@@ -55,7 +55,9 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: FeaturePlan) 
             return state.after(scim=replace(state.scim, provider=result)).with_events(event)
         case UpdateScim(provider, endpoint, token):
             result = await remote.update_scim_service_provider(provider, id, endpoint, token)
-            event = Event("Normal", "ScimProviderUpdated", f"wrote endpoint and token of the SCIM provider {result.id}")
+            event = Event(
+                "Normal", "ScimProviderUpdated", f"updated the endpoint and token of the SCIM provider {result.id}"
+            )
             return state.after(scim=replace(state.scim, provider=result)).with_events(event)
         case DeleteScim(provider):
             with contextlib.suppress(NotFound):
@@ -80,7 +82,7 @@ async def _push(ctx: ReconcileContext, state: ClientState, remote: PocketID, pla
     except LogoRefused as error:
         cache.refused[plan.url] = state.now + REFUSED_FOR
         event = Event(
-            "Warning", "LogoRefused", f"the {plan.side} logo {plan.url} is not tried again for a day: {error}"
+            "Warning", "LogoRefused", f"the {plan.side} logo {plan.url} will not be retried for a day: {error}"
         )
         return state.after(refused_logos=state.refused_logos | {plan.url}).with_events(event)
     cache.clients.note(client)

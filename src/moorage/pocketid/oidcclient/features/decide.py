@@ -49,7 +49,7 @@ def scim_is_as_declared(state: ClientState) -> Decision:
     plan = UpdateScim(scim.provider.id, desired.endpoint, scim.token)
     if plan not in state.done:
         return plan
-    return Waiting(Part.SCIM.reason, "Pocket-ID did not take over endpoint and token", after=state.settings.resync)
+    return Waiting(Part.SCIM.reason, "Pocket-ID did not apply the endpoint and token", after=state.settings.resync)
 
 
 SCIM_RULES: Final[tuple[Rule, ...]] = (stop_on_failure(Part.SCIM), scim_is_known, scim_is_as_declared)
@@ -109,7 +109,7 @@ def nothing_is_narrowed(state: ClientState) -> Decision:
     for need in state.apis.desired:
         grant = held.get(need.api_id)
         if grant is None or grant.access != desired_access(state)[need.api_id]:
-            message = f"Pocket-ID granted less of PocketIDAPI {need.name} than is declared"
+            message = f"Pocket-ID granted less access to PocketIDAPI {need.name} than is declared"
             return Waiting(Part.ACCESS.reason, message, after=state.settings.resync)
     return None
 

@@ -149,7 +149,10 @@ def _lost(state: ClientState, remote: PocketID) -> ClientState:
     """The recorded client is not there: somebody deleted it, or the instance was pointed at another server."""
     id, bound = state.client.status.client_id, state.client.status.instance
     if bound is not None and bound.url not in ("", remote.url):
-        message = f"client {id} is not at {remote.url}, where the instance points now; at {bound.url} it stays with its secrets"
+        message = (
+            f"client {id} does not exist at the instance's new address {remote.url}; it remains at {bound.url}"
+            " with its secrets"
+        )
         return state.with_events(Event("Warning", "InstanceMoved", message))
     metrics.EXTERNAL_DELETIONS.labels(KIND.kind).inc()
     return state.with_events(Event("Warning", "ClientLost", f"client {id} was deleted in Pocket-ID"))
@@ -172,7 +175,7 @@ async def _update(state: ClientState, remote: PocketID, cache: ServerCache, plan
     state = _record_unsupported(state, cache, plan, client).with_client(client, dirty=True)
     if before is not None and before.is_group_restricted and not client.is_group_restricted:
         state = state.with_events(
-            Event("Warning", "ClientOpened", "no group is named any more: everybody may use the client")
+            Event("Warning", "ClientOpened", "no groups are listed any more: all users may use the client")
         )
     return state.with_events(Event("Normal", "ClientUpdated", f"wrote {', '.join(plan.changes)}"))
 
@@ -223,7 +226,10 @@ async def _perform_at_instance(
     here = state.instance is not None and state.instance.key == plan.instance
     remote = state.remote if here else state.other_clients.get(plan.instance)
     if remote is None:
-        message = f"what is there of this resource cannot be deleted at PocketIDInstance {plan.instance}, which cannot be reached; set deletionPolicy to Retain to leave it"
+        message = (
+            f"cannot delete the client at PocketIDInstance {plan.instance}, which cannot be reached; set"
+            " deletionPolicy to Retain to leave it"
+        )
         return state.after(failures={**state.failures, plan.part: Failure(message, state.settings.resync)})
     cache = server_cache(ctx, remote.url)
     if isinstance(plan, LeaveInstance):

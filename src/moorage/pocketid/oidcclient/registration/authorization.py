@@ -34,7 +34,7 @@ def denial_reason(state: ClientState) -> str:
         )
     if found is None:
         return ""
-    asked = f"client {found.name!r} (id {found.id}) exists already, and would be taken over"
+    asked = f"client {found.name!r} (id {found.id}) already exists and would be taken over"
     return denial_message(asked, state.key.namespace, state.instance.key, adoption_remedies("clientID"))
 
 

@@ -38,7 +38,10 @@ def no_conflict(state: ClientState) -> Decision:
     """Two resources, one client: the later one is held back before it touches anything."""
     if not state.held_back:
         return None
-    message = f"PocketIDOIDCClient {state.conflict} claims this client already; set another spec.name or spec.clientID, or delete one of the two"
+    message = (
+        f"PocketIDOIDCClient {state.conflict} already claims this client; set another spec.name or"
+        " spec.clientID, or delete one of the two"
+    )
     return Waiting("Conflict", message, after=state.settings.resync)
 
 
@@ -54,7 +57,10 @@ def id_is_path_safe(state: ClientState) -> Decision:
     """What stands in front of a server may make `/api/oidc/clients/..` of it."""
     if not state.client.spec.is_path_traversal:
         return None
-    message = f"spec.clientID is {state.client.spec.client_id!r}, dots alone, which in an address are a way up; recreate this resource with another one"
+    message = (
+        f"spec.clientID {state.client.spec.client_id!r} consists only of dots, which is unsafe in a URL path;"
+        " recreate this resource with another ID"
+    )
     return Stalled(Part.IDENTITY.reason, message)
 
 
@@ -77,7 +83,7 @@ def sync_group_finalizer(state: ClientState) -> Decision:
 def lookup_succeeded(state: ClientState) -> Decision:
     """A failed look is not a fact."""
     if state.lookup is None:
-        return Failed(Part.LOOKUP.reason, "Pocket-ID was not asked")
+        return Failed(Part.LOOKUP.reason, "Pocket-ID was not queried")
     return retry_failed_lookup(Part.LOOKUP.reason, state.lookup)
 
 
@@ -118,16 +124,16 @@ def client_exists(state: ClientState) -> Decision:
     if not isinstance(state.lookup, Absent):
         return None
     if state.client.spec.is_document:
-        message = "Pocket-ID makes this client when the application first authorizes"
+        message = "Pocket-ID creates this client when the application first authorizes"
         return Waiting("AwaitingFirstAuthorization", message, after=state.settings.resync)
     if state.created:
-        return Failed(Part.IDENTITY.reason, "the client was created and is gone again")
+        return Failed(Part.IDENTITY.reason, "the client was deleted right after it was created")
     if state.groups.faults:
         return fault_outcome(state.groups.faults[0], state)
     if isinstance(state.identities, Fault):
         return fault_outcome(state.identities, state)
     if state.lookup.lost and mode_of(state.client) is Mode.KEPT:
-        return Waiting("Creating", "the client is about to be created anew", after=0.0)
+        return Waiting("Creating", "the client is about to be recreated", after=0.0)
     return CreateClient(create_body(state))
 
 
@@ -136,7 +142,7 @@ def id_is_recorded(state: ClientState) -> Decision:
     found = state.found
     if found is None or state.is_recorded or not has_ownership_marker(state, found):
         return None
-    return Waiting("Creating", "the client was created, and its id is being written down", after=0.0)
+    return Waiting("Creating", "the client was created; recording its id", after=0.0)
 
 
 def metadata_is_refreshed(state: ClientState) -> Decision:

@@ -50,7 +50,7 @@ def delay_opening(state: ClientState) -> Decision:
     """One apply is many writes: a client that goes from one group's list to another's stands in none between two of them."""
     if not state.groups.opens_in:
         return None
-    message = "no group is named any more: in a few seconds everybody may use the client, unless one is named by then"
+    message = "no groups are listed any more: the client opens to all users in a few seconds unless a group is added"
     return Waiting("Opening", message, after=state.groups.opens_in)
 
 
@@ -83,7 +83,7 @@ def _not_applied(what: str, part: Part, state: ClientState) -> Decision:
     """Told once what was written and read back is still otherwise."""
     if isinstance(state.lookup, Found) and state.lookup.dirty:
         return None
-    return Waiting(part.reason, f"Pocket-ID did not take over {what}", after=state.settings.resync)
+    return Waiting(part.reason, f"Pocket-ID did not apply {what}", after=state.settings.resync)
 
 
 def keys_are_public(state: ClientState) -> Decision:
@@ -108,10 +108,12 @@ def _unsupported(state: ClientState, field: str, feature: Feature) -> Waiting:
         case Support.NO:
             message = f"{needed}; the server has {version.text if version else ''} and would ignore it"
         case Support.YES if (since := state.unsupported.get(feature)) is not None:
-            times = f"at {since:%H:%M} UTC; it is sent again at {since + UNSUPPORTED_TTL:%H:%M} UTC"
-            message = f"{needed}; the server says that it has {version.text if version else ''}, and did not take it over {times}"
+            times = f"at {since:%H:%M} UTC; retrying at {since + UNSUPPORTED_TTL:%H:%M} UTC"
+            message = (
+                f"{needed}; the server reports version {version.text if version else ''} but ignored the field {times}"
+            )
         case _:
-            message = f"{needed}; the server does not tell its version, and did not take it over"
+            message = f"{needed}; the server does not report its version and ignored the field"
     return Waiting("UnsupportedVersion", message, after=state.settings.resync)
 
 

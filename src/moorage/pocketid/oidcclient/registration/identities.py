@@ -95,7 +95,7 @@ def _document(path: str, text: bytes) -> Iterator[JsonObject]:
     try:
         found = json.loads(text.decode("utf-8-sig"))
     except (ValueError, RecursionError):
-        raise _Unusable(f"{path}: is no JSON") from None
+        raise _Unusable(f"{path}: is not JSON") from None
     if isinstance(found, dict) and "keys" in found:
         keys = found["keys"]
         if not isinstance(keys, list) or not keys:
@@ -113,10 +113,11 @@ def _public(path: str, key: Any) -> JsonObject:
         _Unusable: it is none, or holds private or symmetric material.
     """
     if not isinstance(key, dict) or not key:
-        raise _Unusable(f"{path}: is no JWK, which is a JSON object")
+        raise _Unusable(f"{path}: is not a JWK, which must be a JSON object")
     if private := sorted(PRIVATE & _names(key)):
         raise _Unusable(
-            f"{path}: holds private or symmetric key material ({', '.join(private)}); it is not sent, use the public key"
+            f"{path}: contains private or symmetric key material ({', '.join(private)}) and was not sent; use the"
+            " public key"
         )
     return key
 

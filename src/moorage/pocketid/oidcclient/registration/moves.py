@@ -61,14 +61,14 @@ def orphaned(state: ClientState) -> list[Event]:
         if isinstance(registration.lookup, Ambiguous):
             what, reason = (
                 ", ".join(registration.lookup.ids),
-                "if it was made there for this resource, it stays; delete it by hand",
+                "its owner is uncertain; delete it manually if it was created for this resource",
             )
         elif registration.info is None and not registration.home:
             what = registration.id or state.client.spec.client_id or ""
-            reason = "its PocketIDInstance is gone, or is another server by now"
+            reason = "its PocketIDInstance is gone or now points to another server"
         else:
             continue
         found.append(
-            Event("Warning", "ClientOrphaned", f"client {what} at {registration.instance.url} is let go: {reason}")
+            Event("Warning", "ClientOrphaned", f"client {what} at {registration.instance.url} is orphaned: {reason}")
         )
     return found

@@ -42,7 +42,7 @@ async def find_client(state: ClientState, remote: PocketID, cache: ServerCache) 
             return Found(await fetch(remote, cache, found.client.id), fresh=True)
         return found
     except NotFound:
-        return Unknown("the client went away while it was looked at", SHORTEST_WAIT)
+        return Unknown("the client was deleted during the lookup", SHORTEST_WAIT)
     except PocketIDError as error:
         return unknown(error)
 
@@ -217,5 +217,5 @@ async def _token(ctx: ReconcileContext, state: ClientState) -> tuple[SecretText,
     if secret and (reason := protected_secret_error(ctx, secret)):
         return SecretText(""), f"scim.tokenSecretRef: {reason}"
     found = data_text(secret, ref.key)
-    missing = f"scim.tokenSecretRef names {ref.name}/{ref.key}, which does not exist, is empty or no text"
+    missing = f"scim.tokenSecretRef names {ref.name}/{ref.key}, which does not exist, is empty or is not text"
     return SecretText(found), "" if found else missing
