@@ -28,10 +28,10 @@ from moorage.cli.options import Output
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.backend import CONTROLLER, KIND
 from moorage.keystone.backend.ldap import probe as directory
-from moorage.keystone.backend.observe_mount import decoded, mounted_secret
+from moorage.keystone.backend.observe_files import decoded, mounted_secret
 from moorage.keystone.service.controller import room
-from moorage.keystone.service.state import DEPLOYMENT, NETWORK_POLICY, SECRET
 from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET
 from moorage.runtime.context import ReconcileContext
 
 pytestmark = [pytest.mark.e2e, pytest.mark.case("K20")]

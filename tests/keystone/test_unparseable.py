@@ -16,10 +16,11 @@ from tests.keystone.service.test_federated_passes import THREE, data, deployment
 from moorage.core.meta import Key
 from moorage.keystone.backend.admission import ADMISSION
 from moorage.keystone.service.admission import ADMISSION as KEYSTONE_ADMISSION
-from moorage.keystone.service.state import DEPLOYMENT, NETWORK_POLICY, SECRET, mounted
+from moorage.keystone.service.state import mounted
 from moorage.keystone.types.backend import KIND, ROLLOVER
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import CRDS
+from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET
 from moorage.runtime.webhook.review import validate
 
 TYPES = ["LDAP", "OIDC", "SAML"]

@@ -19,14 +19,17 @@ from tests.keystone.service import given
 import moorage
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.addresses import PORT
-from moorage.keystone.service import draining, manifests, pods
+from moorage.keystone.service import manifests, pods
+from moorage.keystone.service.federation import draining
 from moorage.keystone.service.federation.httpd import httpd_conf
 from moorage.keystone.service.federation.pods import PORT as SIDECAR
 from moorage.keystone.service.federation.pods import Sidecar, federated
 from moorage.keystone.service.federation.projection import CONFIG_VOLUME, METADATA_VOLUME, Mount
 from moorage.keystone.service.federation.proxy import SOCKET
+from moorage.keystone.types.service import PROFILE
 from moorage.kube.resources import DEPLOYMENTS, EVENTS, PODS, SECRETS, SERVICES
 from moorage.node import Recipe
+from moorage.openstack import uwsgi, workloads
 
 from .conftest import QUICK, Machine, api_server, eventually
 from .test_workloads import rolled_out
@@ -136,7 +139,7 @@ async def site(tmp_path: Path) -> AsyncIterator[Machine]:
         files = {"httpd-base.conf": BASE, "proxy.conf": PROXY, "acme.provider": "{}"}
         meta = {"name": "files", "namespace": "default"}
         await client.create(SECRETS, {"apiVersion": "v1", "kind": "Secret", "metadata": meta, "stringData": files})
-        await client.create(SERVICES, in_default(manifests.service(KEYSTONE)))
+        await client.create(SERVICES, in_default(workloads.service(KEYSTONE.instance)))
         try:
             yield found
         finally:
@@ -257,13 +260,13 @@ SHORT = given.keystone(
 
 def served(template: JsonObject, socket: str = "") -> JsonObject:
     """The template with the real uWSGI and a stand-in of one worker; hooks and grace as SHORT declares them."""
-    argv = pods.uwsgi(SHORT.spec, socket=socket)
+    argv = uwsgi.command(PROFILE, SHORT.spec.uwsgi, SHORT.spec.pods, socket=socket)
     at = argv.index("--module")
     argv[at : at + 2] = ["--eval", ONE_AT_A_TIME]
     template["spec"]["containers"][0]["command"] = argv
     template["spec"]["terminationGracePeriodSeconds"] = SHORT.spec.pods.grace
     behind = [draining.behind(SHORT.spec, SIDECAR), draining.proxy(SHORT.spec)]
-    hooks = behind if socket else [draining.alone(SHORT.spec, PORT)]
+    hooks = behind if socket else [uwsgi.drain_hook(SHORT.spec.pods, PORT)]
     for container, hook in zip(template["spec"]["containers"], hooks, strict=True):
         container["lifecycle"] = {"preStop": {"exec": {"command": hook}}}
     return template

@@ -26,3 +26,31 @@ def secret_data(secret: JsonObject, only: Iterable[str] | None = None) -> dict[s
     stored = secret.get("data") or {}
     keys = stored if only is None else (key for key in only if key in stored)
     return {key: value for key in keys if (value := decode_value(stored[key])) is not None}
+
+
+class SecretFault(ValueError):
+    """An unusable Secret. `missing` means that the user has not provided the value yet."""
+
+    def __init__(self, text: str, *, missing: bool = False) -> None:
+        super().__init__(text)
+        self.missing = missing
+
+
+def secret_text(secret: JsonObject | None, name: str, key: str) -> str:
+    """Return a single line of text, without the trailing newline that `--from-file` often leaves.
+
+    Raises:
+        SecretFault: the value is missing, empty or not a single line of text.
+    """
+    if secret is None:
+        raise SecretFault(f'Secret "{name}" does not exist', missing=True)
+    try:
+        raw = secret_bytes(secret, key).decode()
+    except UnicodeDecodeError:
+        raise SecretFault(f'Secret "{name}", key "{key}": not UTF-8 text') from None
+    text = raw.rstrip("\r\n")
+    if not text:
+        raise SecretFault(f'Secret "{name}" has no "{key}", or an empty one', missing=True)
+    if any(ord(char) < 32 or ord(char) == 127 for char in text):
+        raise SecretFault(f'Secret "{name}", key "{key}": holds a control character')
+    return text

@@ -12,6 +12,7 @@ from datetime import UTC, datetime
 
 from moorage.core.conditions import true
 from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.secret_data import SecretFault
 from moorage.keystone import placeholders
 from moorage.keystone.backend.federation.metadata import source_of
 from moorage.keystone.backend.federation.metadata_cache import Source
@@ -19,17 +20,17 @@ from moorage.keystone.backend.federation.sidecar import PAIR_SUFFIX
 from moorage.keystone.backend.render import secret_names
 from moorage.keystone.backend.render_inputs import Data, Document, Fault, Materials
 from moorage.keystone.service import manifests
-from moorage.keystone.service.conf import ConfigFault
+from moorage.keystone.service.backends import Attached
 from moorage.keystone.service.domains import data_of
 from moorage.keystone.service.federation import pods
 from moorage.keystone.service.federation.secrets import PASSPHRASE_SECRET, STAGED_SECRET
 from moorage.keystone.service.network import Serving, network_policy
-from moorage.keystone.service.render import Wanted, base_children, bundles, wanted, workload
-from moorage.keystone.service.state import Attached, Inputs, SecretFault
+from moorage.keystone.service.render import Inputs, Wanted, base_children, bundles, wanted, workload
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.keystone.types.service import Keystone
+from moorage.openstack.oslo import ConfigFault
 from moorage.render.bundle import Bundle
 
 

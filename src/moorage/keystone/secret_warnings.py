@@ -5,13 +5,12 @@ Missing Secrets are not reported, because users often keep them elsewhere.
 
 from __future__ import annotations
 
-import base64
-import binascii
 from collections.abc import Iterable, Iterator, Mapping
 from itertools import chain
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.secret_data import secret_bytes
 
 from .backend.ca_bundles import UnusableBundle, certificates
 from .types.backend import KIND, KeystoneIdentityBackend
@@ -67,10 +66,7 @@ def _content(secret: JsonObject | None, key: str) -> bytes | None:
     plain = (secret.get("stringData") or {}).get(key)
     if plain is not None:
         return str(plain).encode()
-    try:
-        return base64.b64decode((secret.get("data") or {}).get(key) or "", validate=True)
-    except (binascii.Error, ValueError):
-        return b""
+    return secret_bytes(secret, key)
 
 
 def _key(obj: JsonObject) -> Key:

@@ -28,6 +28,14 @@ class Ensure:
 
 
 @dataclass(frozen=True, slots=True)
+class Create:
+    """Create a child that is never updated, such as a Job."""
+
+    resource: ResourceType
+    manifest: JsonObject = field(repr=False)
+
+
+@dataclass(frozen=True, slots=True)
 class Remove:
     """Delete exactly this object. With `Foreground` propagation, it stays visible until its pods are gone."""
 

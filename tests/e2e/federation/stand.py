@@ -33,8 +33,8 @@ from moorage.keystone.backend.render_inputs import Data, Document, Fault, Materi
 from moorage.keystone.backend.saml import metadata as metadata_saml
 from moorage.keystone.key_pair import make_pair
 from moorage.keystone.service import conf
+from moorage.keystone.service.backends import Attached
 from moorage.keystone.service.federation.projection import Federation, Ground, project_all
-from moorage.keystone.service.state import Attached
 from moorage.render.ini import render_ini
 
 GATEWAY = "127.0.0.40"

@@ -21,7 +21,7 @@ from tests.real.furnished import furnished
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.backend import CONTROLLER, KIND
 from moorage.keystone.backend.federation.metadata import source_of
-from moorage.keystone.backend.observe_mount import VOLUMES, decoded
+from moorage.keystone.backend.observe_files import VOLUMES, decoded
 from moorage.keystone.backend.render import Projected, project, secret_names
 from moorage.keystone.backend.render_inputs import Document, Fault, Materials
 from moorage.keystone.types.service import KIND as KEYSTONE

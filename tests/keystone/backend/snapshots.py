@@ -16,11 +16,11 @@ from moorage.keystone.backend.state import (
     KeystoneFacts,
     Lookup,
     Mount,
-    Unknown,
     UpdateDomain,
 )
 from moorage.keystone.types.backend import FINALIZER, KIND
 from moorage.openstack.identity.client import Domain
+from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event, Finalized
 
 from . import federated_snapshots

@@ -11,8 +11,8 @@ from tests.keystone.service.test_federation import GROUND, backend, reasons
 from tests.real.certificates import Authority
 
 from moorage.keystone.backend.ca_bundles import UnusableBundle, certificates, readable
+from moorage.keystone.service.backends import Attached
 from moorage.keystone.service.federation.projection import project_all
-from moorage.keystone.service.state import Attached
 
 ONE, OTHER = Authority("one").pem, Authority("other").pem
 BROKEN = b"-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"

@@ -127,7 +127,7 @@ def test_a_foreign_domain_is_never_deleted() -> None:
         "metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z"},
         "mount": {"carries": False, "current": False},
     }
-    assert type(decide(snapshot(case))).__name__ == "Released"
+    assert type(decide(snapshot(case))).__name__ == "Finalized"
 
 
 def test_a_name_that_is_taken_says_how_a_person_mends_it_and_is_looked_at_again() -> None:

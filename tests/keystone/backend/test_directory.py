@@ -17,7 +17,8 @@ from tests.real.ports import free_port
 from moorage.core.meta import Key
 from moorage.core.secret import SecretText
 from moorage.keystone.backend.ldap import probe as directory
-from moorage.keystone.backend.ldap.probe import Probes, Target, probe, refused, target_of
+from moorage.keystone.backend.ldap.probe import Probes, probe, refused
+from moorage.keystone.backend.ldap.target import Target, target_of
 from moorage.keystone.backend.ldap.variant import BindCredentials
 from moorage.keystone.backend.state import Directory as Found
 from moorage.keystone.types.backend import KIND

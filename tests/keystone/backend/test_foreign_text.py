@@ -14,10 +14,10 @@ from typing import Any
 
 import pytest
 
+from moorage.core.remote_errors import MAX_MESSAGE_LENGTH
 from moorage.keystone.backend.oidc import metadata as metadata_oidc
 from moorage.keystone.backend.render_inputs import Document
 from moorage.keystone.backend.saml import metadata as metadata_saml
-from moorage.openstack.identity.errors import SENTENCE_LIMIT
 from moorage.runtime.spec import Event
 
 from .descriptors import ENTITY, ISSUER, descriptor, discovered, key_descriptor, provider, sign_on
@@ -77,7 +77,7 @@ def _harmless(text: str, whole: str, *tokens: str) -> None:
     for secret in (PASSWORD, *tokens):
         assert secret not in text, whole
     assert not _CONTROL.search(text), whole
-    assert "A" * (SENTENCE_LIMIT + 1) not in text, whole
+    assert "A" * (MAX_MESSAGE_LENGTH + 1) not in text, whole
 
 
 @pytest.mark.parametrize("body", BODIES)
@@ -94,7 +94,7 @@ async def test_what_keystone_answers_is_one_bounded_line_without_a_secret(here: 
                 _harmless(text, f"{pattern} {status}: {text}", *here.stub.tokens)
         await here.attach(KEY.name)
     await settle(here, told)
-    assert all(len(event.message) <= SENTENCE_LIMIT + FRAME for event in told)
+    assert all(len(event.message) <= MAX_MESSAGE_LENGTH + FRAME for event in told)
     assert any("Keystone answered" in event.message for event in told), "nothing was told at all"
 
 
@@ -149,7 +149,7 @@ def test_of_a_discovery_document_nothing_is_repeated(name: str, content: bytes) 
     assert not isinstance(found, Document), name
     _harmless(found.message, found.message)
     assert EVE not in found.message
-    assert len(found.message) <= SENTENCE_LIMIT + FRAME
+    assert len(found.message) <= MAX_MESSAGE_LENGTH + FRAME
 
 
 @pytest.mark.parametrize(("name", "content"), [*_descriptors()], ids=lambda value: value[:20])
@@ -159,4 +159,4 @@ def test_of_saml_metadata_nothing_is_repeated(name: str, content: str) -> None:
     assert not isinstance(found, Document), name
     _harmless(found.message, found.message)
     assert EVE not in found.message
-    assert len(found.message) <= SENTENCE_LIMIT + FRAME
+    assert len(found.message) <= MAX_MESSAGE_LENGTH + FRAME

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from moorage.keystone.backend.federation.mapping_claims import MELLON, OIDC, environ, environ_key
+from moorage.keystone.backend.federation.mapping_trial import MELLON, OIDC, environ, environ_key
 
 
 @pytest.mark.parametrize(

@@ -23,6 +23,7 @@ from moorage.keystone.backend.render import secret_names
 from moorage.keystone.backend.render_inputs import Document, Materials
 from moorage.keystone.key_pair import CERTIFICATE, KEY, Pair
 from moorage.keystone.service import manifests
+from moorage.keystone.service.backends import Attached
 from moorage.keystone.service.decide import decide
 from moorage.keystone.service.domains import data_of
 from moorage.keystone.service.federation import secrets as federation_secrets
@@ -30,8 +31,6 @@ from moorage.keystone.service.keys import repository as keys
 from moorage.keystone.service.plan import (
     Action,
     CommitKeys,
-    Create,
-    Ensure,
     MakeKeys,
     MakePair,
     MakePassphrase,
@@ -39,15 +38,17 @@ from moorage.keystone.service.plan import (
     Probe,
     Project,
     Prune,
-    Remove,
     StageKeys,
+    Step,
     SwitchPair,
     Tell,
 )
-from moorage.keystone.service.render import PASSPHRASE, wanted
-from moorage.keystone.service.state import Attached, Health, Inputs, KeystoneState, Note, Step
+from moorage.keystone.service.render import PASSPHRASE, Inputs, wanted
+from moorage.keystone.service.state import Health, KeystoneState
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND, Keystone
+from moorage.runtime.children import Create, Ensure, Remove
+from moorage.runtime.spec import Event
 
 OLD = "2026-10-01T00:00:00Z"
 NOW = "2026-11-29T12:00:00Z"
@@ -262,7 +263,7 @@ def imagine(seen: KeystoneState, plan: Plan) -> KeystoneState:
     """What an ideal server answers to a plan."""
     written: dict[tuple[str, str], JsonObject | None] = {}
     health = seen.health
-    notes = [Note(item.reason, item.message, True) for item in plan.actions if isinstance(item, Tell)]
+    notes = [Event("Normal", item.reason, item.message, True) for item in plan.actions if isinstance(item, Tell)]
     for action in plan.actions:
         if isinstance(action, Probe):
             health = Health(True, "APIHealthy", "", seen.now)
@@ -285,12 +286,12 @@ def _act(seen: KeystoneState, action: Action, written: dict[tuple[str, str], Jso
         case Remove(resource, live):
             written[resource.kind, live["metadata"]["name"]] = None
         case MakeKeys(name):
-            made = manifests.secret(seen.keystone, name.removeprefix(f"{seen.name}-"), keys.initial(key(0), key(1)))
+            made = seen.keystone.instance.secret(name.removeprefix(f"{seen.name}-"), keys.initial(key(0), key(1)))
             written[_id(made)] = _stored(made, None)
         case StageKeys(name, most, repository):
             present = keys.keys_of(repository)
             staged = keys.rotate(present, key(100 + keys.primary(present)), most)
-            made = manifests.secret(seen.keystone, f"{name.removeprefix(f'{seen.name}-')}-rotation", staged)
+            made = seen.keystone.instance.secret(f"{name.removeprefix(f'{seen.name}-')}-rotation", staged)
             made["metadata"]["annotations"] = {keys.ROTATES: keys.version_of(repository)}
             written[_id(made)] = _stored(made, None)
         case CommitKeys(repository, staging, staged_keys):
@@ -301,7 +302,7 @@ def _act(seen: KeystoneState, action: Action, written: dict[tuple[str, str], Jso
             written["Secret", done["metadata"]["name"]] = done
             written["Secret", staging["metadata"]["name"]] = None
         case MakePassphrase(name):
-            made = manifests.secret(seen.keystone, name.removeprefix(f"{seen.name}-"), {PASSPHRASE: "made"})
+            made = seen.keystone.instance.secret(name.removeprefix(f"{seen.name}-"), {PASSPHRASE: "made"})
             written[_id(made)] = _stored(made, None)
         case MakePair(name):
             pair = Pair(federated.CRT.encode(), federated.PRIVATE.encode())

@@ -26,12 +26,12 @@ from tests.real.furnished import furnished
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.http.sessions import Sessions
 from moorage.keystone.service.controller import room
-from moorage.keystone.service.state import DEPLOYMENT, JOB, OWNED, SECRET, SERVICE
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import CRDS, NAMESPACES
+from moorage.openstack.kinds import DEPLOYMENT, JOB, OWNED, SECRET, SERVICE
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event

@@ -15,11 +15,13 @@ from tests.keystone.service.test_federated_passes import THREE, backends, data, 
 from tests.keystone.service.test_federation import GROUND, backend
 
 from moorage.core.meta import JsonObject, Key
+from moorage.keystone.service.backends import Attached
 from moorage.keystone.service.federation.projection import CONFIG_VOLUME, project_all
-from moorage.keystone.service.state import DEPLOYMENT, Attached, mounted
+from moorage.keystone.service.state import mounted
 from moorage.keystone.types.backend import FINALIZER
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.kube.client import Client
+from moorage.openstack.kinds import DEPLOYMENT
 
 TYPES = {"corp-ldap": "LDAP", "acme": "OIDC", "corp": "SAML"}
 _NAMES = iter(f"orders-{number}" for number in range(10_000))

@@ -13,9 +13,9 @@ from tests.real.certificates import Authority
 
 from moorage.keystone.backend.ca_bundles import readable
 from moorage.keystone.backend.render_inputs import Materials
+from moorage.keystone.service.backends import Attached
 from moorage.keystone.service.domains import AUTHORITIES, BUDGET, project_all
 from moorage.keystone.service.network import ldap_ports
-from moorage.keystone.service.state import Attached
 from moorage.keystone.types.backend import KIND as BACKEND
 
 _BIND = {"username": b"cn=a", "password": b"p"}

@@ -9,7 +9,7 @@ import time
 
 from tests.keystone.service.given import keystone
 
-from moorage.keystone.service import draining
+from moorage.keystone.service.federation import draining
 
 HERE = {"POD_IP": "127.0.0.1", "POD_DRAINED": "1"}
 BOUND = 2

@@ -15,12 +15,13 @@ from tests.keystone.service.machine import Machine, again, machine, served
 
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.service.federation.projection import CONFIG_VOLUME
-from moorage.keystone.service.state import CONFIG_MAP, DEPLOYMENT, JOB, SECRET, SERVICE, mounted
+from moorage.keystone.service.state import mounted
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.backend import ROLLOVER
 from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client
 from moorage.kube.resources import EVENTS
+from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB, SECRET, SERVICE
 
 _NAMES = iter(f"fed-{number}" for number in range(10_000))
 SPEC: JsonObject = {

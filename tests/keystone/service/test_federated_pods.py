@@ -9,8 +9,10 @@ import pytest
 from tests.keystone.service import federated, given
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.service import manifests, pods
+from moorage.keystone.service import manifests
 from moorage.keystone.service.render import wanted, workload
+from moorage.openstack import workloads
+from moorage.openstack.pods import SECURITY_CONTEXT
 
 OIDC = {"name": "acme", "type": "OIDC"}
 SAML = {"name": "corp", "type": "SAML"}
@@ -51,7 +53,7 @@ def test_only_the_sidecar_is_reachable() -> None:
 
 def test_plain_and_federated_pods_carry_the_port_that_the_service_asks_for() -> None:
     """So no moment of a roll points at a number that pods do not have."""
-    asked = manifests.service(given.keystone())["spec"]["ports"][0]["targetPort"]
+    asked = workloads.service(given.keystone().instance)["spec"]["ports"][0]["targetPort"]
     for pod in (deployments()["keystone"], deployments(OIDC)["keystone"]):
         named = [p["containerPort"] for item in pod["containers"] for p in item.get("ports", ()) if p["name"] == asked]
         assert len(named) == 1
@@ -88,7 +90,7 @@ def test_the_sidecar_is_confined_and_small() -> None:
     """Read-only root, no capability, no root user; Apache's own files go to an emptyDir."""
     pod = deployments(OIDC)["keystone"]
     proxy = container(pod, "federation-proxy")
-    assert proxy["securityContext"] == pods.CONFINED
+    assert proxy["securityContext"] == SECURITY_CONTEXT
     assert (pod["securityContext"]["runAsNonRoot"], pod["securityContext"]["runAsUser"]) == (True, 42424)
     assert proxy["resources"] == {"requests": {"cpu": "25m", "memory": "64Mi"}, "limits": {"memory": "256Mi"}}
     assert {"name": "federation-proxy-tmp", "mountPath": "/tmp"} in proxy["volumeMounts"]
@@ -129,11 +131,14 @@ def test_saml_is_answered_at_one_place() -> None:
 def test_the_service_of_the_keystone_does_not_find_the_pod_that_answers_saml() -> None:
     keystone = given.keystone(THREE)
     plain, single = (
-        manifests.service(keystone)["spec"]["selector"],
+        workloads.service(keystone.instance)["spec"]["selector"],
         manifests.saml_service(keystone)["spec"]["selector"],
     )
     assert any(plain[name] != single[name] for name in plain)
-    assert manifests.disruption_budget(keystone)["spec"]["selector"]["matchLabels"] == plain
+    assert (
+        workloads.disruption_budget(keystone.instance, keystone.spec.replicas)["spec"]["selector"]["matchLabels"]
+        == plain
+    )
 
 
 @pytest.mark.case("P2")

@@ -31,12 +31,12 @@ from moorage.keystone.backend.federation.sidecar import (
 from moorage.keystone.backend.precedence import precedence
 from moorage.keystone.backend.render_inputs import Document, Fault, Materials
 from moorage.keystone.key_pair import Pair, make_pair
+from moorage.keystone.service.backends import Attached
 from moorage.keystone.service.conf import FederationFacts, trusted_dashboard
 from moorage.keystone.service.domains import BUDGET
 from moorage.keystone.service.domains import project_all as domains_of
 from moorage.keystone.service.federation.projection import Federation, Ground, project_all
 from moorage.keystone.service.federation.sp_metadata import sp_metadata
-from moorage.keystone.service.state import Attached
 from moorage.keystone.types.backend import KIND
 
 BASE = "https://ks.example.org"

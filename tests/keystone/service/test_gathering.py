@@ -13,8 +13,8 @@ from tests.keystone.service.machine import Machine, machine, served
 
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.service.rollout_batching import CLOSING, GATHER, LOOK, YOUNG, pause
-from moorage.keystone.service.state import DEPLOYMENT
 from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.openstack.kinds import DEPLOYMENT
 
 
 @pytest.fixture

@@ -13,7 +13,8 @@ from tests.e2e.federation.objects import administrator
 from tests.keystone.service.given import keystone as declared
 from tests.real.keystone import PASSWORD, keystone
 
-from moorage.keystone.service import pods
+from moorage.keystone.types.service import PROFILE
+from moorage.openstack import uwsgi
 
 DOMAIN_FILE = """\
 [identity]
@@ -59,9 +60,9 @@ async def test_a_silent_directory_holds_a_worker_no_longer_than_a_request_lasts(
                 assert (await admin.ask("GET", "/auth/domains"))[0] == 200
 
 
-@pytest.mark.parametrize(("harakiri", "seconds"), [(None, pods.LONGEST), (7, 7)])
+@pytest.mark.parametrize(("harakiri", "seconds"), [(None, uwsgi.DEFAULT_HARAKIRI), (7, 7)])
 def test_every_keystone_ends_a_request_that_hangs(harakiri: int | None, seconds: int) -> None:
     """Declared or not."""
     spec = declared({"uwsgi": {"harakiri": harakiri}} if harakiri else {}).spec
-    argv = pods.uwsgi(spec)
+    argv = uwsgi.command(PROFILE, spec.uwsgi, spec.pods)
     assert argv[argv.index("--harakiri") + 1] == str(seconds)

@@ -11,8 +11,10 @@ from tests.keystone.service import federated, given
 from moorage.core.meta import JsonObject
 from moorage.keystone.service.decide import decide
 from moorage.keystone.service.network import Serving, network_policy
-from moorage.keystone.service.plan import Ensure, Plan
-from moorage.keystone.service.state import NETWORK_POLICY, KeystoneState
+from moorage.keystone.service.plan import Plan
+from moorage.keystone.service.state import KeystoneState
+from moorage.openstack.kinds import NETWORK_POLICY
+from moorage.runtime.children import Ensure
 
 POLICY = {"ingress": [{"podSelector": {}}]}
 OIDC = {"name": "acme", "type": "OIDC", "issuer": "https://idp.acme.test:8443/a"}

@@ -14,24 +14,14 @@ from tests.keystone.service import given
 from tests.keystone.service.machine import Machine, again, machine, served
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.service import pods
 from moorage.keystone.service.keys import repository
-from moorage.keystone.service.state import (
-    CONFIG_MAP,
-    DEPLOYMENT,
-    JOB,
-    NETWORK_POLICY,
-    OWNED,
-    POD,
-    SECRET,
-    SERVICE,
-    mounted,
-)
+from moorage.keystone.service.state import mounted
 from moorage.keystone.types.backend import KIND as BACKEND
-from moorage.keystone.types.service import KIND
+from moorage.keystone.types.service import KIND, PROFILE
 from moorage.kube.client import Client
 from moorage.kube.errors import NotFound
 from moorage.kube.resources import EVENTS, NAMESPACES
+from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, JOB, NETWORK_POLICY, OWNED, POD, SECRET, SERVICE
 
 _NAMES = iter(f"site-{number}" for number in range(10_000))
 
@@ -308,7 +298,7 @@ async def test_an_api_is_not_called_healthy_while_none_of_its_pods_starts(m: Mac
     m.pods_ready = False
     waiting = {"name": "keystone", "state": {"waiting": {"reason": "ImagePullBackOff", "message": "no such image"}}}
     pod = {
-        "metadata": {"name": "keystone-1", "labels": pods.api_selector("keystone")},
+        "metadata": {"name": "keystone-1", "labels": PROFILE.selector("keystone", "api")},
         "spec": {"containers": [{"name": "keystone", "image": "keystone"}]},
         "status": {"containerStatuses": [waiting]},
     }

@@ -15,12 +15,16 @@ from tests.keystone.service import given
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.addresses import PORT
-from moorage.keystone.service import draining, manifests, pods
+from moorage.keystone.service import manifests
 from moorage.keystone.service.decide import decide
 from moorage.keystone.service.keys import repository
 from moorage.keystone.service.plan import Plan
 from moorage.keystone.service.render import wanted, workload
-from moorage.keystone.service.state import DEPLOYMENT
+from moorage.keystone.types.service import PROFILE
+from moorage.openstack import uwsgi
+from moorage.openstack.database import connection_url
+from moorage.openstack.jobs import input_hash
+from moorage.openstack.kinds import DEPLOYMENT
 
 HOST = {"database": {"host": "db.acme.test", "database": "keystone", "secretRef": {"name": "keystone-db"}}}
 
@@ -99,7 +103,7 @@ def test_domain_files_are_part_of_the_template_and_readable_by_keystone_only() -
 def test_jobs_do_not_depend_on_backends() -> None:
     """Gates are the same with and without a backend, and no Job mounts domain files."""
     plain, attached = objects(of()), objects(of(backends=[{"name": "acme"}]))
-    gates = [[manifests.gate_of(job) for job in found if job["kind"] == "Job"] for found in (plain, attached)]
+    gates = [[input_hash(job) for job in found if job["kind"] == "Job"] for found in (plain, attached)]
     assert gates[0] == gates[1]
     assert "domains" not in json.dumps([job for job in attached if job["kind"] != "Deployment"])
 
@@ -116,8 +120,8 @@ def test_jobs_do_not_depend_on_backends() -> None:
 )
 def test_db_sync_runs_again_for_what_concerns_the_database(change: dict[str, Any], runs_again: bool) -> None:
     """Image and database; nothing else."""
-    before = manifests.gate_of(manifests.db_sync(given.keystone(), "c"))
-    after = manifests.gate_of(manifests.db_sync(given.keystone(change), "c"))
+    before = input_hash(manifests.db_sync(given.keystone(), "c"))
+    after = input_hash(manifests.db_sync(given.keystone(change), "c"))
     assert (before != after) is runs_again
 
 
@@ -135,7 +139,7 @@ def test_a_changed_database_password_rolls() -> None:
 def test_the_connection_url_survives_any_password() -> None:
     """Quoted so that SQLAlchemy reads the same text; IPv6 in brackets."""
     keystone = given.keystone({"database": {**HOST["database"], "host": "2001:db8::5", "engine": "PostgreSQL"}})
-    url = manifests.connection_url(keystone, "us/er", "p@s:s%/")
+    url = connection_url(keystone.instance, "us/er", "p@s:s%/")
     assert url == "postgresql+psycopg2://us%2Fer:p%40s%3As%25%2F@[2001:db8::5]:5432/keystone"
 
 
@@ -180,10 +184,10 @@ def test_a_graceful_stop_fits_into_the_grace_period() -> None:
         keystone = given.keystone(
             {"deployment": {"replicas": 1, "terminationGracePeriodSeconds": grace, "preStopSleepSeconds": sleep}}
         )
-        argv = pods.uwsgi(keystone.spec)
+        argv = uwsgi.command(PROFILE, keystone.spec.uwsgi, keystone.spec.pods)
         mercy = int(argv[argv.index("--worker-reload-mercy") + 1])
         assert mercy >= 1
-        pause, wait, port = map(int, draining.alone(keystone.spec, PORT)[-3:])
+        pause, wait, port = map(int, uwsgi.drain_hook(keystone.spec.pods, PORT)[-3:])
         assert (pause, port) == (sleep, 5000)
         assert pause + wait + mercy <= grace
         assert "--die-on-term" not in argv

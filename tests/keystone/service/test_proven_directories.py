@@ -12,9 +12,9 @@ from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, Directory, co
 from tests.real.keystone import PASSWORD, keystone
 
 from moorage.keystone.backend.render_inputs import Materials
+from moorage.keystone.service.backends import Attached
 from moorage.keystone.service.domains import project_all
 from moorage.keystone.service.pods import Mounts, api_template
-from moorage.keystone.service.state import Attached
 from moorage.keystone.types.backend import KIND as BACKEND
 
 pytestmark = pytest.mark.e2e

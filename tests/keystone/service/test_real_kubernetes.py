@@ -13,12 +13,12 @@ from tests.real.kubernetes import kubernetes
 
 from moorage.core.meta import Key
 from moorage.keystone.service.keys import repository
-from moorage.keystone.service.state import SECRET
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import CRDS
+from moorage.openstack.kinds import SECRET
 
 
 @pytest.mark.conformance

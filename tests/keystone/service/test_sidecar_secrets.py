@@ -27,8 +27,8 @@ from tests.real.gateway import gateway
 from tests.real.ports import free_port
 
 from moorage.keystone.backend.oidc import metadata as metadata_oidc
+from moorage.keystone.service.backends import Attached
 from moorage.keystone.service.federation.projection import Ground, project_all
-from moorage.keystone.service.state import Attached
 
 GATEWAY, SIDECAR, PROVIDER = "127.0.56.40", "127.0.56.50", "127.0.56.10"
 ALL = string.ascii_letters + string.digits + string.punctuation + " "

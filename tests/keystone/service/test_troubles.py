@@ -13,11 +13,14 @@ from tests.keystone.service import given
 from tests.keystone.service.machine import StubApi, ToStub
 
 from moorage.core.meta import JsonObject
+from moorage.core.outcome import Waiting
 from moorage.http.sessions import Sessions
-from moorage.keystone.service import database_check, jobs, manifests
-from moorage.keystone.service.observe import ABSENT, probe
+from moorage.keystone.service import manifests
+from moorage.keystone.service.observe import ABSENT, probe, troubles
 from moorage.keystone.service.plan import Probe
-from moorage.keystone.service.pod_failures import API, troubles
+from moorage.openstack.database import CHECK_COMMAND, connection_url
+from moorage.openstack.jobs import JobReasons
+from moorage.runtime.pod_failures import SERVING
 
 ENDED = {
     "terminated": {"exitCode": 1, "message": "Traceback\n  of many lines\nAccess denied for 'keystone', not hunter2\n"}
@@ -41,7 +44,7 @@ def test_the_last_line_of_the_newest_pod_speaks_for_each_job_and_for_the_api() -
         ["hunter2"],
     )  # fmt: skip
     line = "Access denied for 'keystone', not ***"
-    assert found == {"keystone-db-sync": line, API: line}
+    assert found == {"keystone-db-sync": line, SERVING: line}
 
 
 def test_pods_that_work_or_wait_in_the_ordinary_way_say_nothing() -> None:
@@ -58,10 +61,10 @@ def test_pods_that_work_or_wait_in_the_ordinary_way_say_nothing() -> None:
     ]
     assert troubles(quiet, []) == {}
     missing = {"state": {"waiting": {"reason": "ImageNotFound", "message": "no recipe"}}}
-    assert troubles([pod("2026-01-01", containerStatuses=[missing])], []) == {API: "ImageNotFound: no recipe"}
+    assert troubles([pod("2026-01-01", containerStatuses=[missing])], []) == {SERVING: "ImageNotFound: no recipe"}
     unmounted = {"state": {"waiting": {"reason": "ContainerCreating", "message": 'secret "tls" not found'}}}
     found = troubles([pod("2026-01-01", containerStatuses=[unmounted])], [])
-    assert found == {API: 'FailedMount: secret "tls" not found'}
+    assert found == {SERVING: 'FailedMount: secret "tls" not found'}
 
 
 @pytest.mark.parametrize("kind", ["Failed", "Running"])
@@ -76,8 +79,8 @@ def test_a_job_that_fails_says_what_its_pod_said(kind: str) -> None:
     }
     seen = given.replace(given.snapshot(case), troubles={"keystone-db-sync": "database db:3306: Access denied"})
     job = manifests.db_sync(seen.keystone, seen.wanted.mounts.config)
-    answer = jobs.job_step(seen, "Database", job, ("DBSyncInProgress", "DBSyncFailed", 30))
-    assert isinstance(answer, jobs.Waiting)
+    answer = seen.job_step("Database", job, JobReasons("DBSyncInProgress", "DBSyncFailed", 30))
+    assert isinstance(answer, Waiting)
     assert "database db:3306: Access denied" in answer.message
     assert answer.reason == ("DBSyncFailed" if kind == "Failed" else "DBSyncInProgress")
 
@@ -87,15 +90,17 @@ def _check(folder: Path, url: str, driver: str) -> subprocess.CompletedProcess[s
     impatient = "import time\ntime.sleep = lambda seconds: print('again')\n"
     for name in ("pymysql", "psycopg2"):
         (folder / f"{name}.py").write_text(impatient + driver)
-    command = [sys.executable, *database_check.COMMAND[1:]]
+    command = [sys.executable, *CHECK_COMMAND[1:]]
     environment = {**os.environ, "PYTHONPATH": str(folder), "OS_DATABASE__CONNECTION": url}
     return subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
 
 
 def test_the_check_logs_in_with_the_decoded_account(tmp_path: Path) -> None:
     """Percent-encoded parts reach the driver as they were meant."""
-    url = manifests.connection_url(
-        given.keystone({"database": {"host": "::1", "database": "ks", "secretRef": {"name": "x"}}}), "k@y", "p:w/d %"
+    url = connection_url(
+        given.keystone({"database": {"host": "::1", "database": "ks", "secretRef": {"name": "x"}}}).instance,
+        "k@y",
+        "p:w/d %",
     )
     driver = "import types\ndef connect(**who):\n    print(who)\n    return types.SimpleNamespace(close=lambda: None)\n"
     done = _check(tmp_path, url, driver)

@@ -8,13 +8,14 @@ from typing import Final
 
 from moorage.core import json as wire
 from moorage.core.meta import JsonObject
+from moorage.core.remote_errors import redact
 from moorage.delegation.clients.models import Client
 from moorage.delegation.errors import UNKNOWN_DOMAIN
 from moorage.http.client import Call, Calls
 from moorage.http.endpoint import Response
 from moorage.http.errors import HttpError
 from moorage.openstack.identity.client import Identity
-from moorage.openstack.identity.errors import IdentityError, clean
+from moorage.openstack.identity.errors import IdentityError
 from moorage.openstack.identity.requests import TIMEOUT, quoted
 from moorage.openstack.identity.tokens import Tokens
 
@@ -67,7 +68,7 @@ class Registry(Identity):
             try:
                 response = await self._service.send(call, TIMEOUT)
             except (HttpError, TimeoutError, ValueError) as error:
-                raise _unavailable(clean(str(error), self._secrets(token)) or "no response in time") from None
+                raise _unavailable(redact(str(error), self._secrets(token)) or "no response in time") from None
             if response.status != 401:
                 break
             self._tokens.drop(self._login, token)
@@ -87,7 +88,7 @@ def _parse(response: Response, secrets: Collection[str]) -> Client | None:
         return None
     if (response.status, message) == (404, UNKNOWN_DOMAIN):
         raise ReconcileError("DomainNotFound", "spec.domainID: no domain has this ID; see `openstack domain list`")
-    cause = f"HTTP {response.status}: {clean(message, secrets)}"
+    cause = f"HTTP {response.status}: {redact(message, secrets)}"
     if response.status not in _REFUSALS:
         raise _unavailable(cause)
     reason, fix = _REFUSALS[response.status]

@@ -18,7 +18,7 @@ from .federation.decide import OBJECT_RULES, lost_providers_are_closed
 from .federation.decide_mappings import MAPPING_RULES
 from .federation.ownership import owned_providers
 from .federation.state import CloseProvider
-from .rule import OBJECT_POLL, POLL, Answer, Rule, first_answer
+from .rule import OBJECT_POLL, POLL, Answer, Rule, evaluate
 from .state import DEFAULT_DOMAIN_ID, BackendState, CreateDomain, DomainPlan, Lookup, Plan, UpdateDomain, domain_id_of
 
 PROBE_POLL: Final = 60.0
@@ -29,15 +29,15 @@ PENDING_POLL: Final = 10.0
 
 def decide(state: BackendState) -> Plan | Outcome | Finalized:
     if state.terminating:
-        return first_answer(deletion_rules(state), state) or Done()
+        return evaluate(deletion_rules(state), state) or Done()
     if state.wanted_objects is None:
-        return first_answer(DOMAIN_RULES, state) or first_answer(CONFIG_RULES, state) or _settled(state)
-    return first_answer(CLOSING_RULES, state) or first_answer(DOMAIN_RULES, state) or _federated(state)
+        return evaluate(DOMAIN_RULES, state) or evaluate(CONFIG_RULES, state) or _settled(state)
+    return evaluate(CLOSING_RULES, state) or evaluate(DOMAIN_RULES, state) or _federated(state)
 
 
 def _federated(state: BackendState) -> Plan | Outcome | Finalized:
     """Return the first plan of any rule list, or else their combined outcome."""
-    answers = [first_answer(rules, state) for rules in (OBJECT_RULES, MAPPING_RULES, CONFIG_RULES)]
+    answers = [evaluate(rules, state) for rules in (OBJECT_RULES, MAPPING_RULES, CONFIG_RULES)]
     plan = next((answer for answer in answers if answer is not None and not isinstance(answer, Outcome)), None)
     if plan is not None and state.failure is None:
         return plan
@@ -178,7 +178,7 @@ def lost_domain_closes(state: BackendState) -> Answer:
     """Disable the identity provider before reporting that its domain is missing or foreign."""
     if state.failure is not None:
         return None
-    answer = first_answer(DOMAIN_RULES, state)
+    answer = evaluate(DOMAIN_RULES, state)
     if not (isinstance(answer, Stalled) or (isinstance(answer, Waiting) and not answer.keep)):
         return None
     opened = [item for item in owned_providers(state) if item.enabled]

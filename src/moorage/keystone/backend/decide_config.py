@@ -6,10 +6,11 @@ from typing import Final
 
 from moorage.core.outcome import Waiting
 from moorage.keystone.types.backend import CHANGE_HELD_BACK, FEDERATION_OBJECTS_READY, FORCE_ROLLOUT
+from moorage.runtime.rules import Unknown
 
 from .render import Fault
-from .rule import POLL, Answer, Rule, first_answer
-from .state import BackendState, Unknown
+from .rule import POLL, Answer, Rule, evaluate
+from .state import BackendState
 
 
 def configuration_renders(state: BackendState) -> Answer:
@@ -106,4 +107,4 @@ CONFIG_RULES: Final[tuple[Rule, ...]] = (
 
 
 def is_projected(state: BackendState) -> bool:
-    return first_answer(CONFIG_RULES, state) is None
+    return evaluate(CONFIG_RULES, state) is None

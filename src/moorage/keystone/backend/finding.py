@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, TypeAlias
 
-from moorage.core.invisible import escaped, has_unseen
-from moorage.keystone.types.secret import SecretRef
+from moorage.core.invisible import has_unseen
+from moorage.openstack.types import SecretRef
 from moorage.schema.fielderror import FieldError, invalid
 
 Finding: TypeAlias = FieldError | str
@@ -25,8 +25,3 @@ def fixed_keys(path: str, ref: SecretRef | None, *keys: str) -> Iterator[FieldEr
     if ref is not None and ref.key:
         are = "data keys are fixed" if len(keys) > 1 else "data key is fixed"
         yield invalid(f"{path}.key", ref.key, f"{are} ({', '.join(keys)}): leave key empty")
-
-
-def shown(name: str) -> str:
-    """Escape a map key for use in a field path."""
-    return escaped(name)

@@ -21,6 +21,7 @@ from moorage.keystone.types.backend import DOMAIN_READY, KIND, READY, KeystoneId
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.openstack.identity.client import Identity, IdentityError, Login
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.rules import Unknown
 
 from . import metrics
 from .caches import memory_of
@@ -29,11 +30,10 @@ from .federation.observe import look
 from .federation.status_details import aside_of
 from .ldap import rollout_gate
 from .observe_conflicts import heirs_of, rivals_of
-from .observe_inputs import materials_of
-from .observe_mount import data_of, mount_of
+from .observe_files import data_of, materials_of, mount_of
 from .render import VARIANTS, project
 from .render_inputs import Data
-from .state import BackendState, KeystoneFacts, Lookup, Unknown, own_ids
+from .state import BackendState, KeystoneFacts, Lookup, own_ids
 
 USABLE: Final = ("KeystoneAPIReady", "BootstrapReady")
 """The conditions that show whether a Keystone can be queried."""
@@ -84,7 +84,7 @@ async def second_thoughts(ctx: ReconcileContext, state: BackendState) -> Backend
 
 def _leaving(backend: KeystoneIdentityBackend, now: datetime) -> float:
     asked = backend.metadata.deletion_timestamp
-    return (now - datetime.fromisoformat(asked.replace("Z", "+00:00"))).total_seconds() if asked else 0.0
+    return (now - datetime.fromisoformat(asked)).total_seconds() if asked else 0.0
 
 
 def _forget(ctx: ReconcileContext, key: Key) -> None:

@@ -13,6 +13,7 @@ from moorage.core import conditions
 from moorage.core.conditions import Condition
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Failed, Outcome, Stalled, Waiting
+from moorage.core.timestamps import format_timestamp
 from moorage.keystone.types.backend import (
     CHANGE_HELD_BACK,
     CONFIG_PROJECTED,
@@ -31,9 +32,8 @@ from .federation.applied import applied_after, released_groups
 from .federation.decide import OBJECT_RULES
 from .federation.decide_mappings import MAPPING_RULES
 from .federation.ownership import foreign
-from .federation.status_details import moment
 from .render import Fault
-from .rule import Answer, Rule, first_answer
+from .rule import Answer, Rule, evaluate
 from .state import BackendState
 
 _CONSEQUENCES: Final = frozenset(
@@ -120,7 +120,7 @@ def _causes_first(found: Sequence[Condition]) -> Sequence[str]:
 
 
 def _domain(state: BackendState) -> Condition:
-    answer = first_answer(DOMAIN_RULES, state)
+    answer = evaluate(DOMAIN_RULES, state)
     if answer is None:
         if state.adopts:
             return conditions.true(DOMAIN_READY, "DomainAdopted", _adopted(state))
@@ -146,7 +146,7 @@ def _disabled(state: BackendState, domain: Condition) -> Condition | None:
 
 
 def _config(state: BackendState) -> Condition:
-    answer = first_answer(CONFIG_RULES, state)
+    answer = evaluate(CONFIG_RULES, state)
     if answer is None:
         return conditions.true(
             CONFIG_PROJECTED, "ConfigProjected", f"every replica runs this backend's configuration{_stale(state)}"
@@ -167,7 +167,7 @@ def _federated(state: BackendState, domain: Condition) -> tuple[Condition, ...]:
     """Build the federation conditions. Stored ones are kept unless the domain is known not to be ready."""
     if state.wanted_objects is None:
         return ()
-    answer = first_answer(DOMAIN_RULES, state)
+    answer = evaluate(DOMAIN_RULES, state)
     if answer is not None or state.objects is None:
         return tuple(_unasked(state, type_, domain, answer) for type_ in (FEDERATION_OBJECTS_READY, MAPPINGS_READY))
     objects = _judged(
@@ -187,7 +187,7 @@ def _unasked(state: BackendState, type_: str, domain: Condition, answer: Answer)
 
 
 def _judged(state: BackendState, type_: str, rules: Sequence[Rule], good: tuple[str, str]) -> Condition:
-    answer = first_answer(rules, state)
+    answer = evaluate(rules, state)
     if answer is None:
         return conditions.true(type_, *good)
     stored = state.stored(type_)
@@ -247,9 +247,9 @@ def _aside(state: BackendState) -> JsonObject:
     document, aside = state.aside.document, state.aside
     shown: JsonObject = {}
     if document is not None and document.fetched is not None:
-        shown["fetchedAt"] = moment(document.fetched)
+        shown["fetchedAt"] = format_timestamp(document.fetched)
     if document is not None and document.valid_until is not None:
-        shown["validUntil"] = moment(document.valid_until)
+        shown["validUntil"] = format_timestamp(document.valid_until)
     if document is not None and document.stale:
         shown["stale"] = True
     return {
@@ -263,7 +263,7 @@ def _applied(state: BackendState) -> JsonObject:
     """Update `status.applied`, unless Keystone was not queried."""
     if state.wanted_objects is None or state.objects is None:
         return {}
-    settled = first_answer(DOMAIN_RULES, state) is None
+    settled = evaluate(DOMAIN_RULES, state) is None
     making = settled and bool(state.wanted_objects.rules) and not foreign(state) and not state.objects.taken_by
     record = applied_after(state, making=making)
     kept = record.model_dump(by_alias=True, exclude_none=True)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from typing import Final, TypeAlias
 
 from moorage.core.outcome import Failed, Outcome, Stalled
+from moorage.runtime.rules import first_result
 from moorage.runtime.spec import Finalized
 
 from .state import BackendState, Failure, Plan
@@ -14,17 +15,13 @@ Answer: TypeAlias = Plan | Outcome | Finalized | None
 """A plan, an outcome, or None to defer to the next rule."""
 Rule: TypeAlias = Callable[[BackendState], Answer]
 
+evaluate: Final[Callable[[Sequence[Rule], BackendState], Answer]] = first_result
+"""`first_result` with its types fixed, because mypy cannot infer the union."""
+
 POLL: Final = 15.0
 """Seconds between reconciles when no watch covers the awaited change."""
 OBJECT_POLL: Final = 30.0
 """Seconds between checks of objects in Keystone."""
-
-
-def first_answer(rules: Sequence[Rule], state: BackendState) -> Answer:
-    for rule in rules:
-        if (answer := rule(state)) is not None:
-            return answer
-    return None
 
 
 def failed(failure: Failure) -> Failed | Stalled:

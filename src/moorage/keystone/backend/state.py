@@ -13,6 +13,7 @@ from moorage.core import conditions
 from moorage.core.conditions import Condition
 from moorage.core.snapshot import Snapshot
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, DirectoryRejection, KeystoneIdentityBackend
+from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
 
 from .federation.desired import Wanted, wanted_of
@@ -54,11 +55,6 @@ class Lookup:
 
     own: Domain | None
     named: Domain | None
-
-
-@dataclass(frozen=True, slots=True)
-class Unknown:
-    message: str
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,27 +4,24 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta
-from decimal import Decimal
 from itertools import islice
 from typing import Final
 
 from moorage.core import cron
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject
-from moorage.core.quantity import parse_quantity
 from moorage.core.urls import url_fault, without_user
-from moorage.keystone.types.service import KIND, Keystone
-from moorage.keystone.types.service_settings import MEMORY_CACHE
+from moorage.keystone.types.service import KIND, PROFILE, Keystone
+from moorage.openstack import validation
+from moorage.openstack.types import MEMORY_CACHE
 from moorage.runtime.parsing import value_at
-from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid, not_supported, required
+from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid
 from moorage.schema.review import Admission, Review, Verdict
 
 from . import unsupported
 from .catalogue import release_known, unknown_options
 from .conf import Facts, overridden
-from .pods import selector
 
-_CONTROL: Final = "must not contain newline, carriage-return or other control characters"
 _MAX_DASHBOARD: Final = 512
 TOKEN_LIFE: Final = 3600
 """Default token lifetime, in seconds."""
@@ -37,21 +34,12 @@ def default(obj: JsonObject) -> JsonObject:
         return whole
     database = spec.get("database")
     if isinstance(database, dict):
-        _default_database(database)
+        validation.default_database(database)
     deployment = spec.get("deployment")
     if isinstance(deployment, dict) and isinstance(database, dict):
         deployment.setdefault("replicas", 1 if "embedded" in database else 3)
     spec.setdefault("trustFlush", {})
     return whole
-
-
-def _default_database(database: JsonObject) -> None:
-    if "host" in database:
-        database.setdefault("port", 5432 if database.get("engine") == "PostgreSQL" else 3306)
-    if "embedded" not in database:
-        database.setdefault("credentialsMode", "Static")
-    if isinstance(database.get("tls"), dict):
-        database["tls"].setdefault("mode", "require")
 
 
 def validate(review: Review) -> Verdict:
@@ -79,65 +67,19 @@ def replicas(keystone: Keystone) -> Iterator[FieldError]:
         yield invalid("spec.deployment.replicas", spec.replicas, "an embedded database needs exactly one replica")
 
 
-def quantities(keystone: Keystone) -> Iterator[FieldError]:
-    resources = keystone.spec.pods.resources
-    parsed: dict[tuple[str, str], Decimal] = {}
-    for block in ("requests", "limits"):
-        for name, value in sorted((getattr(resources, block, None) or {}).items()):
-            try:
-                parsed[block, name] = parse_quantity(value)
-            except ValueError as error:
-                yield invalid(f"spec.deployment.resources.{block}[{name}]", value, str(error))
-    for (block, name), request in parsed.items():
-        limit = parsed.get(("limits", name))
-        if block == "requests" and limit is not None and request > limit and resources is not None:
-            value = (resources.requests or {})[name]
-            yield invalid(f"spec.deployment.resources.requests[{name}]", value, f"must not exceed the limit of {name}")
-    if embedded := keystone.spec.database.embedded:
-        yield from _storage(embedded.storage_size)
+def workload(keystone: Keystone) -> Iterator[FieldError]:
+    spec, path = keystone.spec, "spec.deployment"
+    yield from validation.check_resources(path, spec.pods.resources)
+    yield from validation.check_storage(spec.database)
+    yield from validation.check_strategy(path, spec.pods.strategy)
+    yield from validation.check_spread(path, spec.pods, PROFILE.selector(keystone.metadata.name))
+    yield from validation.check_harakiri("spec.uwsgi", spec.uwsgi, spec.pods)
 
 
-def _storage(size: str) -> Iterator[FieldError]:
-    path = "spec.database.embedded.storageSize"
-    try:
-        if parse_quantity(size) <= 0:
-            yield invalid(path, size, "must be greater than zero")
-    except ValueError as error:
-        yield invalid(path, size, str(error))
-
-
-def strategy(keystone: Keystone) -> Iterator[FieldError]:
-    desired = keystone.spec.pods.strategy
-    if desired is None:
-        return
-    kind = desired.get("type", "RollingUpdate")
-    if kind not in ("Recreate", "RollingUpdate"):
-        yield not_supported("spec.deployment.strategy.type", kind, ("Recreate", "RollingUpdate"))
-    elif kind == "Recreate" and desired.get("rollingUpdate") is not None:
-        yield forbidden("spec.deployment.strategy.rollingUpdate", "may not be specified when strategy type is Recreate")
-
-
-def spread(keystone: Keystone) -> Iterator[FieldError]:
-    desired = {"matchLabels": selector(keystone.metadata.name)}
-    for i, item in enumerate(keystone.spec.pods.topology_spread_constraints or ()):
-        path = f"spec.deployment.topologySpreadConstraints[{i}]"
-        for name in ("maxSkew", "topologyKey", "whenUnsatisfiable"):
-            if not item.get(name):
-                yield required(f"{path}.{name}")
-        if item.get("labelSelector") != desired:
-            labels = ", ".join(f"{name}={value}" for name, value in desired["matchLabels"].items())
-            yield invalid(
-                f"{path}.labelSelector", item.get("labelSelector"), f"must have the matchLabels {labels}, no more"
-            )
-
-
-def stopping(keystone: Keystone) -> Iterator[FieldError]:
-    """A request must time out before its pod is killed."""
-    harakiri, pods = keystone.spec.uwsgi.harakiri, keystone.spec.pods
-    if harakiri is not None and harakiri >= pods.grace - pods.pre_stop:
-        yield invalid(
-            "spec.uwsgi.harakiri", harakiri, "must be less than terminationGracePeriodSeconds minus preStopSleepSeconds"
-        )
+def extensions(keystone: Keystone) -> Iterator[FieldError]:
+    yield from validation.check_plugins(keystone.spec.plugins or ())
+    yield from validation.check_middleware(keystone.spec.middleware or ())
+    yield from validation.check_policy(keystone.spec.policy_overrides)
 
 
 def endpoint(keystone: Keystone) -> Iterator[FieldError]:
@@ -149,12 +91,9 @@ def endpoint(keystone: Keystone) -> Iterator[FieldError]:
 def names(keystone: Keystone) -> Iterator[FieldError]:
     """Check text that becomes command arguments or configuration."""
     settings = keystone.spec.bootstrap
-    for path, text in (("adminUser", settings.admin_user), ("region", settings.region)):
-        if _controls(text):
-            yield invalid(f"spec.bootstrap.{path}", text, _CONTROL)
-    for i, server in enumerate((keystone.spec.cache and keystone.spec.cache.servers) or ()):
-        if _controls(server) or not server or "," in server:
-            yield invalid(f"spec.cache.servers[{i}]", server, "must be host:port, without line ends and commas")
+    yield from validation.check_single_line("spec.bootstrap.adminUser", settings.admin_user)
+    yield from validation.check_single_line("spec.bootstrap.region", settings.region)
+    yield from validation.check_cache(keystone.spec.cache)
 
 
 def dashboards(keystone: Keystone) -> Iterator[FieldError]:
@@ -176,12 +115,7 @@ def dashboards(keystone: Keystone) -> Iterator[FieldError]:
 
 
 def extra_config(keystone: Keystone) -> Iterator[FieldError]:
-    for section, keys in sorted((keystone.spec.extra_config or {}).items()):
-        for key, value in sorted(keys.items()):
-            if _controls(section + key + value):
-                yield invalid(f"spec.extraConfig[{section}][{key}]", value, _CONTROL)
-    if "connection" in (keystone.spec.extra_config or {}).get("database", {}):
-        yield forbidden("spec.extraConfig[database][connection]", "is a secret and has no effect; use spec.database")
+    yield from validation.check_extra_config(keystone.spec.extra_config or {})
     for option in unknown_options(keystone):
         section, _, key = option[1:].partition("] ")
         yield invalid(
@@ -191,49 +125,14 @@ def extra_config(keystone: Keystone) -> Iterator[FieldError]:
         )
 
 
-def plugins(keystone: Keystone) -> Iterator[FieldError]:
-    sections: set[str] = set()
-    for i, plugin in enumerate(keystone.spec.plugins or ()):
-        if plugin.config_section in sections:
-            yield duplicate(f"spec.plugins[{i}].configSection", plugin.config_section)
-        sections.add(plugin.config_section)
-        yield from _lines(f"spec.plugins[{i}].config", plugin.config)
-    filters: set[str] = set()
-    for i, item in enumerate(keystone.spec.middleware or ()):
-        if item.name in filters:
-            yield duplicate(f"spec.middleware[{i}].name", item.name)
-        filters.add(item.name)
-        yield from _lines(f"spec.middleware[{i}].config", item.config)
-
-
-def _lines(path: str, config: dict[str, str] | None) -> Iterator[FieldError]:
-    for key, value in sorted((config or {}).items()):
-        if _controls(key + value):
-            yield invalid(f"{path}[{key}]", value, _CONTROL)
-
-
-def policy(keystone: Keystone) -> Iterator[FieldError]:
-    overrides = keystone.spec.policy_overrides
-    if overrides is None:
-        return
-    if not overrides.rules_ and overrides.config_map_ref is None:
-        yield required("spec.policyOverrides.rules", "set rules, configMapRef or both")
-    for name, rule in sorted((overrides.rules_ or {}).items()):
-        path = f"spec.policyOverrides.rules[{name}]"
-        if not name.strip():
-            yield invalid("spec.policyOverrides.rules", name, "a rule needs a name")
-        if not rule.strip():
-            yield invalid(path, rule, 'a rule needs a value; "!" denies and "@" allows always')
-
-
 def _support(keystone: Keystone) -> Iterator[FieldError]:
     yield from unsupported.not_supported(keystone.spec)
     yield from unsupported.bad_schedules(keystone.spec)
 
 
 RULES: Final[tuple[Callable[[Keystone], Iterator[FieldError]], ...]] = (
-    _support, fixed_keys, replicas, quantities, strategy, spread, stopping, endpoint, names, dashboards,
-    extra_config, plugins, policy,
+    _support, fixed_keys, replicas, workload, endpoint, names, dashboards,
+    extra_config, extensions,
 )  # fmt: skip
 
 
@@ -295,10 +194,6 @@ def _short_rotation(keystone: Keystone, now: datetime) -> Iterator[str]:
         f"spec.fernet: with {spec.fernet.max_active_keys} keys and this schedule a key is dropped before its tokens expire "
         f"({seconds} s); rotate less often or keep more keys"
     )
-
-
-def _controls(text: str) -> bool:
-    return any(ord(char) < 32 or ord(char) == 127 for char in text)
 
 
 ADMISSION: Final = Admission(kind=KIND, default=default, validate=validate)

@@ -9,11 +9,15 @@ import time
 from dataclasses import dataclass, field, replace
 from typing import Final
 
-from moorage.core.meta import JsonObject, controlled_by, is_terminating, key_of
+from moorage.core.meta import JsonObject, controlled_by, key_of
+from moorage.core.timestamps import format_timestamp
 from moorage.keystone.key_pair import make_pair
-from moorage.kube.errors import AlreadyExists, BadRequest, Forbidden, Invalid, TooLarge
+from moorage.openstack.kinds import SECRET
+from moorage.runtime import children
+from moorage.runtime.children import Create, Ensure, Remove
 from moorage.runtime.context import ForeignObject, ReconcileContext
 from moorage.runtime.projection import ensure_bundle, prune
+from moorage.runtime.spec import Event
 
 from . import manifests, metrics, observe
 from .federation import secrets as federation_secrets
@@ -21,8 +25,6 @@ from .keys import repository
 from .plan import (
     Action,
     CommitKeys,
-    Create,
-    Ensure,
     MakeKeys,
     MakePair,
     MakePassphrase,
@@ -30,13 +32,12 @@ from .plan import (
     Probe,
     Project,
     Prune,
-    Remove,
     StageKeys,
     SwitchPair,
     Tell,
 )
 from .render import PASSPHRASE, wanted
-from .state import SECRET, Health, KeystoneState, Note, Refusal
+from .state import Health, KeystoneState
 
 _KEY_BYTES: Final = 32
 
@@ -45,7 +46,7 @@ _KEY_BYTES: Final = 32
 class _Answers:
     written: dict[tuple[str, str], JsonObject | None] = field(default_factory=dict)
     health: Health | None = None
-    notes: list[Note] = field(default_factory=list)
+    notes: list[Event] = field(default_factory=list)
 
     def note(self, obj: JsonObject) -> None:
         self.written[obj["kind"], obj["metadata"]["name"]] = obj
@@ -57,12 +58,12 @@ async def apply(memory: observe.Memory, ctx: ReconcileContext, state: KeystoneSt
     try:
         for action in plan.actions:
             await _perform(ctx, state, action, answers)
-    except ForeignObject as error:
-        return _refused(state, plan, "ForeignObject", str(error))
-    except (Forbidden, Invalid, BadRequest, TooLarge) as error:
-        if error.namespace_ends:
+    except children.REFUSED_WRITES as error:
+        refusal = children.refusal_for(plan.step, error)
+        if refusal is None:
             return replace(state, namespace_ends=True)
-        return _refused(state, plan, "WriteRefused", error.message)
+        metrics.ERRORS.labels(plan.step, refusal.reason).inc()
+        return replace(state, refusal=refusal)
     finally:
         metrics.DURATION.labels(plan.step).observe(time.monotonic() - started)
     if answers.health is not None:
@@ -77,19 +78,14 @@ def _informed(state: KeystoneState) -> KeystoneState:
     return state if inputs is state.inputs else replace(state, inputs=inputs, wanted=wanted(inputs))
 
 
-def _refused(state: KeystoneState, plan: Plan, reason: str, message: str) -> KeystoneState:
-    metrics.ERRORS.labels(plan.step, reason).inc()
-    return replace(state, refusal=Refusal(plan.step, reason, message))
-
-
 async def _perform(ctx: ReconcileContext, state: KeystoneState, action: Action, answers: _Answers) -> None:
     match action:
-        case Ensure(resource, manifest):
-            answers.note({**await ctx.ensure(resource, manifest), "kind": resource.kind})
+        case Ensure():
+            answers.note(await children.ensure(ctx, action))
         case Project(_, manifest):
             await ensure_bundle(ctx, manifest)
-        case Create(resource, manifest):
-            answers.note({**await _create(ctx, action), "kind": resource.kind})
+        case Create():
+            answers.note(await _create(ctx, action))
         case Remove():
             await _remove(ctx, action, answers)
         case Prune(resource, base, current, keep, ends):
@@ -103,7 +99,7 @@ async def _perform(ctx: ReconcileContext, state: KeystoneState, action: Action, 
             await _commit(ctx, state, action, answers)
         case MakePassphrase(name):
             data = {PASSPHRASE: base64.urlsafe_b64encode(secrets.token_bytes(32)).decode()}
-            await _make_once(ctx, manifests.secret(state.keystone, name.removeprefix(f"{state.name}-"), data), answers)
+            await _make_once(ctx, state.keystone.instance.secret(name.removeprefix(f"{state.name}-"), data), answers)
         case MakePair(name):
             pair = await asyncio.to_thread(make_pair, f"{state.name}-saml-sp", state.now)
             await _make_once(
@@ -112,19 +108,14 @@ async def _perform(ctx: ReconcileContext, state: KeystoneState, action: Action, 
         case SwitchPair():
             await _switch(ctx, action, answers)
         case Tell(reason, message):
-            answers.notes.append(Note(reason, message, warning=True))
+            answers.notes.append(Event("Warning", reason, message))
         case Probe():
             answers.health = await observe.probe(ctx, action)
 
 
 async def _create(ctx: ReconcileContext, action: Create) -> JsonObject:
     """Create a child, or accept an existing one if this Keystone controls it."""
-    try:
-        return await ctx.create(action.resource, action.manifest)
-    except AlreadyExists:
-        live = await ctx.refresh(action.resource, key_of(action.manifest))
-        if live is None:
-            raise
+    live, _ = await children.create_or_read(ctx, action.resource, action.manifest)
     uid = action.manifest["metadata"]["ownerReferences"][0]["uid"]
     if not controlled_by(live, uid):
         raise ForeignObject(action.resource, key_of(live), None)
@@ -132,13 +123,7 @@ async def _create(ctx: ReconcileContext, action: Create) -> JsonObject:
 
 
 async def _remove(ctx: ReconcileContext, action: Remove, answers: _Answers) -> None:
-    key = key_of(action.live)
-    await ctx.delete(action.resource, action.live, propagation=action.propagation)
-    left = ctx.cache.get(action.resource, key)
-    if left is not None and is_terminating(left):
-        answers.note({**left, "kind": action.resource.kind})
-    else:
-        answers.written[action.resource.kind, key.name] = None
+    answers.written[action.resource.kind, key_of(action.live).name] = await children.remove(ctx, action)
 
 
 def _fresh() -> str:
@@ -147,19 +132,13 @@ def _fresh() -> str:
 
 async def _make_keys(ctx: ReconcileContext, state: KeystoneState, name: str, answers: _Answers) -> None:
     data = repository.initial(_fresh(), _fresh())
-    await _make_once(ctx, manifests.secret(state.keystone, name.removeprefix(f"{state.name}-"), data), answers)
+    await _make_once(ctx, state.keystone.instance.secret(name.removeprefix(f"{state.name}-"), data), answers)
 
 
 async def _make_once(ctx: ReconcileContext, manifest: JsonObject, answers: _Answers) -> None:
     """Create a Secret with generated content. An existing Secret is never overwritten."""
-    try:
-        made = await ctx.create(SECRET, manifest)
-    except AlreadyExists:
-        found = await ctx.refresh(SECRET, key_of(manifest))
-        if found is None:
-            raise
-        made = found
-    answers.note({**made, "kind": SECRET.kind})
+    live, _ = await children.create_or_read(ctx, SECRET, manifest)
+    answers.note(live)
 
 
 async def _switch(ctx: ReconcileContext, action: SwitchPair, answers: _Answers) -> None:
@@ -169,16 +148,16 @@ async def _switch(ctx: ReconcileContext, action: SwitchPair, answers: _Answers) 
         body = {**present, "apiVersion": "v1", "kind": "Secret", "data": staged["data"]}
         answers.note({**await ctx.replace(SECRET, body), "kind": SECRET.kind})
         text = f'Secret "{present["metadata"]["name"]}" holds the staged key pair now; the SP metadata names it alone'
-        answers.notes.append(Note("SAMLKeyPairSwitched", text))
+        answers.notes.append(Event("Normal", "SAMLKeyPairSwitched", text))
     await _remove(ctx, Remove(SECRET, staged), answers)
 
 
 async def _stage(ctx: ReconcileContext, state: KeystoneState, action: StageKeys, answers: _Answers) -> None:
     rotated = repository.rotate(repository.keys_of(action.repository), _fresh(), action.most)
     suffix = f"{action.name.removeprefix(f'{state.name}-')}-rotation"
-    manifest = manifests.secret(state.keystone, suffix, rotated)
+    manifest = state.keystone.instance.secret(suffix, rotated)
     manifest["metadata"]["annotations"] = {repository.ROTATES: repository.version_of(action.repository)}
-    answers.note({**await _create(ctx, Create(SECRET, manifest)), "kind": SECRET.kind})
+    answers.note(await _create(ctx, Create(SECRET, manifest)))
 
 
 async def _commit(ctx: ReconcileContext, state: KeystoneState, action: CommitKeys, answers: _Answers) -> None:
@@ -187,7 +166,7 @@ async def _commit(ctx: ReconcileContext, state: KeystoneState, action: CommitKey
     data = {index: base64.b64encode(action.keys[index].encode()).decode() for index in sorted(action.keys, key=int)}
     annotations = {
         **(live["metadata"].get("annotations") or {}),
-        repository.ROTATED_AT: f"{state.now:%Y-%m-%dT%H:%M:%SZ}",
+        repository.ROTATED_AT: format_timestamp(state.now),
     }
     body = {**live, "apiVersion": "v1", "kind": "Secret", "data": data}
     body["metadata"] = {**live["metadata"], "annotations": annotations}
@@ -195,4 +174,6 @@ async def _commit(ctx: ReconcileContext, state: KeystoneState, action: CommitKey
     await _remove(ctx, Remove(SECRET, action.staging), answers)
     name = live["metadata"]["name"]
     word = "FernetKeysRotated" if name.endswith("-fernet-keys") else "CredentialKeysRotated"
-    answers.notes.append(Note(word, f'Secret "{name}": {len(data)} keys, primary {repository.primary(action.keys)}'))
+    answers.notes.append(
+        Event("Normal", word, f'Secret "{name}": {len(data)} keys, primary {repository.primary(action.keys)}')
+    )

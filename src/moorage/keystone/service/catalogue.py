@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import json
-from functools import lru_cache
-from importlib.resources import files
 from typing import Final
 
 from moorage.keystone.types.service import Keystone
+from moorage.openstack.oslo import in_catalog, matching_options
 
 RELEASES: Final = ("30",)
 """The major releases that the catalog covers."""
@@ -34,22 +32,10 @@ def unknown_options(keystone: Keystone) -> tuple[str, ...]:
     if not extra or not release_known(keystone):
         return ()
     plugins = {plugin.config_section for plugin in keystone.spec.plugins or ()}
-    return tuple(
-        f"[{section}] {key}"
-        for section in sorted(extra)
-        if section not in plugins
-        for key in sorted(extra[section])
-        if not _known(section, key)
-    )
+    return matching_options(extra, lambda section, key: section not in plugins and not _known(section, key))
 
 
 def _known(section: str, key: str) -> bool:
     if key in _ANY_SECTION or key in _OURS.get(section, ()):
         return True
-    return key.replace("-", "_") in _catalogue().get(section, ())
-
-
-@lru_cache(maxsize=1)
-def _catalogue() -> dict[str, frozenset[str]]:
-    text = files("moorage.keystone.service").joinpath("catalogue.json").read_text(encoding="utf-8")
-    return {section: frozenset(names) for section, names in json.loads(text).items()}
+    return in_catalog("moorage.keystone.service", section, key)

@@ -2,44 +2,35 @@
 
 from __future__ import annotations
 
-import json
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Final
 
-import yaml
-
 from moorage.core.meta import JsonObject
-from moorage.keystone.types.service import Keystone
-from moorage.keystone.types.service_settings import MEMORY_CACHE, Cache, Logging, Middleware
+from moorage.keystone.types.service import PROFILE, Keystone
+from moorage.openstack.oslo import (
+    LOGGING_FILE,
+    NO_DATABASE,
+    POLICY_FILE,
+    ConfigFault,
+    cache_sections,
+    logging_options,
+    logging_sections,
+    matching_options,
+    needs_logging_file,
+    policy_file,
+    policy_rules,
+)
+from moorage.openstack.types import Middleware
 from moorage.render.ini import UnsafeValue, render_ini
 
-CONFIG_DIR: Final = "/etc/keystone/keystone.conf.d/"
+CONFIG_DIR: Final = PROFILE.config_dir
 FERNET_KEYS: Final = "/etc/keystone/fernet-keys"
 CREDENTIAL_KEYS: Final = "/etc/keystone/credential-keys"
 DOMAINS: Final = "/etc/keystone/domains"
-POLICY_FILE: Final = "policy.yaml"
 PASTE_FILE: Final = "api-paste.ini"
-LOGGING_FILE: Final = "logging.conf"
 CALLBACK_FILE: Final = "sso_callback_template.html"
-NO_DATABASE: Final = "mysql+pymysql://placeholder"
-"""Overrides oslo.db's default. The real URL comes from OS_DATABASE__CONNECTION."""
-
-REQUEST_CACHE: Final = "dogpile.cache.null"
-"""Stores nothing, but enabling any backend turns on per-request caching (ADR 0011)."""
-
-_QUIET: Final = {
-    "dogpile.core.dogpile": "INFO", "iso8601": "WARNING", "keystoneauth": "WARNING", "keystonemiddleware": "WARNING",
-    "oslo.cache": "INFO", "oslo_messaging": "INFO", "oslo_policy": "INFO", "routes.middleware": "WARNING",
-    "sqlalchemy": "WARNING", "stevedore": "WARNING", "urllib3.connectionpool": "WARNING",
-    "urllib3.util.retry": "WARNING",
-}  # fmt: skip
-"""oslo.log's default levels. Setting the option replaces the whole list, so they must be repeated."""
-
-
-class ConfigFault(ValueError):
-    """The configuration cannot be rendered. The message names the field but not its value."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,20 +52,20 @@ class Facts:
 def config_files(keystone: Keystone, facts: Facts) -> dict[str, bytes]:
     """Render the configuration directory. Raises ConfigFault for an unsafe value or an unreadable policy."""
     spec = keystone.spec
-    rules = policy_rules(keystone, facts.policy)
+    rules = policy_rules(spec.policy_overrides, facts.policy)
     try:
         files = {
             "keystone.conf": render_ini(sections(keystone, facts)),
             PASTE_FILE: _paste(spec.middleware or ()),
         }
-        if _wants_logging_file(spec.logging):
-            files[LOGGING_FILE] = render_ini(_logging_sections(spec.logging))
+        if needs_logging_file(spec.logging):
+            files[LOGGING_FILE] = render_ini(logging_sections(spec.logging))
     except UnsafeValue as error:
         raise ConfigFault(f"[{error.section}] {error.key}: holds a control character or is no option name") from None
     if facts.federation is not None:
         files[CALLBACK_FILE] = _CALLBACK
     if rules:
-        files[POLICY_FILE] = "".join(f"{json.dumps(name)}: {json.dumps(rules[name])}\n" for name in sorted(rules))
+        files[POLICY_FILE] = policy_file(rules)
     return {name: text.encode() for name, text in files.items()}
 
 
@@ -100,13 +91,18 @@ def owned(keystone: Keystone, facts: Facts) -> dict[str, dict[str, str]]:
     """Return the operator's settings. extraConfig may override them, which is reported."""
     spec = keystone.spec
     return {
-        "DEFAULT": {"keystone_user": "", "keystone_group": "", "use_stderr": "true", **_logging_options(spec.logging)},
+        "DEFAULT": {
+            "keystone_user": "",
+            "keystone_group": "",
+            "use_stderr": "true",
+            **logging_options(PROFILE, spec.logging),
+        },
         "token": {"provider": "fernet"},
         "fernet_tokens": {"key_repository": FERNET_KEYS, "max_active_keys": str(spec.fernet.max_active_keys)},
         # Workers fail to start unless receipts also have a key repository.
         "fernet_receipts": {"key_repository": FERNET_KEYS},
         "credential": {"key_repository": CREDENTIAL_KEYS, "max_active_keys": str(spec.credential_keys.max_active_keys)},
-        **_cache(spec.cache),
+        **cache_sections(spec.cache),
         "paste_deploy": {"config_file": CONFIG_DIR + PASTE_FILE},
         "oslo_middleware": {"enable_proxy_headers_parsing": "true"},
         "oslo_policy": {"enforce_scope": "true", "enforce_new_defaults": "true"},
@@ -162,82 +158,7 @@ def overridden(keystone: Keystone, facts: Facts) -> tuple[str, ...]:
     """List the operator's options that extraConfig overrides, as `[section] key`."""
     ours = owned(keystone, facts)
     extra = keystone.spec.extra_config or {}
-    return tuple(
-        f"[{section}] {key}"
-        for section in sorted(extra)
-        for key in sorted(extra[section])
-        if key in ours.get(section, {})
-    )
-
-
-def policy_rules(keystone: Keystone, config_map: JsonObject | None) -> dict[str, str]:
-    """Merge inline rules over the ConfigMap's. Raises ConfigFault if the ConfigMap is missing or invalid."""
-    overrides = keystone.spec.policy_overrides
-    if overrides is None:
-        return {}
-    found: dict[str, str] = {}
-    if overrides.config_map_ref is not None:
-        found.update(_rules_of(overrides.config_map_ref.name, config_map))
-    found.update(overrides.rules_ or {})
-    return found
-
-
-def _rules_of(name: str, config_map: JsonObject | None) -> dict[str, str]:
-    text = ((config_map or {}).get("data") or {}).get(POLICY_FILE)
-    if text is None:
-        what = "does not exist" if config_map is None else f'has no "{POLICY_FILE}"'
-        raise ConfigFault(f'spec.policyOverrides.configMapRef: ConfigMap "{name}" {what}')
-    try:
-        rules = yaml.safe_load(text) or {}
-    except yaml.YAMLError:
-        rules = None
-    if not isinstance(rules, dict) or not all(isinstance(k, str) and isinstance(v, str) for k, v in rules.items()):
-        raise ConfigFault(f'ConfigMap "{name}": "{POLICY_FILE}" is no YAML mapping of rule names to rules')
-    return rules
-
-
-def _cache(cache: Cache | None) -> dict[str, dict[str, str]]:
-    if cache is None:
-        return {"cache": {"enabled": "true", "backend": REQUEST_CACHE}}
-    if cache.backend == MEMORY_CACHE:
-        return {"cache": {"enabled": "true", "backend": cache.backend}}
-    servers = ",".join(cache.servers or ())
-    return {
-        "cache": {"enabled": "true", "backend": cache.backend, "memcache_servers": servers},
-        "memcache": {"servers": servers},
-    }
-
-
-def _wants_logging_file(logging: Logging) -> bool:
-    return logging.format == "json" or logging.level != "INFO"
-
-
-def _logging_options(logging: Logging) -> dict[str, str]:
-    options = {"debug": str(logging.debug).lower()}
-    if _wants_logging_file(logging):
-        options["log_config_append"] = CONFIG_DIR + LOGGING_FILE
-    elif logging.per_logger_levels:
-        levels = {**_QUIET, **logging.per_logger_levels}
-        options["default_log_levels"] = ",".join(f"{name}={levels[name]}" for name in sorted(levels))
-    return options
-
-
-def _logging_sections(logging: Logging) -> dict[str, dict[str, str]]:
-    """Build the `log_config_append` file, in the format of logging.config.fileConfig."""
-    levels = {**_QUIET, **(logging.per_logger_levels or {})}
-    names = sorted(levels)
-    form = "JSONFormatter" if logging.format == "json" else "ContextFormatter"
-    found = {
-        "loggers": {"keys": ",".join(["root", *(f"l{i}" for i in range(len(names)))])},
-        "handlers": {"keys": "stderr"},
-        "formatters": {"keys": "chosen"},
-        "handler_stderr": {"class": "StreamHandler", "args": "(sys.stderr,)", "formatter": "chosen"},
-        "formatter_chosen": {"class": f"oslo_log.formatters.{form}"},
-        "logger_root": {"level": "DEBUG" if logging.debug else logging.level, "handlers": "stderr"},
-    }
-    for i, name in enumerate(names):
-        found[f"logger_l{i}"] = {"level": levels[name], "handlers": "", "qualname": name}
-    return found
+    return matching_options(extra, lambda section, key: key in ours.get(section, {}))
 
 
 _FILTERS: Final = ("cors", "sizelimit", "http_proxy_to_wsgi", "url_normalize", "request_id")

@@ -17,34 +17,27 @@ from typing import Final, TypeAlias
 from moorage.core.conditions import find
 from moorage.core.meta import is_terminating
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.core.secret_data import SecretFault
 from moorage.keystone.addresses import PORT, SAML_SUFFIX
+from moorage.openstack.database import database_name
+from moorage.openstack.jobs import JobReasons
+from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, NETWORK_POLICY, SECRET, SERVICE
+from moorage.openstack.workloads import allowed_ports
+from moorage.runtime.children import Ensure, Remove
+from moorage.runtime.pod_failures import SERVING
 from moorage.runtime.projection import rolled_out
 
 from . import unsupported
 from .federation import pods
 from .federation import secrets as federation_secrets
 from .federation.projection import CONFIG_VOLUME
-from .jobs import job_step
 from .keys import decide as repositories
-from .manifests import bootstrap, database_name, db_sync, trust_flush
-from .met import Satisfied
-from .network import Serving, allowed_ports, network_policy
-from .plan import Action, Ensure, Plan, Probe, Prune, Remove
-from .pod_failures import API
+from .manifests import bootstrap, db_sync, trust_flush
+from .network import Serving, network_policy
+from .plan import Action, Plan, Probe, Prune, Satisfied, Step
 from .render import CONFIG_BASE, DOMAINS_BASE, FEDERATION_BASE, base_children, bundles, workload
 from .rollout_batching import closing, pause
-from .state import (
-    CONFIG_MAP,
-    CRON_JOB,
-    DEPLOYMENT,
-    NETWORK_POLICY,
-    SECRET,
-    SERVICE,
-    KeystoneState,
-    SecretFault,
-    Step,
-    mounted,
-)
+from .state import KeystoneState, mounted
 
 Answer: TypeAlias = Satisfied | Plan | Outcome
 RETAIN: Final = 3
@@ -197,7 +190,9 @@ def _ports(state: KeystoneState) -> tuple[int, ...]:
 
 def database(state: KeystoneState) -> Answer:
     job = db_sync(state.keystone, state.wanted.mounts.config)
-    return job_step(state, "Database", job, ("DBSyncInProgress", "DBSyncFailed", 30)) or Satisfied("DatabaseSynced")
+    return state.job_step("Database", job, JobReasons("DBSyncInProgress", "DBSyncFailed", 30)) or Satisfied(
+        "DatabaseSynced"
+    )
 
 
 def serving(state: KeystoneState) -> Answer:
@@ -218,7 +213,7 @@ def serving(state: KeystoneState) -> Answer:
         stuck = item["type"] == "Progressing" and item["status"] == "False"
         if stuck or (item["type"] == "ReplicaFailure" and item["status"] == "True"):
             text += f"; {item.get('message') or item.get('reason')}"
-    if said := state.troubles.get(API):
+    if said := state.troubles.get(SERVING):
         text += f"; {said}"
     return Waiting("WaitingForDeployment", text, after=10)
 
@@ -263,7 +258,9 @@ def api(state: KeystoneState) -> Answer:
     health = state.health
     fresh = health is not None and health.ok and (state.now - health.at).total_seconds() < HEALTHY_FOR
     if not fresh and "HealthCheck" not in state.done:
-        return Plan("HealthCheck", (Probe(state.keystone.internal_endpoint, database_name(state.keystone)),))
+        return Plan(
+            "HealthCheck", (Probe(state.keystone.internal_endpoint, database_name(state.keystone.spec.database)),)
+        )
     assert health is not None
     return Satisfied("APIHealthy") if health.ok else Waiting(health.reason, health.message, after=10)
 
@@ -274,7 +271,7 @@ def bootstrapped(state: KeystoneState) -> Answer:
         return Stalled("AdminSecretInvalid", str(password))
     assert held is not None
     job = bootstrap(state.keystone, state.wanted.mounts.config, repositories.version_of(held))
-    return job_step(state, "Bootstrap", job, ("BootstrapInProgress", "BootstrapFailed", 60)) or Satisfied(
+    return state.job_step("Bootstrap", job, JobReasons("BootstrapInProgress", "BootstrapFailed", 60)) or Satisfied(
         "BootstrapComplete"
     )
 

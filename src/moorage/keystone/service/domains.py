@@ -5,39 +5,23 @@ An invalid backend never affects the others, and the input order does not matter
 
 from __future__ import annotations
 
-import base64
-import binascii
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
 from moorage.core.meta import JsonObject
+from moorage.core.secret_data import secret_data
 from moorage.keystone.backend.ca_bundles import readable
 from moorage.keystone.backend.ldap.trust import is_proven, is_secured, own_trust, trusts_the_system
 from moorage.keystone.backend.ldap.variant import CA_SUFFIX
 from moorage.keystone.backend.render import Fault, project
-from moorage.keystone.types.service import LONGEST_CAUSE
 
-from .federation.collisions import collisions, ranked
-from .state import Attached
+from .backends import Attached, Left, collisions, ranked
 
 AUTHORITIES: Final = "authorities.pem"
 """Data key of the combined CA bundle. It cannot clash with a domain's files."""
 BUDGET: Final = 1024 * 1024
 """Size limit of a Secret, in bytes."""
-
-
-@dataclass(frozen=True, slots=True)
-class Left:
-    """A backend that is not projected. A `fault` needs user action and emits an event."""
-
-    name: str
-    why: str
-    fault: bool = False
-    reason: str = ""
-
-    def __str__(self) -> str:
-        return f"{self.name} ({self.why[:LONGEST_CAUSE]})"
 
 
 @dataclass(frozen=True, slots=True)
@@ -194,12 +178,4 @@ def _one(item: Attached, clashes: Mapping[str, str]) -> Mapping[str, bytes] | Le
 
 def data_of(secret: JsonObject | None) -> Mapping[str, bytes] | None:
     """Decode a Secret that may not exist."""
-    if secret is None:
-        return None
-    decoded: dict[str, bytes] = {}
-    for key, value in (secret.get("data") or {}).items():
-        try:
-            decoded[key] = base64.b64decode(value, validate=True)
-        except (binascii.Error, ValueError):
-            continue
-    return decoded
+    return None if secret is None else secret_data(secret)

@@ -12,13 +12,11 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.addresses import PORT
 from moorage.keystone.backend.render_inputs import Document
 from moorage.keystone.types.service import Keystone
+from moorage.openstack import workloads
 
-from . import pods
+from .backends import Attached
 from .federation import pods as federated_pods
-from .manifests import child
-from .state import Attached
 
-OPERATOR_NAMESPACE: Final = "moorage-system"
 _LDAP_PORTS: Final = {"ldap": 389, "ldaps": 636}
 
 
@@ -42,47 +40,17 @@ def network_policy(keystone: Keystone, backends: Iterable[Attached], serving: Se
     desired = keystone.spec.network_policy
     if desired is None:
         return None
-    operator = {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": OPERATOR_NAMESPACE}}}
-    ours = {"matchLabels": pods.selector(keystone.metadata.name)}
-    sources = [peer.to_wire() for peer in desired.ingress]
-    siblings = [{"from": [{"podSelector": ours}], "ports": [_tcp(federated_pods.PORT)]}]
-    reached = _egress_ports(keystone, backends) | ({federated_pods.PORT} if serving.forwards else set())
-    spec = {
-        "podSelector": ours,
-        "policyTypes": ["Ingress", "Egress"],
-        "ingress": [
-            {"from": [*sources, operator], "ports": [_tcp(port) for port in sorted(serving.ports)]},
-            *(siblings if serving.forwards else []),
-        ],
-        "egress": [
-            {"ports": [{"protocol": "UDP", "port": 53}, _tcp(53)]},
-            {"ports": [_tcp(port) for port in sorted(reached | serving.kept_egress)]},
-            *(desired.additional_egress or ()),
-        ],
-    }
-    return {**child(keystone, "networking.k8s.io/v1", "NetworkPolicy"), "spec": spec}
-
-
-def allowed_ports(policy: JsonObject) -> frozenset[int]:
-    """The ports of the egress rule that `network_policy` derives from the database, the cache and the backends."""
-    match policy["spec"].get("egress"):
-        case [_, {"ports": ports} as rule, *_] if not rule.get("to"):
-            return frozenset(item["port"] for item in ports if isinstance(item.get("port"), int))
-    return frozenset()
-
-
-def _tcp(port: int) -> JsonObject:
-    return {"protocol": "TCP", "port": port}
+    return workloads.network_policy(
+        keystone.instance,
+        desired,
+        ingress=serving.ports,
+        egress=_egress_ports(keystone, backends) | serving.kept_egress,
+        internal=[federated_pods.PORT] if serving.forwards else [],
+    )
 
 
 def _egress_ports(keystone: Keystone, backends: Iterable[Attached]) -> set[int]:
-    found = {443, 6443}
-    if keystone.spec.database.host is not None:
-        found.add(keystone.spec.database.effective_port)
-    servers = keystone.spec.cache.servers if keystone.spec.cache else None
-    for server in servers or ():
-        _, _, port = server.rpartition(":")
-        found.add(int(port) if port.isdecimal() and 0 < int(port) < 65536 else 11211)
+    found = workloads.common_egress_ports(keystone.spec.database, keystone.spec.cache)
     for item in backends:
         if item.terminating:
             continue

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
@@ -13,33 +13,21 @@ from pydantic import ValidationError
 
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
+from moorage.core.remote_errors import redact
 from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.backend.federation.sidecar import METADATA_SUFFIX, PAIR_SUFFIX
 from moorage.keystone.backend.ldap import rollout_gate
 from moorage.keystone.backend.ldap.variant import conf_key
-from moorage.keystone.backend.observe_inputs import materials_of
+from moorage.keystone.backend.observe_files import materials_of
 from moorage.keystone.backend.precedence import precedence
 from moorage.keystone.backend.render import secret_names
 from moorage.keystone.backend.saml.variant import pair_secret
 from moorage.keystone.key_pair import CERTIFICATE, not_after
 from moorage.keystone.types.backend import KIND as BACKEND
-from moorage.keystone.types.service import KIND, Keystone
+from moorage.keystone.types.service import KIND, PROFILE, Keystone
 from moorage.kube.errors import Forbidden
-from moorage.runtime.context import ReconcileContext
-from moorage.runtime.projection import rolled_out
-from moorage.runtime.spec import Caches, Index, Watch, by_index, owned
-
-from . import metrics
-from .domains import data_of
-from .federation import pods
-from .federation.proxy import ABSENT
-from .federation.secrets import PASSPHRASE_SECRET, STAGED_SECRET
-from .keys.repository import rotated_at
-from .plan import Probe
-from .pod_failures import troubles
-from .pods import selector
-from .render import wanted
-from .state import (
+from moorage.openstack.jobs import job_state
+from moorage.openstack.kinds import (
     CONFIG_MAP,
     CRON_JOB,
     DEPLOYMENT,
@@ -51,13 +39,22 @@ from .state import (
     PVC,
     SECRET,
     SERVICE,
-    Attached,
-    Health,
-    Inputs,
-    KeystoneState,
-    job_state,
-    mounted,
 )
+from moorage.runtime import pod_failures
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.projection import rolled_out
+from moorage.runtime.spec import Caches, Index, Watch, by_index, owned
+
+from . import metrics
+from .backends import Attached
+from .domains import data_of
+from .federation import pods
+from .federation.proxy import ABSENT
+from .federation.secrets import PASSPHRASE_SECRET, STAGED_SECRET
+from .keys.repository import rotated_at
+from .plan import Probe
+from .render import Inputs, wanted
+from .state import Health, KeystoneState, mounted
 from .unparseable import with_unparseable
 
 TIMEOUT: Final = 10.0
@@ -202,7 +199,7 @@ def _struggles(live: Mapping[tuple[str, str], JsonObject]) -> bool:
 
 async def _troubles(ctx: ReconcileContext, key: Key, inputs: Inputs) -> dict[str, str]:
     """Collect redacted pod failure messages, if the operator may list pods."""
-    chosen = ",".join(f"{name}={value}" for name, value in selector(key.name).items())
+    chosen = ",".join(f"{name}={value}" for name, value in PROFILE.selector(key.name).items())
     try:
         found = await ctx.client.list(POD, key.namespace, labels=chosen)
     except Forbidden:
@@ -211,6 +208,11 @@ async def _troubles(ctx: ReconcileContext, key: Key, inputs: Inputs) -> dict[str
     secrets += [data or {} for item in inputs.backends for data in item.materials.secrets.values()]
     held = [data[key] for data in secrets for key in ("password", "passphrase", "clientSecret") if key in data]
     return troubles(found.items, [value.decode(errors="replace").rstrip("\r\n") for value in held])
+
+
+def troubles(pods: Iterable[JsonObject], secrets: Sequence[str]) -> dict[str, str]:
+    """Return the newest pod failure message of each Job, and of the API under `SERVING`, with secrets masked."""
+    return pod_failures.troubles(pods, lambda text: redact(text, secrets))
 
 
 def _measure(seen: KeystoneState) -> None:
@@ -241,9 +243,7 @@ def _seconds(job: JsonObject) -> float | None:
     status = job.get("status") or {}
     if not status.get("startTime") or not status.get("completionTime"):
         return None
-    start, end = (
-        datetime.fromisoformat(status[name].replace("Z", "+00:00")) for name in ("startTime", "completionTime")
-    )
+    start, end = (datetime.fromisoformat(status[name]) for name in ("startTime", "completionTime"))
     return (end - start).total_seconds()
 
 

@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import TypeAlias
+from typing import Literal, TypeAlias
 
 from moorage.core.meta import JsonObject, ResourceType
+from moorage.runtime.children import Create, Ensure, Remove
 
 from .keys.repository import Keys
-from .state import Step
 
-
-@dataclass(frozen=True, slots=True)
-class Ensure:
-    resource: ResourceType
-    manifest: JsonObject = field(repr=False)
+Step = Literal[
+    "DBConnectionSecret", "FederationSecrets", "SPMetadata", "Config", "FernetKeys", "CredentialKeys", "NetworkPolicy",
+    "Database", "Deployment", "SAMLWorkload", "Prune", "HealthCheck", "Bootstrap", "TrustFlush",
+]  # fmt: skip
+"""The values of the `sub_reconciler` metric label."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,21 +23,6 @@ class Project:
 
     resource: ResourceType
     manifest: JsonObject = field(repr=False)
-
-
-@dataclass(frozen=True, slots=True)
-class Create:
-    """Create a child that is never updated, such as a Job."""
-
-    resource: ResourceType
-    manifest: JsonObject = field(repr=False)
-
-
-@dataclass(frozen=True, slots=True)
-class Remove:
-    resource: ResourceType
-    live: JsonObject = field(repr=False)
-    propagation: str = "Background"
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,3 +127,11 @@ class Plan:
 
     step: Step
     actions: tuple[Action, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Satisfied:
+    """A rule's result when its condition is True."""
+
+    reason: str
+    message: str = ""

@@ -7,26 +7,58 @@ from dataclasses import dataclass, field
 
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
+from moorage.core.secret_data import SecretFault, secret_text
 from moorage.keystone.backend.render_inputs import Document, Fault
 from moorage.keystone.key_pair import Pair, read_pair
 from moorage.keystone.types.service import Keystone
+from moorage.openstack import workloads
+from moorage.openstack.database import connection_secret, resolve_connection, volume_claim
+from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT, PDB, PVC, SECRET, SERVICE
+from moorage.openstack.oslo import ConfigFault
 from moorage.render import apache
 from moorage.render.bundle import Bundle
+from moorage.runtime.children import Ensure
 
 from . import manifests, pods
-from .conf import ConfigFault, Facts, config_files, overridden
-from .domains import Domains, Left, data_of
+from .backends import Attached, Left
+from .conf import Facts, config_files, overridden
+from .domains import Domains, data_of
 from .domains import project_all as domains_of
 from .federation import pods as federated_pods
 from .federation.projection import Federation, Ground, held_back
 from .federation.projection import project_all as federation_of
-from .plan import Ensure, Project
-from .state import CONFIG_MAP, DEPLOYMENT, PDB, PVC, SECRET, SERVICE, Attached, Inputs, SecretFault, secret_text
+from .plan import Project
 
 CONFIG_BASE = "config"
 DOMAINS_BASE = "domains"
 FEDERATION_BASE = "federation"
 PASSPHRASE = "passphrase"  # noqa: S105 - a data key
+
+
+@dataclass(frozen=True, slots=True)
+class Inputs:
+    """Everything from which the children are rendered.
+
+    Args:
+        passphrase: the Secret that encrypts sidecar sessions.
+        pair: the Secret with the generated SAML key pair.
+        staged: the Secret with the next key pair.
+        running: the deployed sidecar image, if any.
+        unparseable: each backend that cannot be parsed, with its invalid fields.
+        held_federation: the mounted proxy configuration, if one of those backends depends on it.
+    """
+
+    keystone: Keystone
+    database: JsonObject | None = field(default=None, repr=False)
+    admin: JsonObject | None = field(default=None, repr=False)
+    policy: JsonObject | None = None
+    backends: tuple[Attached, ...] = ()
+    passphrase: JsonObject | None = field(default=None, repr=False)
+    pair: JsonObject | None = field(default=None, repr=False)
+    staged: JsonObject | None = field(default=None, repr=False)
+    running: str = ""
+    unparseable: tuple[str, ...] = ()
+    held_federation: Federation | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +113,7 @@ def wanted(inputs: Inputs) -> Wanted:
     facts = Facts(inputs.policy, bool(domains.files), federation.facts)
     files = Bundle(f"{name}-{FEDERATION_BASE}", federation.files) if federation.files else None
     return Wanted(
-        connection=_connection(inputs),
+        connection=resolve_connection(keystone.instance, inputs.database),
         password=_password(inputs),
         config=_config(keystone, facts),
         domains=domains,
@@ -147,17 +179,6 @@ def _stale(backends: Iterable[Attached]) -> Iterator[str]:
             yield f"{item.name} runs on the last good metadata of its provider: {document.why}"
 
 
-def _connection(inputs: Inputs) -> SecretText | SecretFault:
-    ref = inputs.keystone.spec.database.secret_ref
-    if ref is None:
-        return SecretText(manifests.connection_url(inputs.keystone))
-    try:
-        user, password = (secret_text(inputs.database, ref.name, key) for key in ("username", "password"))
-    except SecretFault as fault:
-        return fault
-    return SecretText(manifests.connection_url(inputs.keystone, user, password))
-
-
 def _password(inputs: Inputs) -> SecretText | SecretFault:
     ref = inputs.keystone.spec.bootstrap.admin_password_secret_ref
     try:
@@ -178,13 +199,12 @@ def base_children(keystone: Keystone, found: Wanted) -> tuple[Ensure, ...]:
     """Return the Secrets for the pods' environment, and the volume of an embedded database."""
     children = []
     if isinstance(found.connection, SecretText):
-        data = {"connection": found.connection.reveal()}
-        children.append(Ensure(SECRET, manifests.secret(keystone, "db-connection", data)))
+        children.append(Ensure(SECRET, connection_secret(keystone.instance, found.connection.reveal())))
     if isinstance(found.password, SecretText):
         data = {"password": found.password.reveal()}
-        children.append(Ensure(SECRET, manifests.secret(keystone, "bootstrap", data)))
+        children.append(Ensure(SECRET, keystone.instance.secret("bootstrap", data)))
     if keystone.spec.database.embedded is not None:
-        children.append(Ensure(PVC, manifests.volume_claim(keystone)))
+        children.append(Ensure(PVC, volume_claim(keystone.instance)))
     return tuple(children)
 
 
@@ -198,7 +218,7 @@ def bundles(keystone: Keystone, found: Wanted) -> tuple[Project, ...]:
 
 
 def _bundle(keystone: Keystone, bundle: Bundle, *, secret: bool) -> JsonObject:
-    marks = {**pods.labels(keystone.metadata.name), manifests.BASE_LABEL: bundle.base}
+    marks = {**keystone.instance.labels, manifests.BASE_LABEL: bundle.base}
     make = bundle.secret if secret else bundle.config_map
     return make(keystone.metadata.namespace, keystone.ref, marks)
 
@@ -209,10 +229,10 @@ def workload(keystone: Keystone, found: Wanted) -> tuple[Ensure, ...]:
     plain, sidecar = pods.api_template(keystone, found.mounts, found.connection.reveal()), found.sidecar
     api = plain if sidecar is None else federated_pods.federated(keystone, plain, sidecar)
     return (
-        Ensure(SERVICE, manifests.service(keystone, sticky=sidecar is not None and sidecar.saml)),
+        Ensure(SERVICE, workloads.service(keystone.instance, sticky=sidecar is not None and sidecar.saml)),
         *(() if sidecar is None or not sidecar.elsewhere else _saml(keystone, plain, sidecar)),
         Ensure(DEPLOYMENT, manifests.deployment(keystone, api)),
-        Ensure(PDB, manifests.disruption_budget(keystone)),
+        Ensure(PDB, workloads.disruption_budget(keystone.instance, keystone.spec.replicas)),
     )
 
 

@@ -13,15 +13,15 @@ from moorage.core.conditions import Condition, false, find, true
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Failed, Outcome
 from moorage.keystone.types.service import LONGEST_CAUSE, MOST_SKIPPED
+from moorage.openstack.kinds import DEPLOYMENT
+from moorage.runtime.pod_failures import SERVING
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event, Report
 
 from .catalogue import unknown_options
 from .decide import GROUPS, SHOWN, Answer, answers
-from .met import Satisfied
-from .plan import Plan
-from .pod_failures import API
-from .state import DEPLOYMENT, KeystoneState
+from .plan import Plan, Satisfied
+from .state import KeystoneState
 
 REQUIRED: Final = (
     "SecretsReady", "FernetKeysReady", "CredentialKeysReady", "NetworkPolicyReady", "DatabaseReady",
@@ -107,7 +107,7 @@ def _standing(state: KeystoneState, type_: str) -> Condition | None:
         return before
     if ((state.child(DEPLOYMENT, state.name) or {}).get("status") or {}).get("readyReplicas"):
         return before if before.is_true else true(type_, "APIHealthy")
-    said = state.troubles.get(API)
+    said = state.troubles.get(SERVING)
     return false(type_, "NoReplicaReady", f"no replica is ready; {said}") if said else before
 
 
@@ -195,5 +195,4 @@ def _events(state: KeystoneState, told: tuple[Condition, ...]) -> Iterator[Event
         old = find(state.stored, item.type)
         if item.reason in _WARNED and (old is None or old.reason != item.reason):
             yield Event("Warning", item.reason, item.message)
-    for note in state.notes:
-        yield Event("Warning" if note.warning else "Normal", note.reason, note.message)
+    yield from state.notes

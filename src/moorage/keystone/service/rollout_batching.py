@@ -12,7 +12,10 @@ from __future__ import annotations
 from datetime import datetime
 from typing import Final
 
-from .state import DEPLOYMENT, Attached, KeystoneState
+from moorage.openstack.kinds import DEPLOYMENT
+
+from .backends import Attached
+from .state import KeystoneState
 
 YOUNG: Final = 10.0
 """A skipped backend younger than this is expected to become ready by itself."""
@@ -63,4 +66,4 @@ def _ready_since(item: Attached) -> datetime | None:
 
 
 def _time(text: str | None) -> datetime | None:
-    return datetime.fromisoformat(text.replace("Z", "+00:00")) if text else None
+    return datetime.fromisoformat(text) if text else None

@@ -15,12 +15,14 @@ from pydantic import ValidationError
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.backend.ldap.mounted import mounted_config
 from moorage.keystone.backend.ldap.variant import ca_key, conf_key
-from moorage.keystone.backend.observe_mount import data_of, mounted_secret
+from moorage.keystone.backend.observe_files import data_of, mounted_secret
 from moorage.keystone.backend.unparseable import without_spec
 from moorage.keystone.types.backend import CONFIG_PROJECTED, FEDERATION_OBJECTS_READY, Domain, KeystoneRef, Spec
+from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.parsing import describe, text_at
 
+from .backends import Attached
 from .conf import FederationFacts
 from .federation.projection import (
     BASE_KEY,
@@ -31,7 +33,7 @@ from .federation.projection import (
     Mount,
     digest_key,
 )
-from .state import CONFIG_MAP, DEPLOYMENT, Attached, Inputs
+from .render import Inputs
 
 
 class _NotRecoverable(Exception):

@@ -2,12 +2,12 @@
 
 from typing import Annotated, Final, Literal, NamedTuple
 
+from moorage.openstack.types import SecretRef
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
 
 from .federation import FederationGroup, MappingRule, Oidc, Saml
-from .secret import SecretRef
 
 GROUP: Final = "keystone.openstack.c5c3.io"
 VERSION: Final = "v1alpha1"

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Final, Literal
 
+from moorage.openstack.types import SecretRef
 from moorage.schema.model import Model, field
 from moorage.schema.rule import Rule
-
-from .secret import SecretRef
 
 _HTTP: Final = r"^https?://"
 _NAME: Final = r"^[A-Za-z0-9_-]+$"

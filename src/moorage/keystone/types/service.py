@@ -5,14 +5,39 @@ from __future__ import annotations
 from typing import ClassVar, Final
 
 from moorage.keystone import addresses
+from moorage.openstack.profile import ServiceInstance, ServiceProfile
+from moorage.openstack.types import (
+    Autoscaling,
+    Cache,
+    Database,
+    Deployment,
+    Gateway,
+    Image,
+    Logging,
+    Middleware,
+    NameRef,
+    NetworkPolicy,
+    Plugin,
+    PolicyOverrides,
+    SecretRef,
+    SecretStoreRef,
+    Uwsgi,
+)
 from moorage.schema.kind import Kind
 from moorage.schema.model import Model, Resource, StoredCondition, conditions_field, field
 from moorage.schema.rule import Column, Rule
 
-from . import service_access, service_settings
-
 GROUP: Final = "keystone.openstack.c5c3.io"
 VERSION: Final = "v1alpha1"
+PROFILE: Final = ServiceProfile(
+    name="keystone",
+    port=addresses.PORT,
+    uid=42424,
+    wsgi_module="keystone.wsgi.api:application",
+    health_path="/v3",
+    db_sync=("db_sync",),
+    preload_module="keystone.server.wsgi",
+)
 MOST_SKIPPED: Final = 200
 LONGEST_CAUSE: Final = 1024
 """Limits on `status.skippedBackends`, which keep the status small enough to store."""
@@ -27,40 +52,92 @@ _SAME_CLUSTER = (
 )
 
 
+class KeyRepository(Model):
+    """A key repository and its rotation."""
+
+    rotation_schedule: str = field("0 0 * * 0", doc="Cron schedule of the rotation, UTC.", min_length=1, max_length=128)
+    max_active_keys: int = field(3, doc="Keys that are kept.", minimum=3, maximum=64, format="int32")
+    suspend: bool = field(False, doc="No rotation while true.")
+
+
+class Bootstrap(Model):
+    """The initial administrator, region and endpoints."""
+
+    admin_user: str = field(
+        "admin",
+        doc="Name of the administrator.",
+        min_length=1,
+        max_length=64,
+        rules=(Rule("self == oldSelf", "adminUser is immutable"),),
+    )
+    admin_password_secret_ref: SecretRef = field(doc="Secret with `password`. Its key is fixed.")
+    region: str = field(
+        "RegionOne",
+        doc="Region of the endpoints.",
+        min_length=1,
+        max_length=255,
+        rules=(Rule("self == oldSelf", "region is immutable"),),
+    )
+    public_endpoint: str | None = field(
+        None,
+        doc="URL under which clients reach Keystone; default: the internal one.",
+        max_length=512,
+        pattern="^https?://",
+    )
+
+
+class PasswordRotation(Model):
+    """Rotation of the administrator's password. Not supported by this release."""
+
+    enabled: bool = field(False, doc="Rotate the password.")
+    schedule: str = field("0 0 1 * *", doc="Cron schedule, UTC.", min_length=1, max_length=128)
+    suspend: bool = field(False, doc="No rotation while true.")
+    password_length: int = field(32, doc="Characters of a new password.", minimum=24, maximum=128, format="int32")
+
+
+class TrustFlush(Model):
+    """The CronJob that removes expired trusts."""
+
+    schedule: str = field("0 * * * *", doc="Cron schedule, UTC.", min_length=1, max_length=128)
+    suspend: bool = field(False, doc="No run while true.")
+    args: tuple[str, ...] | None = field(None, doc="More arguments of `keystone-manage trust_flush`.", max_items=32)
+
+
+class Federation(Model):
+    """Settings shared by federated backends."""
+
+    proxy_image: Image | None = field(None, doc="Image of the federation sidecar; there is no default.")
+    trusted_dashboards: tuple[str, ...] | None = field(
+        None, doc="Dashboards that may receive a token by websso, each a URL.", max_items=8
+    )
+
+
 class KeystoneSpec(Model):
     """Desired state of the Keystone."""
 
-    image: service_settings.Image = field(doc="Image of Keystone.")
-    database: service_settings.Database = field(doc="Where Keystone keeps its data.")
-    cache: service_settings.Cache | None = field(
-        None, doc="The shared cache; without it nothing is kept from one request to the next."
-    )
-    deployment: service_settings.Deployment | None = field(None, doc="How the API pods run.")
-    fernet: service_settings.KeyRepository = field(service_settings.KeyRepository(), doc="Keys of the tokens.")
-    credential_keys: service_settings.KeyRepository = field(
-        service_settings.KeyRepository(), doc="Keys of stored credentials."
-    )
-    bootstrap: service_settings.Bootstrap = field(doc="The first administrator, region and endpoints.")
-    federation: service_access.Federation | None = field(None, doc="What federation backends need.")
-    gateway: service_access.Gateway | None = field(None, doc="An HTTPRoute. Not supported by this release.")
-    network_policy: service_access.NetworkPolicy | None = field(None, doc="A NetworkPolicy around the pods.")
-    autoscaling: service_access.Autoscaling | None = field(None, doc="Not supported by this release.")
-    uwsgi: service_settings.Uwsgi = field(service_settings.Uwsgi(), doc="The uWSGI server.")
-    logging: service_settings.Logging = field(service_settings.Logging(), doc="What Keystone logs.")
+    image: Image = field(doc="Image of Keystone.")
+    database: Database = field(doc="Where Keystone keeps its data.")
+    cache: Cache | None = field(None, doc="The shared cache; without it nothing is kept from one request to the next.")
+    deployment: Deployment | None = field(None, doc="How the API pods run.")
+    fernet: KeyRepository = field(KeyRepository(), doc="Keys of the tokens.")
+    credential_keys: KeyRepository = field(KeyRepository(), doc="Keys of stored credentials.")
+    bootstrap: Bootstrap = field(doc="The first administrator, region and endpoints.")
+    federation: Federation | None = field(None, doc="What federation backends need.")
+    gateway: Gateway | None = field(None, doc="An HTTPRoute. Not supported by this release.")
+    network_policy: NetworkPolicy | None = field(None, doc="A NetworkPolicy around the pods.")
+    autoscaling: Autoscaling | None = field(None, doc="Not supported by this release.")
+    uwsgi: Uwsgi = field(Uwsgi(), doc="The uWSGI server.")
+    logging: Logging = field(Logging(), doc="What Keystone logs.")
     extra_config: dict[str, dict[str, str]] | None = field(
         None, doc="Options of keystone.conf by section; they win over everything the operator sets.", max_properties=64
     )
-    plugins: tuple[service_settings.Plugin, ...] | None = field(None, doc="Plugins of the image.", max_items=32)
-    middleware: tuple[service_settings.Middleware, ...] | None = field(None, doc="WSGI filters.", max_items=32)
-    policy_overrides: service_settings.PolicyOverrides | None = field(
-        None, doc="Rules that override Keystone's policy."
-    )
-    password_rotation: service_settings.PasswordRotation | None = field(None, doc="Not supported by this release.")
-    trust_flush: service_settings.TrustFlush | None = field(
-        None, doc="Removal of expired trusts; the webhook fills it in."
-    )
-    secret_store_ref: service_settings.SecretStoreRef | None = field(None, doc="Not supported by this release.")
-    target_cluster_ref: service_settings.NameRef | None = field(None, doc="Not supported by this release.")
+    plugins: tuple[Plugin, ...] | None = field(None, doc="Plugins of the image.", max_items=32)
+    middleware: tuple[Middleware, ...] | None = field(None, doc="WSGI filters.", max_items=32)
+    policy_overrides: PolicyOverrides | None = field(None, doc="Rules that override Keystone's policy.")
+    password_rotation: PasswordRotation | None = field(None, doc="Not supported by this release.")
+    trust_flush: TrustFlush | None = field(None, doc="Removal of expired trusts; the webhook fills it in.")
+    secret_store_ref: SecretStoreRef | None = field(None, doc="Not supported by this release.")
+    target_cluster_ref: NameRef | None = field(None, doc="Not supported by this release.")
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule(_ONE_REPLICA, "an embedded database needs exactly one replica", field_path=".deployment"),
         Rule(
@@ -72,9 +149,9 @@ class KeystoneSpec(Model):
     )
 
     @property
-    def pods(self) -> service_settings.Deployment:
+    def pods(self) -> Deployment:
         """The deployment block, or its defaults."""
-        return self.deployment or service_settings.Deployment()
+        return self.deployment or Deployment()
 
     @property
     def replicas(self) -> int:
@@ -111,6 +188,10 @@ class Keystone(Resource):
 
     spec: KeystoneSpec
     status: KeystoneStatus = field(KeystoneStatus(), doc="What is.", default_in_schema=False)
+
+    @property
+    def instance(self) -> ServiceInstance:
+        return ServiceInstance(PROFILE, self.ref, self.spec.image, self.spec.database)
 
     @property
     def internal_endpoint(self) -> str:

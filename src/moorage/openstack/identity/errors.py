@@ -2,24 +2,16 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from moorage.core.errors import WireError
-
-SENTENCE_LIMIT: Final = 256
-_GAPS: Final = re.compile("[\\s\x00-\x1f\x7f-\x9f\u2028\u2029]+")
+from moorage.core.remote_errors import RemoteError, redact
 
 
-class IdentityError(WireError):
+class IdentityError(RemoteError):
     """A failed Identity API request."""
 
     code = "identity_error"
-
-    def __init__(self, request: str, why: str, status: int = 0) -> None:
-        self.status = status
-        super().__init__(request, why)
 
 
 class Unreachable(IdentityError):
@@ -89,14 +81,7 @@ def error_of(request: str, status: int, body: Any, secrets: Iterable[str]) -> Id
     """
     kind = _BY_STATUS.get(status, ServerFailed if status >= 500 else Refused)
     said = body.get("error") if isinstance(body, Mapping) else None
-    sentence = clean(str(said.get("message") or ""), secrets) if isinstance(said, Mapping) else ""
+    sentence = redact(str(said.get("message") or ""), secrets) if isinstance(said, Mapping) else ""
     return kind(
         request, f"Keystone answered {status}: {sentence}" if sentence else f"Keystone answered {status}", status
     )
-
-
-def clean(text: str, secrets: Iterable[str] = ()) -> str:
-    for secret in filter(None, secrets):
-        text = text.replace(secret, "***")
-    line = _GAPS.sub(" ", text).strip().removesuffix(".")
-    return line if len(line) <= SENTENCE_LIMIT else f"{line[: SENTENCE_LIMIT - 1]}…"

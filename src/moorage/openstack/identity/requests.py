@@ -15,11 +15,12 @@ from urllib.parse import parse_qsl, quote, urlencode, urlsplit
 
 from moorage.core import json as wire
 from moorage.core.meta import JsonObject
+from moorage.core.remote_errors import redact
 from moorage.core.secret import SecretText
 from moorage.http.client import Call, Calls
 from moorage.http.errors import ConnectError, HttpError, ResponseTooLarge
 
-from .errors import IncompleteList, InvalidResponse, Unauthorized, Unreachable, clean, error_of
+from .errors import IncompleteList, InvalidResponse, Unauthorized, Unreachable, error_of
 from .tokens import Login, Token, Tokens
 
 TIMEOUT: Final = 20.0
@@ -155,7 +156,7 @@ class Caller:
             raise InvalidResponse(f"{method} {path}", str(error), error.status) from None
         except HttpError as error:
             where = f"{server.host}:{server.port}"
-            raise Unreachable(f"{method} {path}", clean(_cause(error, where), self._secrets(token))) from None
+            raise Unreachable(f"{method} {path}", redact(_cause(error, where), self._secrets(token))) from None
         return _Response(response.status, response.headers, _decoded(response.body))
 
     async def _token(self) -> Token:

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from moorage.core.outcome import Waiting
 from moorage.keystone.backend.decide_config import is_projected
-from moorage.keystone.backend.rule import OBJECT_POLL, Answer, Rule, failed, first_answer
+from moorage.keystone.backend.rule import OBJECT_POLL, Answer, Rule, evaluate, failed
 from moorage.keystone.backend.state import BackendState, DomainPlan
 from moorage.openstack.identity.federation import IdentityProvider, Protocol
 
@@ -127,7 +127,7 @@ def opening_is_safe(state: BackendState) -> Answer:
         return None
     if not is_projected(state):
         return Waiting("WaitingForConfigProjection", "the identity provider is opened once ConfigProjected is True")
-    if first_answer(MAPPING_RULES, state) is None:
+    if evaluate(MAPPING_RULES, state) is None:
         return None
     return Waiting("WaitingForMappings", "the identity provider is opened once MappingsReady is True")
 

@@ -24,7 +24,7 @@ from moorage.keystone.backend.render_inputs import Data, Document, Fault
 from moorage.keystone.backend.saml import metadata as metadata_saml
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.federation import Oidc, Saml
-from moorage.keystone.types.secret import SecretRef
+from moorage.openstack.types import SecretRef
 from moorage.runtime.context import ReconcileContext
 
 from .metadata_cache import Source, memory_of

@@ -14,6 +14,7 @@ import structlog
 
 from moorage.core.backoff import Backoff
 from moorage.core.meta import Key
+from moorage.core.timestamps import format_timestamp
 from moorage.http.sessions import Sessions
 from moorage.http.ssrf import FetchFailed, UnusableRoots
 from moorage.keystone.backend.render_inputs import DOCUMENT_LIMIT, Document, Fault
@@ -72,7 +73,7 @@ class _Entry:
             return self.failure or waits
         ends = self.good.expires
         if ends is not None and ends <= now:
-            since = f"the metadata of {self.source.url} ended at {ends:%Y-%m-%dT%H:%M:%SZ}"
+            since = f"the metadata of {self.source.url} ended at {format_timestamp(ends)}"
             return Fault("MetadataRefused", f"{since} (validUntil), and no newer one could be had")
         if self.failure is None:
             return self.good

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from typing import Final
 
 from cryptography import x509
 
 from moorage.core.meta import JsonObject, Key
+from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend import conflicts
 from moorage.keystone.backend.render_inputs import Document, Materials
 from moorage.keystone.backend.saml.variant import pair_secret
@@ -51,7 +51,7 @@ def _end_of(backend: KeystoneIdentityBackend, materials: Materials) -> str:
         end = x509.load_pem_x509_certificates(data.get("tls.crt", b""))[0].not_valid_after_utc
     except (ValueError, IndexError):
         return ""
-    return moment(end)
+    return format_timestamp(end)
 
 
 def _cautions(ctx: ReconcileContext, backend: KeystoneIdentityBackend, obj: JsonObject) -> tuple[str, ...]:
@@ -60,7 +60,3 @@ def _cautions(ctx: ReconcileContext, backend: KeystoneIdentityBackend, obj: Json
     attached = ctx.cache.list(KIND.resource, index=BY_KEYSTONE, value=value)
     found = conflicts.check(backend, conflicts.others(obj, attached))
     return tuple(item for item in found if isinstance(item, str) and item.startswith("spec.mappings"))
-
-
-def moment(time: datetime) -> str:
-    return time.astimezone(UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

@@ -26,16 +26,12 @@ from ldap3 import NONE, SIMPLE, Connection, Server, Tls
 from ldap3.core.exceptions import LDAPException, LDAPOperationResult
 
 from moorage.core.meta import Key
-from moorage.core.secret import SecretText
 from moorage.keystone.backend.ca_bundles import UnusableBundle
 from moorage.keystone.backend.state import Directory, Impact
-from moorage.keystone.types.backend import Ldap, LdapGroups, LdapUsers
 
-from .options import TRUE_WORDS
 from .probe_errors import NO_LDAP, is_certificate_error, roots, sentence
-from .search import DEFINITE_RESULTS, Tree, referral, search
-from .trust import is_proven
-from .variant import BindCredentials, uses_enabled_defaults
+from .search import DEFINITE_RESULTS, referral, search
+from .target import Target
 
 CONNECT_TIMEOUT: Final = 3.0
 ANSWER_TIMEOUT: Final = 5
@@ -54,61 +50,6 @@ PROBE_AT: Final = "moorage.internal/probe-at"
 """Changing this annotation requests a fresh probe."""
 _CONCURRENT: Final = 4
 _log = structlog.get_logger("moorage.directory")
-
-
-@dataclass(frozen=True, slots=True)
-class Target:
-    """Connection and search settings for a probe.
-
-    Args:
-        ca_secret: name of the Secret that `ca` comes from.
-        addresses: the IP address that Keystone sees for each host name.
-        probe_at: the annotation value, which triggers a probe when it changes.
-    """
-
-    urls: tuple[str, ...]
-    start_tls: bool
-    verify: bool
-    ca: bytes | None
-    user: str
-    password: SecretText
-    base: str
-    query: str
-    subtree: bool
-    authority: str = ""
-    addresses: tuple[tuple[str, str], ...] = ()
-    asked: str = ""
-    name_attribute: str = "sn"
-    groups: Tree | None = None
-    aliases: str = "default"
-    chase_referrals: bool = False
-    inverts_enabled: bool = False
-
-
-def target_of(ldap: Ldap, extra: dict[str, str], credentials: BindCredentials, ca: bytes | None) -> Target:
-    users = _tree("users", ldap.users, "inetOrgPerson", "sn")
-    return Target(
-        urls=tuple(part.strip() for part in ldap.url.split(",")),
-        start_tls=extra.get("use_tls", "").lower() in TRUE_WORDS,
-        verify=is_proven(extra),
-        ca=ca,
-        user=credentials.username,
-        password=SecretText(credentials.password),
-        base=users.base,
-        query=users.query,
-        subtree=extra.get("query_scope") == "sub",
-        authority=ldap.tls.ca_bundle_secret_ref.name if ldap.tls else "",
-        name_attribute=users.name_attribute,
-        groups=_tree("groups", ldap.groups, "groupOfNames", "ou") if ldap.groups else None,
-        aliases=extra.get("alias_dereferencing", "default"),
-        chase_referrals=extra.get("chase_referrals", "").lower() in TRUE_WORDS,
-        inverts_enabled=uses_enabled_defaults(extra) and "enabled" not in extra.get("user_attribute_ignore", ""),
-    )
-
-
-def _tree(kind: str, spec: LdapUsers | LdapGroups, default_class: str, default_name: str) -> Tree:
-    query = f"(&{spec.filter or ''}(objectClass={spec.object_class or default_class})({spec.id_attribute or 'cn'}=*))"
-    return Tree(kind, spec.tree_dn, query, spec.name_attribute or default_name)
 
 
 async def refused(target: Target) -> Directory | None:

@@ -6,7 +6,7 @@ ldap3 keeps most causes only as text, so they are matched by wording. Tests chec
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from ldap3.core.exceptions import (
     LDAPCertificateError,
@@ -14,11 +14,10 @@ from ldap3.core.exceptions import (
     LDAPOperationResult,
 )
 
+from moorage.core.remote_errors import redact
 from moorage.keystone.backend.ca_bundles import UnusableBundle, blocks, certificates
-from moorage.openstack.identity.errors import clean
 
-if TYPE_CHECKING:
-    from .probe import Target
+from .target import Target
 
 NO_LDAP: Final = (LookupError, TypeError, AttributeError)
 """Errors that ldap3's decoder raises for a response that is not LDAP."""
@@ -62,7 +61,7 @@ def roots(target: Target) -> str | None:
 
 def sentence(error: Exception, target: Target, host: str, *, secure: bool) -> str:
     """Explain a failure. `host` is the name expected in the certificate, and `secure` means ldaps."""
-    return clean(_words(error, target, host, secure=secure))
+    return redact(_words(error, target, host, secure=secure))
 
 
 def is_certificate_error(error: Exception) -> bool:
@@ -90,7 +89,7 @@ def _words(error: Exception, target: Target, host: str, *, secure: bool) -> str:
 
 def _foreign(text: object, target: Target) -> str:
     """Redact external text only. Masking part of a fixed message would reveal the password."""
-    return clean(str(text), (target.password.reveal(),))
+    return redact(str(text), (target.password.reveal(),))
 
 
 def _answered(error: LDAPOperationResult, target: Target) -> str:

@@ -13,9 +13,9 @@ from urllib.parse import urlsplit
 
 from moorage.core.digest import content_hash
 from moorage.core.meta import Key
+from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.caches import memory_of
-from moorage.keystone.backend.federation.status_details import moment
-from moorage.keystone.backend.observe_mount import VOLUMES, data_of, mounted_secret
+from moorage.keystone.backend.observe_files import VOLUMES, data_of, mounted_secret
 from moorage.keystone.backend.render import project, secret_names
 from moorage.keystone.backend.render_inputs import Fault, Materials
 from moorage.keystone.backend.state import Directory, Hold, Impact
@@ -31,7 +31,8 @@ from moorage.kube.resources import DEPLOYMENTS, SECRETS
 from moorage.runtime.context import ReconcileContext
 
 from .mounted import MountedConfig, mounted_config
-from .probe import PENDING, PROBE_AT, Probes, Target, target_of
+from .probe import PENDING, PROBE_AT, Probes
+from .target import Target, target_of
 from .variant import ca_key, conf_key, credentials
 
 
@@ -182,7 +183,7 @@ def _to_status(candidate: Candidate, rejection: Directory) -> DirectoryRejection
             "message": rejection.message,
             "impact": rejection.impact.value,
             "failedBinds": rejection.failed_binds or None,
-            "retryAt": moment(rejection.retry_at) if rejection.retry_at else None,
+            "retryAt": format_timestamp(rejection.retry_at) if rejection.retry_at else None,
             "probeAt": (candidate.target.asked or None) if rejection.retry_at else None,
         }
     )

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
-from typing import TYPE_CHECKING, Final
+from dataclasses import replace
+from typing import Final
 
 from ldap3 import DEREF_ALWAYS, DEREF_BASE, DEREF_NEVER, DEREF_SEARCH, LEVEL, SUBTREE, Connection
 from ldap3.core import results
 from ldap3.core.exceptions import LDAPInvalidFilterError
 
+from moorage.core.remote_errors import redact
 from moorage.keystone.backend.state import Directory, Impact
-from moorage.openstack.identity.errors import clean
 
-if TYPE_CHECKING:
-    from .probe import Target
+from .target import Target, Tree
 
 SAMPLE: Final = 10
 DEFINITE_RESULTS: Final = frozenset(
@@ -33,16 +32,6 @@ DEFINITE_RESULTS: Final = frozenset(
 )
 """Result codes that reject the request itself, unlike those of a busy or unavailable server."""
 _DEREFERENCE: Final = {"always": DEREF_ALWAYS, "finding": DEREF_BASE, "searching": DEREF_SEARCH}
-
-
-@dataclass(frozen=True, slots=True)
-class Tree:
-    """The search for one kind of entry. `kind` is its field in `spec.ldap`: users or groups."""
-
-    kind: str
-    base: str
-    query: str
-    name_attribute: str
 
 
 def search(connection: Connection, target: Target, url: str) -> Directory:
@@ -86,7 +75,7 @@ def _sample(connection: Connection, target: Target, url: str) -> Directory:
 def referral(urls: list[str], target: Target, field: str) -> Directory:
     """Report a referral. It is inconclusive if Keystone is configured to follow it."""
     hosts = [url.partition("://")[2].partition("/")[0].rpartition("@")[2] for url in urls[:3]]
-    shown = clean(", ".join(hosts), (target.password.reveal(),)) or "another server"
+    shown = redact(", ".join(hosts), (target.password.reveal(),)) or "another server"
     message = (
         f"returned a referral to {shown}, which the probe never follows:"
         f" correct {field}, or set spec.ldap.url to the server that holds the entry"
@@ -128,7 +117,7 @@ def _names(connection: Connection, target: Target, tree: Tree, query: str) -> li
         )
     except LDAPInvalidFilterError:
         message = f"the search filter is invalid, see spec.ldap.{tree.kind}.filter: {tree.query}"
-        return Directory("False", "SearchFailed", clean(message), Impact.REJECTED)
+        return Directory("False", "SearchFailed", redact(message), Impact.REJECTED)
     if connection.result["result"] not in (results.RESULT_SUCCESS, results.RESULT_SIZE_LIMIT_EXCEEDED):
         return _failure(connection, target, tree)
     entries = [item["raw_attributes"] for item in connection.response or () if item["type"] == "searchResEntry"]
@@ -145,7 +134,7 @@ def _failure(connection: Connection, target: Target, tree: Tree) -> Directory:
         return Directory("False", "BaseDNNotFound", message, impact)
     if code == results.RESULT_INVALID_DN_SYNTAX:
         return Directory("False", "SearchFailed", f"base DN {tree.base} is no DN: correct {field}", impact)
-    description = clean(str(connection.result["description"]))
+    description = redact(str(connection.result["description"]))
     return Directory("False", "SearchFailed", f"searching {tree.kind} below {tree.base}: {description}", impact)
 
 

@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 from typing import Any, Final, NamedTuple
 from urllib.parse import urlsplit
 
-from moorage.keystone.backend.finding import Finding, control_characters, fixed_keys, shown
+from moorage.core.invisible import escaped
+from moorage.keystone.backend.finding import Finding, control_characters, fixed_keys
 from moorage.keystone.backend.render_inputs import Fault, Materials
 from moorage.keystone.backend.variant import Rendered, Skip, Variant, Wanted
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Ldap, Option, Spec
@@ -263,14 +264,14 @@ def _enabled_flag_warnings(extra: Mapping[str, str]) -> Iterator[str]:
     if extra.get("user_enabled_mask", "").strip().strip("0"):
         if not _COUNT.fullmatch((default or "").strip()):
             yield (
-                f"with user_enabled_mask, Keystone fails on entries without {shown(attribute)}; "
+                f"with user_enabled_mask, Keystone fails on entries without {escaped(attribute)}; "
                 'set user_enabled_default to a number ("512" for Active Directory)'
             )
     elif attribute.lower() == "useraccountcontrol":
         yield 'userAccountControl is a bit field; set user_enabled_mask to "2" and user_enabled_default to "512"'
     elif inverted and default is None:
         yield (
-            f"user_enabled_invert also inverts the default, so users without {shown(attribute)} are disabled; "
+            f"user_enabled_invert also inverts the default, so users without {escaped(attribute)} are disabled; "
             'set user_enabled_default to "false"'
         )
     elif not inverted and attribute.lower() in ("nsaccountlock", "logindisabled"):
@@ -287,7 +288,7 @@ def _is_unknown(ldap: Ldap, name: str) -> bool:
 
 
 def _check_option(ldap: Ldap, name: str, value: str) -> Iterator[Finding]:
-    path = f"spec.extraOptions[{shown(name)}]"
+    path = f"spec.extraOptions[{escaped(name)}]"
     if not name:
         yield required("spec.extraOptions", "an option name must not be empty")
     elif not _NAME.fullmatch(name):

@@ -13,6 +13,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Final, Protocol, cast
 from urllib.parse import urlsplit
 
+from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.render_inputs import DOCUMENT_LIMIT, Document, Fault
 
 _MD: Final = "{urn:oasis:names:tc:SAML:2.0:metadata}"
@@ -164,7 +165,7 @@ def _document(root: _Element, now: datetime | None) -> Document:
     provider = _provider(root)
     expires = min(filter(None, (_moment(item) for item in (root, provider))), default=None)
     if now is not None and expires is not None and expires <= now:
-        raise _Refused(f"its validUntil has passed ({expires:%Y-%m-%dT%H:%M:%SZ})")
+        raise _Refused(f"its validUntil has passed ({format_timestamp(expires)})")
     _check_sign_on(provider)
     last = max(_certificate_ends(provider), default=None)
     if last is None:

@@ -10,8 +10,10 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.federation.sidecar import FOLDER
-from moorage.keystone.service import draining, pods
-from moorage.keystone.types.service import Keystone
+from moorage.keystone.service.federation import draining
+from moorage.keystone.types.service import PROFILE, Keystone
+from moorage.openstack import uwsgi
+from moorage.openstack.pods import PORT_NAME, SECURITY_CONTEXT
 
 from .projection import MELLON_VOLUME, Mount
 from .proxy import SOCKET
@@ -66,7 +68,7 @@ def _behind(keystone: Keystone, api: JsonObject) -> JsonObject:
     plain = {name: value for name, value in api.items() if name not in ("ports", "readinessProbe")}
     return {
         **plain,
-        "command": pods.uwsgi(keystone.spec, socket=SOCKET),
+        "command": uwsgi.command(PROFILE, keystone.spec.uwsgi, keystone.spec.pods, socket=SOCKET),
         "volumeMounts": [*api["volumeMounts"], _RUN],
         "startupProbe": {**_exec(_ASKS), "periodSeconds": 2, "timeoutSeconds": 8, "failureThreshold": 150},
         "livenessProbe": {**_exec(_CONNECTS), "initialDelaySeconds": 15, "periodSeconds": 20, "timeoutSeconds": 8},
@@ -117,7 +119,7 @@ def _proxy(keystone: Keystone, sidecar: Sidecar, *, here: bool) -> JsonObject:
         "command": ["apache2", "-DFOREGROUND", "-f", BASE, *(["-D", "SAML_HERE"] if here else [])],
         "env": [{"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}],
         # Pods without a sidecar use the same port name, so the Service matches both during a rollout.
-        "ports": [{"name": pods.PUBLIC, "containerPort": PORT, "protocol": "TCP"}],
+        "ports": [{"name": PORT_NAME, "containerPort": PORT, "protocol": "TCP"}],
         "resources": {"requests": {"cpu": "25m", "memory": "64Mi"}, "limits": {"memory": "256Mi"}},
         # Detects Keystone's first response sooner than the readiness probe's five-second period.
         "startupProbe": {
@@ -129,7 +131,7 @@ def _proxy(keystone: Keystone, sidecar: Sidecar, *, here: bool) -> JsonObject:
         "livenessProbe": {"tcpSocket": {"port": PORT}, "initialDelaySeconds": 15, "periodSeconds": 20},
         "lifecycle": {"preStop": {"exec": {"command": draining.proxy(keystone.spec)}}},
         "volumeMounts": mounts,
-        "securityContext": pods.CONFINED,
+        "securityContext": SECURITY_CONTEXT,
         "terminationMessagePolicy": "FallbackToLogsOnError",
     }  # fmt: skip
 

@@ -15,12 +15,11 @@ from moorage.keystone.backend.federation.sidecar import Part, base_of, provider_
 from moorage.keystone.backend.render import Projected, project
 from moorage.keystone.backend.render_inputs import Fault
 from moorage.keystone.backend.saml import variant as saml
+from moorage.keystone.service.backends import Attached, Left, collisions, ranked
 from moorage.keystone.service.conf import FederationFacts
-from moorage.keystone.service.domains import BUDGET, Left
-from moorage.keystone.service.state import Attached
+from moorage.keystone.service.domains import BUDGET
 
 from . import redirect
-from .collisions import collisions, ranked
 from .httpd import httpd_conf
 from .proxy import Assembly, proxy_conf
 from .sp_metadata import SpMetadata, sp_metadata

@@ -14,11 +14,14 @@ from moorage.keystone.backend.federation.sidecar import METADATA_SUFFIX, PAIR_SU
 from moorage.keystone.backend.precedence import precedence
 from moorage.keystone.key_pair import Pair, read_pair
 from moorage.keystone.service import manifests
+from moorage.keystone.service.backends import Attached
 from moorage.keystone.service.domains import data_of
-from moorage.keystone.service.met import Satisfied
-from moorage.keystone.service.plan import Ensure, MakePair, MakePassphrase, Plan, Remove, SwitchPair, Tell
-from moorage.keystone.service.state import SECRET, Attached, Inputs, KeystoneState
+from moorage.keystone.service.plan import MakePair, MakePassphrase, Plan, Satisfied, SwitchPair, Tell
+from moorage.keystone.service.render import Inputs
+from moorage.keystone.service.state import KeystoneState
 from moorage.keystone.types.backend import ROLLOVER, STAGE, SWITCH
+from moorage.openstack.kinds import SECRET
+from moorage.runtime.children import Ensure, Remove
 
 PASSPHRASE_SECRET: Final = "-oidc-crypto-passphrase"  # noqa: S105 - the end of a name
 STAGED_SECRET: Final = "-saml-sp-next"  # noqa: S105

@@ -13,12 +13,14 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
-from moorage.keystone.service.jobs import job_step
-from moorage.keystone.service.manifests import credential_migrate, gate_of
-from moorage.keystone.service.met import Satisfied
-from moorage.keystone.service.plan import CommitKeys, MakeKeys, Plan, Remove, StageKeys, Tell
-from moorage.keystone.service.state import DEPLOYMENT, JOB, SECRET, KeystoneState, Step, job_state
-from moorage.keystone.types.service_settings import KeyRepository
+from moorage.core.timestamps import format_timestamp
+from moorage.keystone.service.manifests import credential_migrate
+from moorage.keystone.service.plan import CommitKeys, MakeKeys, Plan, Satisfied, StageKeys, Step, Tell
+from moorage.keystone.service.state import KeystoneState
+from moorage.keystone.types.service import KeyRepository
+from moorage.openstack.jobs import JobReasons, input_hash, job_state
+from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
+from moorage.runtime.children import Remove
 
 from .repository import (
     ROTATED_AT,
@@ -90,7 +92,7 @@ def credential_rotation(seen: KeystoneState) -> Satisfied | Plan | Stalled | Wai
     if not due(found.live, found.settings.rotation_schedule, found.settings.suspend, seen.now):
         return _without_job(seen, found) or _met(found)
     job = credential_migrate(seen.keystone, seen.wanted.mounts.config, version_of(found.live))
-    answer = job_step(seen, found.step, job, ("MigratingCredentials", "CredentialMigrationFailed", 30))
+    answer = seen.job_step(found.step, job, JobReasons("MigratingCredentials", "CredentialMigrationFailed", 30))
     if isinstance(answer, Waiting) and answer.reason == "MigratingCredentials":
         return Satisfied(f"{found.word}KeysAvailable", "stored credentials are encrypted anew before the rotation")
     return answer or Plan(found.step, (StageKeys(found.secret, found.settings.max_active_keys, found.live),))
@@ -103,7 +105,7 @@ def _without_job(seen: KeystoneState, found: _Repository) -> Plan | None:
     if live is None or not seen.owns(live) or job_state(live) == "ending":
         return None
     desired = credential_migrate(seen.keystone, seen.wanted.mounts.config, version_of(found.live))
-    return None if gate_of(live) == gate_of(desired) else Plan(found.step, (Remove(JOB, live),))
+    return None if input_hash(live) == input_hash(desired) else Plan(found.step, (Remove(JOB, live),))
 
 
 def _usable(seen: KeystoneState, found: _Repository) -> Plan | Stalled | None:
@@ -154,7 +156,7 @@ def _met(found: _Repository) -> Satisfied:
         text += "rotation is suspended"
     else:
         at = next_rotation(found.settings.rotation_schedule, rotated_at(found.live))
-        text += f"next rotation {at:%Y-%m-%dT%H:%M:%SZ}"
+        text += f"next rotation {format_timestamp(at)}"
     return Satisfied(f"{found.word}Keys{'Rotated' if rotated else 'Available'}", text)
 
 

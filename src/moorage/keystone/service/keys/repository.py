@@ -17,6 +17,7 @@ from typing import Final
 
 from moorage.core import cron
 from moorage.core.meta import JsonObject
+from moorage.core.secret_data import secret_bytes
 
 ROTATED_AT: Final = "moorage.internal/rotated-at"
 ROTATES: Final = "moorage.internal/rotates"
@@ -70,8 +71,7 @@ def _is_key(text: str) -> bool:
 
 def keys_of(secret: JsonObject) -> dict[str, str]:
     """Decode a Secret's keys. Invalid UTF-8 becomes replacement characters, which fail validation."""
-    data = secret.get("data") or {}
-    return {index: base64.b64decode(value).decode(errors="replace") for index, value in data.items()}
+    return {index: secret_bytes(secret, index).decode(errors="replace") for index in secret.get("data") or {}}
 
 
 def primary(keys: Keys) -> int:

@@ -7,10 +7,9 @@ from typing import Any, ClassVar, Literal
 from moorage.schema.model import Model, field
 from moorage.schema.rule import Rule
 
-_NAME = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
+DNS_SUBDOMAIN = r"^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$"
 MEMORY_CACHE = "dogpile.cache.memory"
 DEFAULT_CACHE = "dogpile.cache.pymemcache"
-
 Engine = Literal["MySQL", "PostgreSQL"]
 Level = Literal["CRITICAL", "ERROR", "WARNING", "INFO", "DEBUG"]
 
@@ -18,14 +17,16 @@ Level = Literal["CRITICAL", "ERROR", "WARNING", "INFO", "DEBUG"]
 class NameRef(Model):
     """A reference to an object in the same namespace."""
 
-    name: str = field(doc="Name of the object.", min_length=1, max_length=253, pattern=_NAME)
+    name: str = field(doc="Name of the object.", min_length=1, max_length=253, pattern=DNS_SUBDOMAIN)
 
 
 class SecretRef(Model):
-    """A reference to a Secret in the same namespace. The referencing field determines the data keys."""
+    """A Secret in the namespace of the resource."""
 
-    name: str = field(doc="Name of the Secret.", min_length=1, max_length=253, pattern=_NAME)
-    key: str | None = field(None, doc="Data key; the keys of this reference are fixed, so it stays empty.")
+    name: str = field(doc="Name of the Secret.", min_length=1, max_length=253, pattern=DNS_SUBDOMAIN)
+    key: str | None = field(
+        None, doc="Stays empty: the data keys of the Secret are fixed by the field that refers to it."
+    )
 
 
 class Image(Model):
@@ -176,7 +177,9 @@ class Deployment(Model):
     topology_spread_constraints: tuple[dict[str, Any], ...] | None = field(
         None, doc="Default: over zones and hosts, maxSkew 1, ScheduleAnyway.", max_items=16
     )
-    priority_class_name: str | None = field(None, doc="Priority class of the pods.", max_length=253, pattern=_NAME)
+    priority_class_name: str | None = field(
+        None, doc="Priority class of the pods.", max_length=253, pattern=DNS_SUBDOMAIN
+    )
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule(
             "(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) <"
@@ -193,40 +196,6 @@ class Deployment(Model):
     @property
     def pre_stop(self) -> int:
         return 5 if self.pre_stop_sleep_seconds is None else self.pre_stop_sleep_seconds
-
-
-class KeyRepository(Model):
-    """A key repository and its rotation."""
-
-    rotation_schedule: str = field("0 0 * * 0", doc="Cron schedule of the rotation, UTC.", min_length=1, max_length=128)
-    max_active_keys: int = field(3, doc="Keys that are kept.", minimum=3, maximum=64, format="int32")
-    suspend: bool = field(False, doc="No rotation while true.")
-
-
-class Bootstrap(Model):
-    """The initial administrator, region and endpoints."""
-
-    admin_user: str = field(
-        "admin",
-        doc="Name of the administrator.",
-        min_length=1,
-        max_length=64,
-        rules=(Rule("self == oldSelf", "adminUser is immutable"),),
-    )
-    admin_password_secret_ref: SecretRef = field(doc="Secret with `password`. Its key is fixed.")
-    region: str = field(
-        "RegionOne",
-        doc="Region of the endpoints.",
-        min_length=1,
-        max_length=255,
-        rules=(Rule("self == oldSelf", "region is immutable"),),
-    )
-    public_endpoint: str | None = field(
-        None,
-        doc="URL under which clients reach Keystone; default: the internal one.",
-        max_length=512,
-        pattern="^https?://",
-    )
 
 
 class Uwsgi(Model):
@@ -301,25 +270,62 @@ class PolicyOverrides(Model):
     )
 
 
-class PasswordRotation(Model):
-    """Rotation of the administrator's password. Not supported by this release."""
-
-    enabled: bool = field(False, doc="Rotate the password.")
-    schedule: str = field("0 0 1 * *", doc="Cron schedule, UTC.", min_length=1, max_length=128)
-    suspend: bool = field(False, doc="No rotation while true.")
-    password_length: int = field(32, doc="Characters of a new password.", minimum=24, maximum=128, format="int32")
-
-
-class TrustFlush(Model):
-    """The CronJob that removes expired trusts."""
-
-    schedule: str = field("0 * * * *", doc="Cron schedule, UTC.", min_length=1, max_length=128)
-    suspend: bool = field(False, doc="No run while true.")
-    args: tuple[str, ...] | None = field(None, doc="More arguments of `keystone-manage trust_flush`.", max_items=32)
-
-
 class SecretStoreRef(Model):
     """An external secret store. Not supported by this release; provide the Secrets directly."""
 
     kind: Literal["ClusterSecretStore", "SecretStore"] = field("ClusterSecretStore", doc="Kind of the store.")
     name: str = field(doc="Name of the store.", min_length=1, max_length=253)
+
+
+class ParentRef(Model):
+    """The Gateway that the route attaches to."""
+
+    name: str = field(doc="Name of the Gateway.", min_length=1, max_length=253)
+    namespace: str | None = field(None, doc="Namespace of the Gateway.", max_length=63)
+    section_name: str | None = field(None, doc="Listener of the Gateway.", max_length=253)
+
+
+class Gateway(Model):
+    """An HTTPRoute for the API. Not supported by this release."""
+
+    parent_ref: ParentRef = field(doc="The Gateway.")
+    hostname: str = field(doc="Host name of the route.", min_length=1, max_length=253)
+    path: str | None = field(None, doc="Path prefix of the route.", max_length=512)
+    annotations: dict[str, str] | None = field(None, doc="Annotations of the HTTPRoute.")
+
+
+class Peer(Model):
+    """Namespaces and pods that may connect."""
+
+    namespace_selector: dict[str, Any] | None = field(None, doc="Namespaces, a label selector.")
+    pod_selector: dict[str, Any] | None = field(None, doc="Pods, a label selector.")
+
+
+class NetworkPolicy(Model):
+    """A NetworkPolicy for all pods of the service."""
+
+    ingress: tuple[Peer, ...] = field(doc="Who may reach the API.", min_items=1, max_items=64)
+    additional_egress: tuple[dict[str, Any], ...] | None = field(
+        None, doc="More networking.k8s.io/v1 egress rules.", max_items=64
+    )
+
+
+class Autoscaling(Model):
+    """A HorizontalPodAutoscaler. Not supported by this release."""
+
+    min_replicas: int | None = field(None, doc="Fewest pods.", minimum=1, format="int32")
+    max_replicas: int = field(doc="Most pods.", minimum=1, format="int32")
+    target_cpu_utilization: int | None = field(
+        None, doc="Percent of the requested CPU.", alias="targetCPUUtilization", minimum=1, maximum=100, format="int32"
+    )
+    target_memory_utilization: int | None = field(
+        None, doc="Percent of the requested memory.", minimum=1, maximum=100, format="int32"
+    )
+    rules: ClassVar[tuple[Rule, ...]] = (
+        Rule("has(self.targetCPUUtilization) || has(self.targetMemoryUtilization)", "at least one target must be set"),
+        Rule(
+            "!has(self.minReplicas) || self.minReplicas <= self.maxReplicas",
+            "minReplicas must not exceed maxReplicas",
+            field_path=".minReplicas",
+        ),
+    )

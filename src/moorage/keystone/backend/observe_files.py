@@ -5,27 +5,60 @@ The backend and Keystone controllers both use this module, so they render the sa
 
 from __future__ import annotations
 
-import base64
-import binascii
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, controller_of
+from moorage.core.secret_data import secret_data
 from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.types.backend import KeystoneIdentityBackend
+from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import replaced, rolled_out
 
+from .federation import metadata as documents
 from .federation.sidecar import data_key
 from .ldap.variant import conf_key
-from .render import VARIANTS, Projected, Projection
-from .render_inputs import Data
+from .render import VARIANTS, Projected, Projection, secret_names
+from .render_inputs import Data, Document, Fault, Materials
 from .state import Mount
 
 VOLUMES: Final = {name: variant.volume for name, variant in VARIANTS.items()}
 """The pod volume that contains the projected files, by backend type."""
 _NOTHING: Final = Mount(exists=False, carries=False, current=False, rolled_out=False)
+
+
+def materials_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Materials:
+    namespace = backend.metadata.namespace
+    secrets = {name: data_of(ctx, namespace, name) for name in secret_names(backend)}
+    if backend.spec.type == "LDAP":
+        return Materials(secrets)
+    return Materials(secrets, _base(ctx, backend), _document(ctx, backend, secrets))
+
+
+def _base(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
+    """Return the public URL without `/v3`, or "" if the Keystone does not exist."""
+    obj = ctx.cache.get(KEYSTONE.resource, Key(backend.metadata.namespace, backend.spec.keystone_ref.name))
+    return "" if obj is None else KEYSTONE.parse(obj).public_base
+
+
+def _document(
+    ctx: ReconcileContext, backend: KeystoneIdentityBackend, secrets: Mapping[str, Data | None]
+) -> Document | Fault | None:
+    if backend.metadata.deletion_timestamp:
+        documents.forget(ctx, backend.key)
+        return None
+    return documents.look(ctx, backend, secrets, _last_good(ctx, backend))
+
+
+def _last_good(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> bytes | None:
+    """Return the mounted document, which is used after a restart until the first fetch completes."""
+    namespace = backend.metadata.namespace
+    deployment = ctx.cache.get(DEPLOYMENTS, Key(namespace, backend.spec.keystone_ref.name))
+    name = mounted_secret(deployment, VOLUMES[backend.spec.type]) if deployment else ""
+    key = data_key(backend, VARIANTS[backend.spec.type].document)
+    return (data_of(ctx, namespace, name, (key,)) or {}).get(key) if name else None
 
 
 def mount_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend, desired: Projection) -> Mount:
@@ -89,15 +122,4 @@ def mounted_secret(deployment: JsonObject, volume: str) -> str:
 def data_of(ctx: ReconcileContext, namespace: str, name: str, only: Iterable[str] | None = None) -> Data | None:
     """Decode a cached Secret, or return None if it is missing. `only` avoids decoding the files of every domain."""
     secret = ctx.cache.get(SECRETS, Key(namespace, name))
-    return None if secret is None else decoded(secret, only)
-
-
-def decoded(secret: JsonObject, only: Iterable[str] | None = None) -> dict[str, bytes]:
-    stored = secret.get("data") or {}
-    found = {}
-    for key, value in stored.items() if only is None else [(key, stored[key]) for key in only if key in stored]:
-        try:
-            found[key] = base64.b64decode(value or "", validate=True)
-        except (binascii.Error, ValueError):
-            continue
-    return found
+    return None if secret is None else secret_data(secret, only)

@@ -1,4 +1,4 @@
-"""Resolve conflicts between backends that bypassed admission.
+"""The backends attached to a Keystone, and conflicts between those that bypassed admission.
 
 An active backend takes priority over a new one, and otherwise the older one wins. See `backend.precedence`.
 """
@@ -6,11 +6,65 @@ An active backend takes priority over a new one, and otherwise the older one win
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from moorage.keystone.backend.federation.sidecar import federated, issuer_basename, provider_key, provider_name
 from moorage.keystone.backend.precedence import NEW, precedence, standing
-from moorage.keystone.service.state import Attached
+from moorage.keystone.backend.render_inputs import Materials
+from moorage.keystone.types.backend import KeystoneIdentityBackend
+from moorage.keystone.types.service import LONGEST_CAUSE
+
+
+@dataclass(frozen=True, slots=True)
+class Attached:
+    """A backend that references this Keystone, with its render inputs."""
+
+    backend: KeystoneIdentityBackend
+    materials: Materials = field(default_factory=Materials, repr=False)
+    mounted: bool = False
+    """Whether the Deployment has a file for its domain. Unlike `projected`, this stays true during a rollout."""
+    held: Mapping[str, bytes] | None = field(default=None, repr=False)
+    """The mounted files to keep while an LDAP change is held back. `backend.spec` then describes these files."""
+    recovered: bool = False
+    """Whether the spec was rebuilt from the mounted files because the stored backend cannot be parsed."""
+
+    @property
+    def name(self) -> str:
+        return self.backend.metadata.name
+
+    @property
+    def domain(self) -> str:
+        return self.backend.spec.domain.name
+
+    @property
+    def terminating(self) -> bool:
+        return bool(self.backend.metadata.deletion_timestamp)
+
+    @property
+    def projected(self) -> bool:
+        """Whether the backend last reported that every replica runs its configuration."""
+        return any(c.type == "ConfigProjected" and c.status == "True" for c in self.backend.status.conditions)
+
+    @property
+    def domain_ready(self) -> bool:
+        if self.recovered:
+            return True
+        return any(c.type == "DomainReady" and c.status == "True" for c in self.backend.status.conditions)
+
+
+@dataclass(frozen=True, slots=True)
+class Left:
+    """A backend that is not projected. A `fault` needs user action and emits an event."""
+
+    name: str
+    why: str
+    fault: bool = False
+    reason: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.name} ({self.why[:LONGEST_CAUSE]})"
+
 
 Claim: TypeAlias = tuple[str, str, str]
 """An exclusive value: its kind, comparison key and description."""

@@ -1,0 +1,105 @@
+"""Connect a service's pods to its database server or its embedded SQLite volume."""
+
+from __future__ import annotations
+
+from typing import Final
+from urllib.parse import quote
+
+from moorage.core.meta import JsonObject
+from moorage.core.secret import SecretText
+from moorage.core.secret_data import SecretFault, secret_text
+
+from .kinds import PVC
+from .profile import ServiceInstance
+from .types import Database
+
+_SCRIPT: Final = """\
+import os, sys, time
+from urllib.parse import unquote, urlsplit
+
+url = urlsplit(os.environ["OS_DATABASE__CONNECTION"])
+who = {"host": url.hostname, "port": url.port, "user": unquote(url.username), "password": unquote(url.password),
+       "database": url.path[1:], "connect_timeout": 5}
+
+def log_in():
+    if url.scheme.startswith("postgresql"):
+        import psycopg2 as driver
+    else:
+        import pymysql as driver
+    driver.connect(**who).close()
+
+def answered(error):
+    return "FATAL" in str(error) if url.scheme.startswith("postgresql") else error.args[:1] != (2003,)
+
+for attempt in range(20):
+    try:
+        log_in()
+        sys.exit()
+    except Exception as error:
+        said = " ".join(str(error.args[-1] if error.args else error).split())
+        if answered(error):
+            break
+    time.sleep(1)
+sys.exit(f"database {url.hostname}:{url.port}: {said}")
+"""
+CHECK_COMMAND: Final = ("python3", "-c", _SCRIPT)
+"""The init container's login check. It fails at once if refused, and retries an unreachable server 20 times.
+
+Health endpoints need no database, so pods with a wrong password would otherwise become ready and replace working ones.
+Management commands would wait forever for a dead server.
+"""
+CONNECTION_SECRET: Final = "db-connection"  # noqa: S105 - a name suffix
+
+
+def connection_url(instance: ServiceInstance, user: str = "", password: str = "") -> str:
+    """Build the SQLAlchemy URL, which contains the password."""
+    database = instance.database
+    if database.embedded is not None:
+        return f"sqlite:///{instance.profile.state_dir}/{instance.profile.name}.sqlite"
+    driver = "postgresql+psycopg2" if database.engine == "PostgreSQL" else "mysql+pymysql"
+    suffix = "" if database.engine == "PostgreSQL" else "?charset=utf8"
+    host = f"[{database.host}]" if ":" in (database.host or "") else database.host
+    login = f"{quote(user, safe='')}:{quote(password, safe='')}"
+    return f"{driver}://{login}@{host}:{database.effective_port}/{database.database}{suffix}"
+
+
+def database_name(database: Database) -> str:
+    """Describe the database in messages."""
+    if database.embedded is not None:
+        return "the SQLite file on its volume"
+    return f"{database.engine} at {database.host}:{database.effective_port}"
+
+
+def database_identity(database: Database) -> list[object]:
+    """Identify the database in Job inputs, since a different one may be empty."""
+    return [database.engine, database.host, database.effective_port, database.database, database.embedded is not None]
+
+
+def volume_claim(instance: ServiceInstance) -> JsonObject:
+    embedded = instance.database.embedded
+    assert embedded is not None
+    spec: JsonObject = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": embedded.storage_size}}}
+    if embedded.storage_class_name is not None:
+        spec["storageClassName"] = embedded.storage_class_name
+    return {**instance.child(PVC, "data"), "spec": spec}
+
+
+def connection_secret(instance: ServiceInstance, url: str) -> JsonObject:
+    return instance.secret(CONNECTION_SECRET, {"connection": url})
+
+
+def connection_env(instance: ServiceInstance) -> JsonObject:
+    ref = {"name": f"{instance.name}-{CONNECTION_SECRET}", "key": "connection"}
+    return {"name": "OS_DATABASE__CONNECTION", "valueFrom": {"secretKeyRef": ref}}
+
+
+def resolve_connection(instance: ServiceInstance, credentials: JsonObject | None) -> SecretText | SecretFault:
+    """Build the database URL from the Secret that `database.secretRef` names."""
+    ref = instance.database.secret_ref
+    if ref is None:
+        return SecretText(connection_url(instance))
+    try:
+        user, password = (secret_text(credentials, ref.name, key) for key in ("username", "password"))
+    except SecretFault as fault:
+        return fault
+    return SecretText(connection_url(instance, user, password))

@@ -1,0 +1,110 @@
+"""Run a Job once for each version of its inputs.
+
+A Job is replaced when its input hash changes. A failed Job is retried after a minute, so that the service recovers
+from a database outage by itself.
+"""
+
+from __future__ import annotations
+
+from datetime import datetime
+from typing import Final, Literal, NamedTuple
+
+from moorage.core.digest import json_digest
+from moorage.core.meta import JsonObject, controlled_by, is_terminating
+from moorage.core.outcome import Stalled, Waiting
+from moorage.runtime.children import Create, Remove
+
+from .database import database_identity
+from .kinds import CRON_JOB, JOB
+from .profile import ServiceInstance
+
+INPUT_HASH: Final = "cobaltcore.c5c3.io/pod-spec-hash"
+RETRY_SECONDS: Final = 60.0
+
+
+class JobReasons(NamedTuple):
+    """The condition reasons for a running and a failed Job, and the seconds between checks."""
+
+    running: str
+    failed: str
+    poll: float
+
+
+def job(instance: ServiceInstance, suffix: str, inputs: list[object], template: JsonObject) -> JsonObject:
+    """Build a Job that runs again when `inputs` change. Their hash is public, so they must not contain secrets."""
+    manifest = instance.child(JOB, suffix)
+    manifest["metadata"]["annotations"] = {INPUT_HASH: json_digest(inputs)}
+    return {**manifest, "spec": {"backoffLimit": 4, "template": template}}
+
+
+def db_sync(instance: ServiceInstance, options: dict[str, str], template: JsonObject) -> JsonObject:
+    """Build the schema migration, which depends only on the image, the database and extra `[database]` options."""
+    return job(instance, "db-sync", [instance.image.reference, database_identity(instance.database), options], template)
+
+
+def cron_job(
+    instance: ServiceInstance, suffix: str, schedule: str, template: JsonObject, *, suspend: bool
+) -> JsonObject:
+    spec = {
+        "schedule": schedule,
+        "suspend": suspend,
+        "concurrencyPolicy": "Forbid",
+        "successfulJobsHistoryLimit": 1,
+        "failedJobsHistoryLimit": 1,
+        "jobTemplate": {"spec": {"backoffLimit": 2, "template": template}},
+    }
+    return {**instance.child(CRON_JOB, suffix), "spec": spec}
+
+
+def input_hash(job: JsonObject) -> str:
+    return str((job["metadata"].get("annotations") or {}).get(INPUT_HASH, ""))
+
+
+JobState = Literal["absent", "ending", "running", "complete", "failed"]
+
+
+def job_state(job: JsonObject | None) -> JobState:
+    if job is None:
+        return "absent"
+    if is_terminating(job):
+        return "ending"
+    found = {c["type"] for c in (job.get("status") or {}).get("conditions") or () if c["status"] == "True"}
+    if "Complete" in found:
+        return "complete"
+    return "failed" if "Failed" in found else "running"
+
+
+def failed_since(job: JsonObject) -> datetime | None:
+    """Return the time at which a Job finally failed, if its status has one."""
+    for condition in job["status"].get("conditions") or ():
+        if condition["type"] == "Failed" and condition.get("lastTransitionTime"):
+            return datetime.fromisoformat(condition["lastTransitionTime"].replace("Z", "+00:00"))
+    return None
+
+
+def next_step(
+    desired: JsonObject, live: JsonObject | None, reasons: JobReasons, now: datetime, pod_failure: str | None
+) -> Create | Remove | Waiting | Stalled | None:
+    """Return what remains to be done for a Job, or None once it has completed."""
+    meta = desired["metadata"]
+    name = meta["name"]
+    if live is None:
+        return Create(JOB, desired)
+    if not controlled_by(live, meta["ownerReferences"][0]["uid"]):
+        return Stalled(reasons.failed, f'Job "{name}" exists and is not ours; delete or rename it')
+    state = job_state(live)
+    if state == "ending":
+        return Waiting(reasons.running, f'Job "{name}" of before is ending', after=reasons.poll)
+    if input_hash(live) != input_hash(desired):
+        return Remove(JOB, live, "Foreground")
+    if state == "running":
+        detail = f"; {pod_failure}" if pod_failure else ""
+        return Waiting(reasons.running, f'Job "{name}" runs{detail}', after=reasons.poll)
+    if state == "complete":
+        return None
+    since = failed_since(live)
+    delay = RETRY_SECONDS - (now - since).total_seconds() if since is not None else 0.0
+    if delay <= 0:
+        return Remove(JOB, live, "Foreground")
+    detail = f": {pod_failure}" if pod_failure else f"; see `kubectl logs -n {meta['namespace']} job/{name}`"
+    return Waiting(reasons.failed, f'Job "{name}" failed{detail}. It is tried again within a minute', after=delay)

@@ -1,0 +1,187 @@
+"""Build hardened pod templates that run unchanged on Kubernetes and in one-machine mode."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from moorage.core.digest import content_hash
+from moorage.core.expansion import literal
+from moorage.core.meta import JsonObject
+
+from . import uwsgi
+from .database import CHECK_COMMAND, connection_env
+from .profile import ServiceInstance, ServiceProfile
+from .types import Deployment, Uwsgi
+
+API: Final = "api"
+"""Component label of the API pods."""
+PORT_NAME: Final = "public"
+"""Services select the port by name, so its number can change during a rollout."""
+SECURITY_CONTEXT: Final = {
+    "allowPrivilegeEscalation": False,
+    "readOnlyRootFilesystem": True,
+    "capabilities": {"drop": ["ALL"]},
+}
+_SECRET_MODE: Final = 0o400
+_DEFAULT_RESOURCES: Final = {
+    "requests": {"cpu": "100m", "memory": "256Mi"},
+    "limits": {"cpu": "500m", "memory": "512Mi"},
+}
+
+
+@dataclass(frozen=True, slots=True)
+class Volume:
+    """A pod volume and its mount path in the main container."""
+
+    name: str
+    path: str
+    source: JsonObject
+    read_only: bool = True
+
+    @property
+    def mount(self) -> JsonObject:
+        return {"name": self.name, "mountPath": self.path, **({"readOnly": True} if self.read_only else {})}
+
+
+TMP: Final = Volume("tmp", "/tmp", {"emptyDir": {}}, read_only=False)  # noqa: S108 - private to the pod
+
+
+def config_volume(profile: ServiceProfile, config_map: str) -> Volume:
+    return Volume("config", profile.config_dir, {"configMap": {"name": config_map}})
+
+
+def secret_volume(name: str, path: str, secret: str, files: Mapping[str, str] | None = None) -> Volume:
+    """Mount a Secret. `files` maps file names to data keys; by default, each key is a file."""
+    items = [{"key": key, "path": file} for file, key in sorted((files or {}).items())]
+    source = {"secretName": secret, "defaultMode": _SECRET_MODE, **({"items": items} if items else {})}
+    return Volume(name, path, {"secret": source})
+
+
+def api_container(
+    instance: ServiceInstance, settings: Deployment, server: Uwsgi, env: Sequence[JsonObject] = ()
+) -> JsonObject:
+    """Build the uWSGI container for `deployment_template`."""
+    profile = instance.profile
+    health = {"path": profile.health_path, "port": profile.port}
+    return {
+        "name": profile.name,
+        "command": uwsgi.command(profile, server, settings),
+        "env": [
+            {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
+            connection_env(instance),
+            *env,
+        ],
+        "ports": [{"name": PORT_NAME, "containerPort": profile.port, "protocol": "TCP"}],
+        "resources": resources(settings),
+        # uWSGI accepts connections before the application has loaded, so a TCP probe is not enough.
+        "startupProbe": {"httpGet": health, "periodSeconds": 2, "timeoutSeconds": 8, "failureThreshold": 150},
+        "readinessProbe": {"httpGet": health, "periodSeconds": 5, "timeoutSeconds": 8, "failureThreshold": 3},
+        "livenessProbe": {"tcpSocket": {"port": profile.port}, "initialDelaySeconds": 15, "periodSeconds": 20},
+        "lifecycle": {"preStop": {"exec": {"command": uwsgi.drain_hook(settings, profile.port)}}},
+    }
+
+
+def deployment_template(
+    instance: ServiceInstance,
+    settings: Deployment,
+    container: JsonObject,
+    volumes: Sequence[Volume],
+    *,
+    connection: str,
+    component: str = API,
+) -> JsonObject:
+    """Build the template of a long-running component. A new database `connection` URL restarts its pods."""
+    pod = {
+        **_pod_spec(instance, settings, container, volumes),
+        "terminationGracePeriodSeconds": settings.grace,
+        "topologySpreadConstraints": list(settings.topology_spread_constraints or _default_spread(instance)),
+    }
+    if settings.priority_class_name:
+        pod["priorityClassName"] = settings.priority_class_name
+    digest = content_hash({"connection": connection.encode()})
+    metadata = {
+        "labels": {**instance.labels, **instance.selector(component)},
+        "annotations": {f"{instance.profile.name}.c5c3.io/db-connection-hash": digest},
+    }
+    return {"metadata": metadata, "spec": pod}
+
+
+def manage_template(
+    instance: ServiceInstance,
+    settings: Deployment,
+    volumes: Sequence[Volume],
+    argv: Sequence[str],
+    env: Sequence[JsonObject] = (),
+) -> JsonObject:
+    """Build the template of a Job that runs the service's management command."""
+    profile = instance.profile
+    container = {
+        "name": profile.manage_command,
+        "command": [profile.manage_command, f"--config-dir={profile.config_dir}", *map(literal, argv)],
+        "env": [connection_env(instance), *env],
+    }
+    pod = {**_pod_spec(instance, settings, container, volumes), "restartPolicy": "Never"}
+    return {"metadata": {"labels": instance.labels}, "spec": pod}
+
+
+def resources(settings: Deployment) -> JsonObject:
+    return settings.resources.to_wire() if settings.resources is not None else _DEFAULT_RESOURCES
+
+
+def _pod_spec(
+    instance: ServiceInstance, settings: Deployment, container: JsonObject, volumes: Sequence[Volume]
+) -> JsonObject:
+    uid, embedded = instance.profile.uid, instance.database.embedded is not None
+    pod: JsonObject = {
+        "automountServiceAccountToken": False,
+        "enableServiceLinks": False,
+        "securityContext": {
+            "runAsNonRoot": True,
+            "runAsUser": uid,
+            "runAsGroup": uid,
+            "fsGroup": uid,
+            "seccompProfile": {"type": "RuntimeDefault"},
+        },
+    }
+    if embedded:
+        claim = {"persistentVolumeClaim": {"claimName": f"{instance.name}-data"}}
+        volumes = [*volumes, Volume("state", instance.profile.state_dir, claim, read_only=False)]
+        # The volume attaches to one node, which the Jobs and both pods of a rollout must share.
+        term = {"labelSelector": {"matchLabels": instance.selector()}, "topologyKey": "kubernetes.io/hostname"}
+        pod["affinity"] = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    pod["volumes"] = [{"name": volume.name, **volume.source} for volume in volumes]
+    if not embedded:
+        pod["initContainers"] = [_database_check(instance, settings)]
+    defaults = {
+        "image": instance.image.reference,
+        "volumeMounts": [volume.mount for volume in volumes],
+        "securityContext": SECURITY_CONTEXT,
+        "terminationMessagePolicy": "FallbackToLogsOnError",
+    }
+    return {**pod, "containers": [{**defaults, **container}]}
+
+
+def _database_check(instance: ServiceInstance, settings: Deployment) -> JsonObject:
+    return {
+        "name": "database",
+        "image": instance.image.reference,
+        "command": list(CHECK_COMMAND),
+        "env": [connection_env(instance)],
+        "resources": resources(settings),
+        "securityContext": SECURITY_CONTEXT,
+        "terminationMessagePolicy": "FallbackToLogsOnError",
+    }
+
+
+def _default_spread(instance: ServiceInstance) -> list[JsonObject]:
+    return [
+        {
+            "maxSkew": 1,
+            "topologyKey": key,
+            "whenUnsatisfiable": "ScheduleAnyway",
+            "labelSelector": {"matchLabels": instance.selector()},
+        }
+        for key in ("topology.kubernetes.io/zone", "kubernetes.io/hostname")
+    ]

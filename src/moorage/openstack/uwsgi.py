@@ -1,0 +1,61 @@
+"""Run a service's API under uWSGI, and stop it without losing requests.
+
+uWSGI drops queued requests when it stops, so a preStop hook first waits for endpoints to drain and then for open
+connections to finish. A node that sets POD_DRAINED has already removed the endpoint, which skips the first wait.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from .profile import ServiceProfile
+from .types import Deployment, Uwsgi
+
+DEFAULT_HARAKIRI: Final = 60
+"""Request timeout in seconds. Without one, a hanging backend (such as an ldaps handshake) blocks a worker forever."""
+MERCY: Final = 2
+"""Seconds that uWSGI workers get after SIGTERM. The same amount is kept in reserve."""
+_PYTHON: Final = ("python3", "-I", "-S", "-c")
+_PAUSE: Final = """\
+import errno, fcntl, os, socket, sys, time
+pause, limit = map(float, sys.argv[1:3])
+time.sleep(0 if os.environ.get("POD_DRAINED") else pause)
+end = time.monotonic() + limit
+"""
+_WAIT_FOR_CONNECTIONS: Final = """\
+address = os.environ["POD_IP"]
+family, table = (socket.AF_INET6, "tcp6") if ":" in address else (socket.AF_INET, "tcp")
+raw = socket.inet_pton(family, address)
+words = [int.from_bytes(raw[at : at + 4], sys.byteorder) for at in range(0, len(raw), 4)]
+here = "".join(map("{:08X}".format, words)) + f":{int(sys.argv[3]):04X}"
+def asked():
+    with open(f"/proc/net/{table}") as rows:
+        return any(cells[1] == here and cells[3] in ("01", "08") for cells in map(str.split, rows))
+while asked() and time.monotonic() < end:
+    time.sleep(0.1)
+"""
+"""Waits while the port has connections in ESTABLISHED or CLOSE_WAIT, including queued ones."""
+_LOG_FORMAT: Final = '"%(method) %(uri) %(proto)" %(status) %(size) %(msecs)ms'
+
+
+def command(profile: ServiceProfile, server: Uwsgi, pods: Deployment, *, socket: str = "") -> list[str]:
+    """Build the server's arguments. It listens on the pod's address, or on a Unix socket behind a proxy."""
+    listen = [socket, "--chmod-socket=660"] if socket else [f"$(POD_IP):{profile.port}"]
+    client = "%(var.HTTP_X_FORWARDED_FOR)" if socket else "%(addr)"
+    argv = ["uwsgi", "--http-socket", *listen, "--module", profile.wsgi_module]
+    argv += ["--master", "--lazy-apps", "--need-app", "--enable-threads", "--buffer-size", "65535"]
+    argv += ["--processes", str(server.processes), "--threads", str(server.threads)]
+    if server.processes > 1 and profile.preload_module:
+        argv += ["--shared-import", profile.preload_module]
+    argv += ["--hook-master-start", "unix_signal:15 gracefully_kill_them_all"]  # die-on-term would drop requests
+    argv += ["--skip-atexit-teardown"]  # Python's teardown hangs until the worker is killed
+    argv += ["--worker-reload-mercy", str(min(MERCY, max(1, pods.grace - pods.pre_stop)))]
+    argv += ["--log-master", "--log-format", f"{client} {_LOG_FORMAT}", "--add-header", "Connection: close"]
+    argv += ["--harakiri", str(server.harakiri or DEFAULT_HARAKIRI)]
+    return [*argv, f"--pyargv=--config-dir={profile.config_dir}"]
+
+
+def drain_hook(pods: Deployment, port: int, wait_script: str = _WAIT_FOR_CONNECTIONS) -> list[str]:
+    """Build the preStop command. `wait_script` runs after the pause, and must finish by the time in its variable `end`."""
+    limit = max(0, pods.grace - pods.pre_stop - 2 * MERCY)
+    return [*_PYTHON, _PAUSE + wait_script, str(pods.pre_stop), str(limit), str(port)]

@@ -1,0 +1,115 @@
+"""Build a service's Deployments, Services, disruption budget and NetworkPolicy.
+
+The API's objects have the instance's name. Those of other components have the component as a suffix.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from typing import Final
+
+from moorage.core.meta import JsonObject
+
+from .kinds import DEPLOYMENT, NETWORK_POLICY, PDB, SERVICE
+from .pods import API, PORT_NAME
+from .profile import ServiceInstance
+from .types import Cache, Database, NetworkPolicy
+
+OPERATOR_NAMESPACE: Final = "moorage-system"
+
+_STRATEGY: Final = {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 0, "maxSurge": 1}}
+
+
+def deployment(
+    instance: ServiceInstance,
+    template: JsonObject,
+    replicas: int,
+    strategy: JsonObject | None = None,
+    *,
+    component: str = API,
+) -> JsonObject:
+    spec = {
+        "replicas": replicas,
+        "revisionHistoryLimit": 3,
+        "selector": {"matchLabels": instance.selector(component)},
+        "strategy": strategy or _STRATEGY,
+        "template": template,
+    }
+    return {**instance.child(DEPLOYMENT, _suffix(component)), "spec": spec}
+
+
+def service(
+    instance: ServiceInstance, *, component: str = API, port: int | None = None, sticky: bool = False
+) -> JsonObject:
+    """Build a Service, by default on the profile's port. `sticky` sends each client to one pod."""
+    ports = [{"name": PORT_NAME, "port": port or instance.profile.port, "targetPort": PORT_NAME, "protocol": "TCP"}]
+    spec: JsonObject = {"type": "ClusterIP", "selector": instance.selector(component), "ports": ports}
+    if sticky:  # set the default timeout too, so that server-side apply later removes the whole block
+        spec |= {"sessionAffinity": "ClientIP", "sessionAffinityConfig": {"clientIP": {"timeoutSeconds": 10800}}}
+    return {**instance.child(SERVICE, _suffix(component)), "spec": spec}
+
+
+def disruption_budget(instance: ServiceInstance, replicas: int) -> JsonObject:
+    """Keep one API pod available, but never let a single replica block a node drain."""
+    bound = {"minAvailable": 1} if replicas > 1 else {"maxUnavailable": 1}
+    no_job = [{"key": "batch.kubernetes.io/job-name", "operator": "DoesNotExist"}]
+    selector = {"matchLabels": instance.selector(API), "matchExpressions": no_job}
+    return {**instance.child(PDB), "spec": {**bound, "selector": selector}}
+
+
+def network_policy(
+    instance: ServiceInstance,
+    declared: NetworkPolicy,
+    *,
+    ingress: Collection[int],
+    egress: Collection[int],
+    internal: Collection[int] = (),
+) -> JsonObject:
+    """Build the policy for all pods, including Jobs. Egress is restricted by port, not by destination.
+
+    Args:
+        internal: ports on which the instance's pods call each other.
+    """
+    operator = {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": OPERATOR_NAMESPACE}}}
+    own_pods = {"matchLabels": instance.selector()}
+    spec = {
+        "podSelector": own_pods,
+        "policyTypes": ["Ingress", "Egress"],
+        "ingress": [
+            {"from": [*(peer.to_wire() for peer in declared.ingress), operator], "ports": _tcp(ingress)},
+            *([{"from": [{"podSelector": own_pods}], "ports": _tcp(internal)}] if internal else []),
+        ],
+        "egress": [
+            {"ports": [{"protocol": "UDP", "port": 53}, *_tcp([53])]},
+            {"ports": _tcp({*egress, *internal})},
+            *(declared.additional_egress or ()),
+        ],
+    }
+    return {**instance.child(NETWORK_POLICY), "spec": spec}
+
+
+def common_egress_ports(database: Database, cache: Cache | None) -> set[int]:
+    """Return the ports of HTTPS, the Kubernetes API, the database and memcached."""
+    ports = {443, 6443}
+    if database.host is not None:
+        ports.add(database.effective_port)
+    for server in (cache.servers if cache else None) or ():
+        _, _, port = server.rpartition(":")
+        ports.add(int(port) if port.isdecimal() and 0 < int(port) < 65536 else 11211)
+    return ports
+
+
+def allowed_ports(policy: JsonObject) -> frozenset[int]:
+    """The ports of the egress rule that `network_policy` derives from the database, the cache and the backends."""
+    match policy["spec"].get("egress"):
+        case [_, {"ports": ports} as rule, *_] if not rule.get("to"):
+            return frozenset(item["port"] for item in ports if isinstance(item.get("port"), int))
+    return frozenset()
+
+
+def _suffix(component: str) -> str:
+    return "" if component == API else component
+
+
+def _tcp(ports: Collection[int]) -> list[JsonObject]:
+    return [{"protocol": "TCP", "port": port} for port in sorted(ports)]
