@@ -12,8 +12,8 @@ from pathlib import Path
 from moorage.http.certificates import create_authority, issue
 from moorage.kube.tls import load_pair
 from moorage.node.pods.container import Run
-from moorage.node.pods.probe_actions import Asker
-from moorage.node.pods.probes import Answer
+from moorage.node.pods.probe_actions import HandlerRunner
+from moorage.node.pods.probes import ProbeResult
 
 
 def listening() -> ssl.SSLSocket:
@@ -23,9 +23,9 @@ def listening() -> ssl.SSLSocket:
     return context.wrap_socket(socket.create_server(("127.0.0.1", 0)), server_side=True)
 
 
-def probe_of(server: ssl.SSLSocket, folder: Path) -> asyncio.Task[Answer]:
+def probe_of(server: ssl.SSLSocket, folder: Path) -> asyncio.Task[ProbeResult]:
     probe = {"httpGet": {"port": server.getsockname()[1], "scheme": "HTTPS"}}
-    return asyncio.create_task(Asker("127.0.0.1", {}, Run(folder, {}, (0, 0))).attempt(probe, 300))
+    return asyncio.create_task(HandlerRunner("127.0.0.1", {}, Run(folder, {}, (0, 0))).attempt(probe, 300))
 
 
 async def test_a_probe_that_is_given_up_waits_for_no_farewell_of_tls(tmp_path: Path) -> None:

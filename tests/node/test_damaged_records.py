@@ -39,7 +39,7 @@ async def test_a_pod_with_a_damaged_record_restarts_and_can_be_deleted(
     after = await machine.until(
         PODS, "left", lambda item: is_ready(item) and container_id(item) != container_id(before)
     )
-    assert not container.lives(run)
+    assert not container.is_supervised(run)
     assert after["status"]["podIP"] == before["status"]["podIP"]
     assert after["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 137
     await machine.client.delete(PODS, LEFT)

@@ -175,7 +175,7 @@ def test_a_pool_gives_each_pod_one_address_and_takes_it_back() -> None:
     assert len({first, *others}) == 6
     with pytest.raises(AddressesExhausted):
         pool.take("g")
-    pool.give_back("a")
+    pool.release("a")
     assert pool.take("g") == first
 
 

@@ -65,10 +65,10 @@ def test_the_digest_follows_the_requirements(tmp_path: Path) -> None:
 async def test_a_known_image_is_built_behind_and_found_then(tmp_path: Path) -> None:
     changed = asyncio.Event()
     images = ImageStore((HOST_IMAGE,), tmp_path, lambda _: None, changed.set)
-    first = images.look("moorage/host")
+    first = images.lookup("moorage/host")
     assert isinstance(first, Pending)
     assert first.reason == "ImageBuilding"
-    while not isinstance(found := images.look("moorage/host"), Found):
+    while not isinstance(found := images.lookup("moorage/host"), Found):
         await changed.wait()
         changed.clear()
     assert (found.rootfs.root / "bin").is_symlink()
@@ -76,7 +76,7 @@ async def test_a_known_image_is_built_behind_and_found_then(tmp_path: Path) -> N
 
 
 async def test_never_pulling_an_image_that_is_not_built_says_so(tmp_path: Path) -> None:
-    found = store(tmp_path).look("moorage/host", "Never")
+    found = store(tmp_path).lookup("moorage/host", "Never")
     assert isinstance(found, Pending)
     assert found.reason == "ErrImageNeverPull"
 

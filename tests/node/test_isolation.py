@@ -12,7 +12,7 @@ import pytest
 from moorage.core.meta import JsonObject
 from moorage.kube.resources import PODS, PVCS, SECRETS
 from moorage.node.pods import launch, stage
-from moorage.node.pods.directories import give, make_below
+from moorage.node.pods.directories import chown_tree, create_below
 from moorage.node.pods.source import Source
 from moorage.node.pods.users import FIRST_OF_NAMESPACES, FIRST_OF_PODS, user_of
 
@@ -240,13 +240,13 @@ def test_folders_are_made_below_a_root_and_never_through_a_link(tmp_path: Path) 
     (tmp_path / "root").mkdir()
     (tmp_path / "away").mkdir()
     (tmp_path / "root" / "link").symlink_to(tmp_path / "away")
-    make_below(tmp_path / "root", Path("a/b"), None, mode=0o777)
-    make_below(tmp_path / "root", Path("a/c/file"), None, is_file=True)
-    make_below(tmp_path / "root", Path("a/c/file"), None, is_file=True)
+    create_below(tmp_path / "root", Path("a/b"), None, mode=0o777)
+    create_below(tmp_path / "root", Path("a/c/file"), None, is_file=True)
+    create_below(tmp_path / "root", Path("a/c/file"), None, is_file=True)
     assert (tmp_path / "root/a/b").stat().st_mode & 0o777 == 0o777
     assert (tmp_path / "root/a/c/file").is_file()
     with pytest.raises(OSError, match=r"link|directory"):
-        make_below(tmp_path / "root", Path("link/x"), None)
+        create_below(tmp_path / "root", Path("link/x"), None)
     assert list((tmp_path / "away").iterdir()) == []
 
 
@@ -255,7 +255,7 @@ def test_a_tree_is_given_away_without_following_its_links(tmp_path: Path) -> Non
     (tmp_path / "root/deep").mkdir(parents=True)
     (tmp_path / "away").touch()
     (tmp_path / "root/deep/link").symlink_to(tmp_path / "away")
-    give(tmp_path / "root", FIRST_OF_PODS)
+    chown_tree(tmp_path / "root", FIRST_OF_PODS)
     assert (tmp_path / "root/deep").stat().st_uid == FIRST_OF_PODS
     assert (tmp_path / "root/deep/link").lstat().st_uid == FIRST_OF_PODS
     assert (tmp_path / "away").stat().st_uid == 0
@@ -266,7 +266,7 @@ async def test_a_source_that_became_a_link_after_it_was_checked_is_not_bound(tmp
     """The race of a subPath: checked by the node, swapped by the pod, opened by root."""
     (tmp_path / "swapped").symlink_to("/root")
     bound = ["--unshare-user", "--ro-bind", Source("/usr"), "/usr", "--ro-bind", Source(tmp_path / "swapped"), "/x"]
-    what = launch.Start(bound, ["/usr/bin/true"], {}, (1, 1), tmp_path / "log", user=FIRST_OF_PODS)
+    what = launch.LaunchSpec(bound, ["/usr/bin/true"], {}, (1, 1), tmp_path / "log", user=FIRST_OF_PODS)
     run = await launch.start(tmp_path / "run", what)
     await run.ended.wait()
     assert run.exit is not None

@@ -10,7 +10,7 @@ import pytest
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.node.controllers import cron_rules
-from moorage.node.controllers.job_rules import finished, judge
+from moorage.node.controllers.job_rules import decide, finished
 
 NOW = datetime(2026, 11, 29, 12, tzinfo=UTC)
 
@@ -41,16 +41,16 @@ def ended(verdict_status: JsonObject) -> tuple[str, str]:
 
 
 def test_a_new_job_makes_its_first_pods() -> None:
-    assert judge(job(completions=5, parallelism=3), [], NOW).make == 3
+    assert decide(job(completions=5, parallelism=3), [], NOW).make == 3
 
 
 def test_no_more_pods_than_completions_are_missing() -> None:
     pods = [pod("Succeeded"), pod("Succeeded"), pod("Running")]
-    assert judge(job(completions=4, parallelism=3), pods, NOW).make == 1
+    assert decide(job(completions=4, parallelism=3), pods, NOW).make == 1
 
 
 def test_enough_successes_complete_the_job() -> None:
-    verdict = judge(job(completions=2), [pod("Succeeded"), pod("Succeeded")], NOW)
+    verdict = decide(job(completions=2), [pod("Succeeded"), pod("Succeeded")], NOW)
     assert ended(verdict.status) == ("Complete", "CompletionsReached")
     assert verdict.status["succeeded"] == 2
     assert verdict.status["completionTime"] == "2026-11-29T12:00:00Z"
@@ -58,20 +58,20 @@ def test_enough_successes_complete_the_job() -> None:
 
 def test_without_completions_one_success_is_enough_once_all_have_ended() -> None:
     spec = {"completions": None, "parallelism": 2}
-    assert judge(job(**spec), [pod("Succeeded"), pod("Running")], NOW).make == 0
-    assert ended(judge(job(**spec), [pod("Succeeded"), pod("Failed")], NOW).status)[0] == "Complete"
+    assert decide(job(**spec), [pod("Succeeded"), pod("Running")], NOW).make == 0
+    assert ended(decide(job(**spec), [pod("Succeeded"), pod("Failed")], NOW).status)[0] == "Complete"
 
 
 def test_failures_wait_ever_longer_before_the_next_pod() -> None:
-    assert judge(job(), [pod("Failed", ago=9)], NOW).make == 0
-    assert judge(job(), [pod("Failed", ago=11)], NOW).make == 1
-    second = judge(job(), [pod("Failed", ago=11), pod("Failed", ago=11)], NOW)
+    assert decide(job(), [pod("Failed", ago=9)], NOW).make == 0
+    assert decide(job(), [pod("Failed", ago=11)], NOW).make == 1
+    second = decide(job(), [pod("Failed", ago=11), pod("Failed", ago=11)], NOW)
     assert (second.make, second.after) == (0, pytest.approx(9))
 
 
 def test_one_failure_too_many_fails_the_job_and_ends_its_pods() -> None:
     running = pod("Running")
-    verdict = judge(job(backoffLimit=1, parallelism=2, completions=2), [pod("Failed"), pod("Failed"), running], NOW)
+    verdict = decide(job(backoffLimit=1, parallelism=2, completions=2), [pod("Failed"), pod("Failed"), running], NOW)
     assert ended(verdict.status) == ("Failed", "BackoffLimitExceeded")
     assert verdict.delete == (running,)
     assert "active" not in verdict.status
@@ -81,24 +81,24 @@ def test_restarts_in_place_count_as_failures() -> None:
     restless = pod("Running")
     restless["spec"]["restartPolicy"] = "OnFailure"
     restless["status"]["containerStatuses"][0]["restartCount"] = 3
-    assert ended(judge(job(), [restless], NOW).status) == ("Failed", "BackoffLimitExceeded")
+    assert ended(decide(job(), [restless], NOW).status) == ("Failed", "BackoffLimitExceeded")
 
 
 def test_what_was_counted_stays_counted_when_pods_are_deleted() -> None:
     known = job(completions=2, backoffLimit=3)
     known["status"] = {"succeeded": 1, "failed": 2}
-    verdict = judge(known, [], NOW)
+    verdict = decide(known, [], NOW)
     assert (verdict.status["succeeded"], verdict.status["failed"], verdict.make) == (1, 2, 1)
 
 
 def test_the_deadline_ends_a_job_whatever_runs() -> None:
     late = job(activeDeadlineSeconds=60)
     late["status"] = {"startTime": "2026-11-29T11:58:00Z"}
-    assert ended(judge(late, [pod("Running")], NOW).status) == ("Failed", "DeadlineExceeded")
+    assert ended(decide(late, [pod("Running")], NOW).status) == ("Failed", "DeadlineExceeded")
 
 
 def test_a_suspended_job_keeps_no_pods_and_says_so() -> None:
-    verdict = judge(job(suspend=True), [pod("Running")], NOW)
+    verdict = decide(job(suspend=True), [pod("Running")], NOW)
     assert len(verdict.delete) == 1
     assert verdict.status["conditions"][0]["type"] == "Suspended"
     assert "startTime" not in verdict.status
@@ -106,16 +106,16 @@ def test_a_suspended_job_keeps_no_pods_and_says_so() -> None:
 
 def test_an_ended_job_is_left_alone_until_its_ttl_is_over() -> None:
     done = job(ttlSecondsAfterFinished=30)
-    done["status"] = judge(done, [pod("Succeeded")], NOW).status
-    assert judge(done, [], NOW + timedelta(seconds=29)).delete_job is False
-    assert judge(done, [], NOW + timedelta(seconds=30)).delete_job is True
-    assert judge(done, [], NOW).status == done["status"]
+    done["status"] = decide(done, [pod("Succeeded")], NOW).status
+    assert decide(done, [], NOW + timedelta(seconds=29)).delete_job is False
+    assert decide(done, [], NOW + timedelta(seconds=30)).delete_job is True
+    assert decide(done, [], NOW).status == done["status"]
 
 
 def test_indexed_jobs_count_each_index_once() -> None:
     note = "batch.kubernetes.io/job-completion-index"
     pods = [pod("Succeeded", annotations={note: text}) for text in ("0", "0", "1", "3")]
-    verdict = judge(job(completions=5, completionMode="Indexed", parallelism=9), pods, NOW)
+    verdict = decide(job(completions=5, completionMode="Indexed", parallelism=9), pods, NOW)
     assert verdict.status["completedIndexes"] == "0-1,3"
     assert verdict.make == 2
 
@@ -137,7 +137,7 @@ def run(name: str, type_: str = "", created: str = "2026-11-29T11:00:00Z") -> Js
 
 
 def test_of_missed_times_only_the_last_is_served() -> None:
-    verdict = cron_rules.judge(cron(), [], NOW + timedelta(minutes=5))
+    verdict = cron_rules.decide(cron(), [], NOW + timedelta(minutes=5))
     assert verdict.run_for == NOW
     assert verdict.after == pytest.approx(55 * 60)
 
@@ -145,36 +145,36 @@ def test_of_missed_times_only_the_last_is_served() -> None:
 def test_a_time_that_was_served_is_not_served_again() -> None:
     served = cron()
     served["status"] = {"lastScheduleTime": "2026-11-29T12:00:00Z"}
-    assert cron_rules.judge(served, [], NOW + timedelta(minutes=5)).run_for is None
+    assert cron_rules.decide(served, [], NOW + timedelta(minutes=5)).run_for is None
 
 
 def test_a_time_past_its_starting_deadline_is_missed() -> None:
-    assert cron_rules.judge(cron(startingDeadlineSeconds=60), [], NOW + timedelta(minutes=5)).run_for is None
-    assert cron_rules.judge(cron(startingDeadlineSeconds=600), [], NOW + timedelta(minutes=5)).run_for == NOW
+    assert cron_rules.decide(cron(startingDeadlineSeconds=60), [], NOW + timedelta(minutes=5)).run_for is None
+    assert cron_rules.decide(cron(startingDeadlineSeconds=600), [], NOW + timedelta(minutes=5)).run_for == NOW
 
 
 def test_forbid_waits_for_the_running_job_and_replace_takes_its_place() -> None:
     running = run("r")
-    assert cron_rules.judge(cron(concurrencyPolicy="Forbid"), [running], NOW).run_for is None
-    verdict = cron_rules.judge(cron(concurrencyPolicy="Replace"), [running], NOW)
+    assert cron_rules.decide(cron(concurrencyPolicy="Forbid"), [running], NOW).run_for is None
+    verdict = cron_rules.decide(cron(concurrencyPolicy="Replace"), [running], NOW)
     assert (verdict.run_for, verdict.delete) == (NOW, (running,))
-    assert cron_rules.judge(cron(), [running], NOW).status["active"][0]["name"] == "r"
+    assert cron_rules.decide(cron(), [running], NOW).status["active"][0]["name"] == "r"
 
 
 def test_a_suspended_cron_job_starts_nothing() -> None:
-    assert cron_rules.judge(cron(suspend=True), [], NOW).run_for is None
+    assert cron_rules.decide(cron(suspend=True), [], NOW).run_for is None
 
 
 def test_history_limits_keep_the_newest() -> None:
     jobs = [run(f"s{hour}", "Complete", f"2026-11-29T0{hour}:00:00Z") for hour in range(5)]
     jobs += [run("f1", "Failed", "2026-11-29T01:00:00Z"), run("f2", "Failed", "2026-11-29T02:00:00Z")]
-    gone = cron_rules.judge(cron(suspend=True), jobs, NOW).delete
+    gone = cron_rules.decide(cron(suspend=True), jobs, NOW).delete
     assert [item["metadata"]["name"] for item in gone] == ["s0", "s1", "f1"]
 
 
 def test_the_schedule_is_read_in_its_time_zone() -> None:
     """Noon in Berlin is 11:00 UTC in winter."""
-    verdict = cron_rules.judge(cron("0 12 * * *", timeZone="Europe/Berlin"), [], NOW)
+    verdict = cron_rules.decide(cron("0 12 * * *", timeZone="Europe/Berlin"), [], NOW)
     assert verdict.run_for == NOW - timedelta(hours=1)
 
 
@@ -184,7 +184,7 @@ def test_the_night_of_the_winter_change_runs_a_nightly_job_once() -> None:
     runs = set()
     at = datetime(2026, 10, 24, 20, tzinfo=UTC)
     while at < datetime(2026, 10, 25, 12, tzinfo=UTC):
-        if due := cron_rules.judge(nightly, [], at).run_for:
+        if due := cron_rules.decide(nightly, [], at).run_for:
             runs.add(due)
             nightly["status"] = cron_rules.scheduled({}, due)
         at += timedelta(minutes=10)
@@ -193,7 +193,7 @@ def test_the_night_of_the_winter_change_runs_a_nightly_job_once() -> None:
 
 def test_a_schedule_that_cannot_be_read_is_refused_with_its_text() -> None:
     with pytest.raises(InputError, match="every day"):
-        cron_rules.judge(cron("every day"), [], NOW)
+        cron_rules.decide(cron("every day"), [], NOW)
 
 
 def test_one_scheduled_time_gives_one_job_name() -> None:
@@ -201,6 +201,6 @@ def test_one_scheduled_time_gives_one_job_name() -> None:
 
 
 def test_very_many_missed_times_are_said_and_the_last_is_served() -> None:
-    verdict = cron_rules.judge(cron("* * * * *"), [], NOW + timedelta(days=1))
+    verdict = cron_rules.decide(cron("* * * * *"), [], NOW + timedelta(days=1))
     assert verdict.run_for == NOW + timedelta(days=1)
     assert verdict.events[0].reason == "TooManyMissedTimes"

@@ -12,7 +12,7 @@ from moorage.node.controllers.claim import status_of as claim_status
 from moorage.node.controllers.templates import pod_from
 from moorage.node.images.rootfs import RootFs
 from moorage.node.pods.environment import expand
-from moorage.node.pods.sandbox import Box, Mount, arguments
+from moorage.node.pods.sandbox import Mount, Sandbox, arguments
 from moorage.node.pods.shim import Log
 from moorage.node.pods.status import ContainerStatus, View, phase_of
 
@@ -86,7 +86,7 @@ def test_only_what_must_be_is_opened(tmp_path: Path) -> None:
 
     def told(*targets: str) -> list[str]:
         mounts = [Mount(tmp_path, target) for target in targets]
-        return arguments(Box(rootfs, mounts, tmp_path, "p", 1, 1))
+        return arguments(Sandbox(rootfs, mounts, tmp_path, "p", 1, 1))
 
     def pairs(found: list[str], flag: str) -> list[str]:
         return [found[index + 2] for index, word in enumerate(found) if word == flag]

@@ -19,7 +19,7 @@ from moorage.node import Node
 from moorage.node.network.addresses import PODS as NETWORK
 from moorage.node.network.addresses import claim
 from moorage.node.pods import launch, worker
-from moorage.node.pods.container import alive, lives
+from moorage.node.pods.container import alive, is_supervised
 from moorage.node.pods.shim import write_json
 
 from .conftest import Machine, eventually, is_ready, phase, pod
@@ -113,7 +113,7 @@ async def test_pods_deleted_while_no_node_ran_are_ended_by_the_next_one(machine:
     body = {"apiVersion": "v1", "kind": "DeleteOptions", "gracePeriodSeconds": 0}
     await machine.client.raw("DELETE", PODS.path("default", "orphan"), body=body)
     folder = machine.data / "node" / "pods" / found["metadata"]["uid"]
-    assert lives(folder / "containers" / "main" / "0")
+    assert is_supervised(folder / "containers" / "main" / "0")
     await machine.start()
     await eventually(lambda: _gone(folder))
 
@@ -127,7 +127,7 @@ async def test_a_clean_stop_ends_all_pods_and_the_next_node_starts_them_again(ma
     found = await machine.until(PODS, "again", is_ready)
     await machine.stop()
     folder = machine.data / "node" / "pods" / found["metadata"]["uid"]
-    assert not lives(folder / "containers" / "main" / "0")
+    assert not is_supervised(folder / "containers" / "main" / "0")
     await machine.start()
     found = await machine.until(
         PODS, "again", lambda item: is_ready(item) and container_id(item) != container_id(found)
@@ -202,7 +202,7 @@ async def test_a_stop_before_the_first_list_ends_the_pods_of_an_earlier_node(mac
     stop = asyncio.Event()
     stop.set()
     await Node(machine.client, machine.data).run(stop)
-    assert not lives(run)
+    assert not is_supervised(run)
 
 
 @pytest.mark.parametrize("error", [OSError("the disk is full"), launch.StartError("bwrap", "is not installed")])
@@ -253,7 +253,7 @@ async def test_a_pod_whose_folder_cannot_be_written_at_first_starts_later(
         monkeypatch.setattr(worker, "write_json", write_json)
         raise OSError("the disk is full")
 
-    monkeypatch.setattr(worker, "_LOOK_AGAIN", 0.0)
+    monkeypatch.setattr(worker, "_RETRY_DELAY", 0.0)
     monkeypatch.setattr(worker, "write_json", once)
     await machine.client.create(PODS, pod("late", "/bin/true", restartPolicy="Never"))
     async with asyncio.timeout(30):
@@ -272,4 +272,4 @@ async def test_a_stop_ends_a_pod_that_could_not_be_adopted(machine: Machine, mon
     await machine.start()
     await tried.wait()
     await machine.stop()
-    assert not lives(run)
+    assert not is_supervised(run)

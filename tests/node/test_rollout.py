@@ -48,7 +48,7 @@ def replica_set(
 
 def test_the_set_of_the_present_template_is_found_whatever_its_hash_label() -> None:
     new, old = replica_set("new", 1, image="i:2"), replica_set("old", 3)
-    assert rollout.sort_out(deployment(), [new, old]) == Sets(new, (old,))
+    assert rollout.classify(deployment(), [new, old]) == Sets(new, (old,))
 
 
 def test_equal_templates_give_equal_names() -> None:
@@ -174,7 +174,7 @@ def test_a_complete_rollout_never_times_out() -> None:
 
 def noted(found: JsonObject, replicas: int, surge: int) -> JsonObject:
     """The same ReplicaSet, sized when the Deployment wanted so many."""
-    found["metadata"]["annotations"] |= rollout.size_notes(deployment(replicas, **rolling(surge)))
+    found["metadata"]["annotations"] |= rollout.size_annotations(deployment(replicas, **rolling(surge)))
     return found
 
 

@@ -12,9 +12,9 @@ import pytest
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.resources import CONFIG_MAPS, EVENTS, PODS, PVCS, SECRETS
-from moorage.node.pods.environment import Facts, Missing
+from moorage.node.pods.environment import Missing, PodContext
 from moorage.node.pods.payload import Content, payload
-from moorage.node.pods.volumes import Shelf, claim_folder, write
+from moorage.node.pods.volumes import PodVolumes, claim_folder, write
 
 from .conftest import PYTHON, Machine, eventually, is_ready, phase, pod
 from .test_pods import FOREVER
@@ -31,8 +31,8 @@ POD: JsonObject = {
 }
 
 
-def facts(**objects: JsonObject) -> Facts:
-    return Facts(POD, lambda kind, name: objects.get(name), "127.96.0.1")
+def facts(**objects: JsonObject) -> PodContext:
+    return PodContext(POD, lambda kind, name: objects.get(name), "127.96.0.1")
 
 
 def test_a_config_map_gives_a_file_for_each_key() -> None:
@@ -84,29 +84,32 @@ def _looping(folder: Path) -> Path:
 @pytest.mark.parametrize("kind", ["", "Directory", "DirectoryOrCreate", "FileOrCreate"])
 def test_a_host_path_that_cannot_be_looked_at_says_what_the_machine_says(tmp_path: Path, kind: str) -> None:
     """A loop of links, a name that is too long: neither is simply not there, nor a bug of ours."""
-    shelf = Shelf(tmp_path / "v", tmp_path / "claims")
+    pod_volumes = PodVolumes(tmp_path / "v", tmp_path / "claims")
     looping = {_looping(tmp_path): "too many levels of symbolic links|file exists"}
     for path, why in {**looping, Path("/" + "a" * 300): "name too long"}.items():
         with pytest.raises(InputError, match=f"volume 'h': hostPath {path}: .*({why})"):
-            shelf.prepare([{"name": "h", "hostPath": {"path": str(path), "type": kind}}], facts())
+            pod_volumes.prepare([{"name": "h", "hostPath": {"path": str(path), "type": kind}}], facts())
 
 
 def test_a_host_path_below_a_file_or_of_another_kind_is_not_there(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
-    shelf = Shelf(tmp_path / "v", tmp_path / "claims")
+    pod_volumes = PodVolumes(tmp_path / "v", tmp_path / "claims")
     for path, kind in ((tmp_path / "file" / "x", ""), (tmp_path / "file", "Directory"), (tmp_path / "none", "")):
         with pytest.raises(Missing, match="is not there"):
-            shelf.prepare([{"name": "h", "hostPath": {"path": str(path), "type": kind}}], facts())
+            pod_volumes.prepare([{"name": "h", "hostPath": {"path": str(path), "type": kind}}], facts())
 
 
 def test_a_projection_that_the_disk_refuses_is_named(tmp_path: Path) -> None:
     """First or later: a full disk looks like this."""
     (tmp_path / "v").write_text("in the way")
-    shelf, volumes = Shelf(tmp_path / "v", tmp_path / "claims"), [{"name": "s", "secret": {"secretName": "s"}}]
+    pod_volumes, volumes = (
+        PodVolumes(tmp_path / "v", tmp_path / "claims"),
+        [{"name": "s", "secret": {"secretName": "s"}}],
+    )
     with pytest.raises(InputError, match="volume 's': not a directory"):
-        shelf.prepare(volumes, facts(s=SECRET))
+        pod_volumes.prepare(volumes, facts(s=SECRET))
     with pytest.raises(InputError, match="volume 's': not a directory"):
-        shelf.refresh(volumes, facts(s=SECRET))
+        pod_volumes.refresh(volumes, facts(s=SECRET))
 
 
 async def test_a_host_path_that_cannot_be_looked_at_is_told_by_an_event_and_the_container(machine: Machine) -> None:
@@ -137,7 +140,7 @@ def test_a_rewrite_swaps_all_files_at_once_and_an_equal_one_does_nothing(tmp_pat
 
 def test_a_volume_source_that_is_not_served_is_named(tmp_path: Path) -> None:
     with pytest.raises(InputError, match="nfs"):
-        Shelf(tmp_path, tmp_path).prepare([{"name": "v", "nfs": {"server": "x"}}], facts())
+        PodVolumes(tmp_path, tmp_path).prepare([{"name": "v", "nfs": {"server": "x"}}], facts())
 
 
 async def test_mounts_appear_at_their_exact_paths_even_where_the_image_has_none(machine: Machine) -> None:

@@ -1,7 +1,6 @@
-"""The node of one-machine mode: runs Deployments, Jobs and CronJobs as sandboxed processes of this machine.
+"""The embedded node, which runs Deployments, Jobs and CronJobs as sandboxed local processes.
 
-Enters: objects of an API server, by HTTP only. Leaves: processes, their logs and their status.
-It must not know which controllers or kinds made the objects. Source: spec/embedded.md, "Node".
+It is an ordinary HTTP client of the API server, and knows nothing about Moorage's custom resources.
 """
 
 from moorage.node.images.store import Recipe

@@ -1,7 +1,6 @@
-"""The API server as this node uses it: reads from reflectors, writes noted at once.
+"""The node's cached view of the API server.
 
-Enters: a client. Leaves: objects. It decides nothing. The node is no room of the walk (it has no kind of its own), so it
-uses the runtime's reflectors and queues directly.
+Reads come from reflectors. Writes update them at once, so controllers see their own changes.
 """
 
 from __future__ import annotations
@@ -41,7 +40,7 @@ def _owner_uid(obj: JsonObject) -> Iterable[str]:
 
 @dataclass(slots=True)
 class Api:
-    """One connection, one reflector for each watched type, one recorder of Events."""
+    """A client, a reflector per watched type, and an event recorder."""
 
     client: Client
     recorder: Recorder
@@ -49,7 +48,7 @@ class Api:
 
     @classmethod
     def over(cls, client: Client) -> Api:
-        """An API over a client, with reflectors that do not run yet."""
+        """Create the reflectors without starting them."""
         api = cls(client, Recorder(client, "moorage-node"))
         for resource in WATCHED:
             api.reflectors[resource] = Reflector(client, resource)
@@ -58,23 +57,21 @@ class Api:
         return api
 
     async def run(self) -> None:
-        """Watches until cancelled."""
+        """Watch until cancelled."""
         async with asyncio.TaskGroup() as group:
             for reflector in self.reflectors.values():
                 group.create_task(reflector.run())
             group.create_task(self.recorder.run())
 
     async def synced(self) -> None:
-        """Waits until every type was listed once."""
+        """Wait until every type has been listed."""
         for reflector in self.reflectors.values():
             await reflector.synced.wait()
 
     def get(self, resource: ResourceType, key: Key) -> JsonObject | None:
-        """The object as last seen, or None."""
         return self.reflectors[resource].get(key)
 
     def list(self, resource: ResourceType, namespace: str | None = None) -> tuple[JsonObject, ...]:
-        """All objects of a namespace, or of all (None)."""
         return self.reflectors[resource].list(namespace)
 
     def owned(self, resource: ResourceType, owner: JsonObject) -> tuple[JsonObject, ...]:
@@ -82,23 +79,22 @@ class Api:
         return self.reflectors[resource].list(index=_BY_OWNER, value=str(owner["metadata"]["uid"]))
 
     async def create(self, resource: ResourceType, obj: JsonObject) -> JsonObject:
-        """Creates and notes."""
-        answer = await self.client.create(resource, obj)
-        self.reflectors[resource].note(answer)
-        return answer
+        result = await self.client.create(resource, obj)
+        self.reflectors[resource].note(result)
+        return result
 
     async def patch(
         self, resource: ResourceType, obj: JsonObject, patch: JsonObject, subresource: str = ""
     ) -> JsonObject:
-        """Merge-patches exactly this object (its uid is a precondition) and notes the answer."""
+        """Merge-patch an object, with its UID as a precondition."""
         uid = obj["metadata"].get("uid")
         body = {**patch, "metadata": {**patch.get("metadata", {}), "uid": uid}}
-        answer = await self.client.patch(resource, key_of(obj), body, subresource=subresource)
-        self.reflectors[resource].note(answer)
-        return answer
+        result = await self.client.patch(resource, key_of(obj), body, subresource=subresource)
+        self.reflectors[resource].note(result)
+        return result
 
     async def set_status(self, resource: ResourceType, obj: JsonObject, status: JsonObject) -> None:
-        """Makes the status `status`: one merge patch of what differs, or no request when nothing does."""
+        """Patch the status fields that differ. Sends nothing if none do."""
         before = obj.get("status") or {}
         changed = {name: value for name, value in status.items() if before.get(name) != value}
         changed |= {name: None for name in before if name not in status}
@@ -106,17 +102,17 @@ class Api:
             await self.patch(resource, obj, {"status": changed}, "status")
 
     async def delete(self, resource: ResourceType, obj: JsonObject, *, propagation: str = "Background") -> None:
-        """Deletes exactly this object; one that is gone already, or was replaced, is done."""
+        """Delete an object by UID. Succeeds if it is already deleted or was replaced."""
         try:
-            answer = await self.client.delete(
+            result = await self.client.delete(
                 resource, key_of(obj), uid=obj["metadata"]["uid"], propagation=propagation
             )
         except (NotFound, Conflict):
-            answer = None
-        self._gone(resource, obj, answer)
+            result = None
+        self._gone(resource, obj, result)
 
     async def finish_pod(self, pod: JsonObject) -> None:
-        """Takes away a pod that has ended: deletion without grace."""
+        """Delete a terminated pod with no grace period."""
         key = key_of(pod)
         body = {
             "apiVersion": "v1",
@@ -125,29 +121,24 @@ class Api:
             "preconditions": {"uid": pod["metadata"]["uid"]},
         }
         try:
-            answer = await self.client.raw("DELETE", PODS.path(key.namespace, key.name), body=body)
+            result = await self.client.raw("DELETE", PODS.path(key.namespace, key.name), body=body)
         except (NotFound, Conflict):
-            answer = None
-        self._gone(PODS, pod, answer)
+            result = None
+        self._gone(PODS, pod, result)
 
     async def bind(self, pod: JsonObject, node: str) -> None:
-        """Gives a pod to a node; the watch tells what came of it.
-
-        Raises:
-            NotFound: it is gone; Conflict: it has a node, or ends.
-        """
+        """Bind a pod to a node. Raises NotFound, or Conflict if it is already bound or terminating."""
         key = key_of(pod)
         meta = {"name": key.name, "namespace": key.namespace, "uid": pod["metadata"]["uid"]}
         target = {"apiVersion": "v1", "kind": "Node", "name": node}
         body = {"apiVersion": "v1", "kind": "Binding", "metadata": meta, "target": target}
         await self.client.raw("POST", f"{PODS.path(key.namespace, key.name)}/binding", body=body)
 
-    def tell(self, obj: JsonObject, event: Event) -> None:
-        """Records an Event about an object."""
+    def record_event(self, obj: JsonObject, event: Event) -> None:
         self.recorder.tell(ref_of(obj), event)
 
-    def _gone(self, resource: ResourceType, obj: JsonObject, answer: JsonObject | None) -> None:
-        if answer is not None and (answer.get("metadata") or {}).get("deletionTimestamp"):
-            self.reflectors[resource].note(answer)
+    def _gone(self, resource: ResourceType, obj: JsonObject, result: JsonObject | None) -> None:
+        if result is not None and (result.get("metadata") or {}).get("deletionTimestamp"):
+            self.reflectors[resource].note(result)
         else:
             self.reflectors[resource].forget(key_of(obj), obj["metadata"]["uid"])

@@ -1,8 +1,4 @@
-"""Resource limits through cgroup v2, where this machine lets us.
-
-Enters: the limits of a container. Leaves: a cgroup folder to start it in, or the reason why there is none. A machine
-without a writable cgroup v2 tree costs limits, never a pod. Source: kernel documentation, cgroup-v2.
-"""
+"""Enforce container resource limits with cgroup v2. Without a writable hierarchy, pods run unlimited."""
 
 from __future__ import annotations
 
@@ -20,14 +16,14 @@ _CONTROLLERS = ("cpu", "memory", "pids")
 
 @dataclass(frozen=True, slots=True)
 class Cgroups:
-    """The tree below which pods get their cgroups. `reason` says why there is none when `base` is None."""
+    """The parent cgroup of all pods. If `base` is None, `reason` explains why."""
 
     base: Path | None
     reason: str = ""
 
     @classmethod
     def detect(cls, root: Path = Path("/sys/fs/cgroup"), name: str = "moorage") -> Cgroups:
-        """Looks whether limits can be set, and prepares the tree."""
+        """Check whether limits can be set, and create the parent cgroup."""
         controllers = root / "cgroup.controllers"
         if not controllers.exists():
             return cls(None, f"{root} is not a cgroup v2 hierarchy")
@@ -44,11 +40,7 @@ class Cgroups:
         return cls(base)
 
     def make(self, pod_uid: str, container: str, limits: JsonObject) -> Path | None:
-        """The cgroup of a container with these limits; None where limits cannot be set.
-
-        Raises:
-            OSError: the kernel refused.
-        """
+        """Create a container's cgroup, or return None if cgroups are unavailable. Raises OSError."""
         if self.base is None:
             return None
         pod = self.base / pod_uid
@@ -66,7 +58,7 @@ class Cgroups:
         return folder
 
     def remove(self, pod_uid: str) -> None:
-        """Takes away a pod's cgroups, all processes of which have ended."""
+        """Remove the cgroups of a pod whose processes have exited."""
         if self.base is None:
             return
         pod = self.base / pod_uid

@@ -1,7 +1,6 @@
-"""A Containerfile from an image recipe, so that Kubernetes runs what one machine runs. Pure.
+"""Generate a Containerfile from an image recipe, so that Kubernetes and `moorage up` run the same image.
 
-Enters: a recipe. Leaves: the text of `deploy/images/<name>/Containerfile`; a test compares it with what is committed.
-It must not name a registry: the base image is an argument of the build.
+The base image is a build argument, so no registry is hard-coded.
 """
 
 from __future__ import annotations
@@ -10,34 +9,30 @@ import json
 import shlex
 
 from moorage.core.errors import InputError
-from moorage.node.images.recipe import Loaded, PythonPart, RecipeFile, load
+from moorage.node.images.recipe import LoadedRecipe, PythonPart, RecipeFile, load
 
 _HEAD = "# Generated from image.toml by moorage.node.containerfile; do not edit. A test compares them.\n"
 
 
-def containerfile(recipe: Loaded) -> str:
-    """The text of a Containerfile. Build it in the recipe's folder: the requirements file is copied from there.
-
-    Raises:
-        InputError: the recipe borrows this machine's `/usr`, which no container image can.
-    """
-    wanted = recipe.file
-    if wanted.kind != "debian":
-        raise InputError(f"image {recipe.reference}", f"a recipe of kind {wanted.kind} has no container image")
+def containerfile(recipe: LoadedRecipe) -> str:
+    """Return the Containerfile, to be built in the recipe's directory. Raises InputError for a `host` recipe."""
+    spec = recipe.file
+    if spec.kind != "debian":
+        raise InputError(f"image {recipe.reference}", f"a recipe of kind {spec.kind} has no container image")
     parts = [
-        f"ARG BASE=debian:{wanted.suite}-slim\nFROM ${{BASE}}",
-        _packages(wanted),
-        *_users(wanted),
-        *_folders(wanted),
-        *_files(wanted),
-        *([_python(wanted.python)] if wanted.python else []),
-        *_settings(wanted),
+        f"ARG BASE=debian:{spec.suite}-slim\nFROM ${{BASE}}",
+        _packages(spec),
+        *_users(spec),
+        *_folders(spec),
+        *_files(spec),
+        *([_python(spec.python)] if spec.python else []),
+        *_settings(spec),
     ]
     return _HEAD + "\n\n".join(parts) + "\n"
 
 
-def _packages(wanted: RecipeFile) -> str:
-    names = sorted({*wanted.packages, *(["python3-pip"] if wanted.python else [])})
+def _packages(spec: RecipeFile) -> str:
+    names = sorted({*spec.packages, *(["python3-pip"] if spec.python else [])})
     lines = " \\\n      ".join(names)
     return (
         "RUN apt-get update \\\n && apt-get install -y --no-install-recommends \\\n      "
@@ -45,26 +40,26 @@ def _packages(wanted: RecipeFile) -> str:
     )
 
 
-def _users(wanted: RecipeFile) -> list[str]:
+def _users(spec: RecipeFile) -> list[str]:
     made = [
         f"groupadd --gid {user.gid} {user.name} && useradd --uid {user.uid} --gid {user.gid} --home-dir {user.home} "
         f"--no-create-home --shell /usr/sbin/nologin {user.name}"
-        for user in wanted.users
+        for user in spec.users
     ]
     return [f"RUN {' && '.join(made)}"] if made else []
 
 
-def _folders(wanted: RecipeFile) -> list[str]:
-    if not wanted.directories:
+def _folders(spec: RecipeFile) -> list[str]:
+    if not spec.directories:
         return []
-    names = " ".join(map(shlex.quote, wanted.directories))
-    owner = next((user for user in wanted.users if user.name == wanted.user), None)
+    names = " ".join(map(shlex.quote, spec.directories))
+    owner = next((user for user in spec.users if user.name == spec.user), None)
     own = f" && chown {owner.uid}:{owner.gid} {names}" if owner else ""
     return [f"RUN mkdir -p {names}{own}"]
 
 
-def _files(wanted: RecipeFile) -> list[str]:
-    return [f"COPY <<'END' {name}\n{text.rstrip(chr(10))}\nEND" for name, text in sorted(wanted.files.items())]
+def _files(spec: RecipeFile) -> list[str]:
+    return [f"COPY <<'END' {name}\n{text.rstrip(chr(10))}\nEND" for name, text in sorted(spec.files.items())]
 
 
 def _python(part: PythonPart) -> str:
@@ -79,13 +74,13 @@ def _python(part: PythonPart) -> str:
     )
 
 
-def _settings(wanted: RecipeFile) -> list[str]:
-    lines = [f"ENV {name}={json.dumps(value)}" for name, value in sorted(wanted.environment.items())]
-    owner = next((user for user in wanted.users if user.name == wanted.user), None)
-    lines.append(f"USER {owner.uid}:{owner.gid}" if owner else f"USER {wanted.user}")
-    lines.append(f"WORKDIR {wanted.working_directory}")
-    if wanted.entrypoint:
-        lines.append(f"ENTRYPOINT {json.dumps(list(wanted.entrypoint))}")
+def _settings(spec: RecipeFile) -> list[str]:
+    lines = [f"ENV {name}={json.dumps(value)}" for name, value in sorted(spec.environment.items())]
+    owner = next((user for user in spec.users if user.name == spec.user), None)
+    lines.append(f"USER {owner.uid}:{owner.gid}" if owner else f"USER {spec.user}")
+    lines.append(f"WORKDIR {spec.working_directory}")
+    if spec.entrypoint:
+        lines.append(f"ENTRYPOINT {json.dumps(list(spec.entrypoint))}")
     return ["\n".join(lines)]
 
 

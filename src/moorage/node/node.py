@@ -1,8 +1,7 @@
-"""The node: pods, controllers and Services of one machine, until told to stop.
+"""Run the node's pod workers, controllers and Service proxies.
 
-Enters: a client of an API server, a data folder, options. Leaves: processes while it runs; none after a clean stop. After a
-crash the processes stay, and the next node on the same data folder adopts them, or ends those that nobody wants any more.
-It must not reach into the API server: it is a client like any other.
+A clean stop terminates all pods. After a crash they keep running, and the next node on the same data directory adopts
+them or stops those that were deleted.
 """
 
 from __future__ import annotations
@@ -27,12 +26,12 @@ from moorage.node.controllers.loop import Controller, run_all
 from moorage.node.images.store import ImageStore
 from moorage.node.network.addresses import PODS as POD_NETWORK
 from moorage.node.network.addresses import claim
-from moorage.node.network.traffic import Traffic
+from moorage.node.network.traffic import ServiceProxy
 from moorage.node.options import HOST_IMAGE, NodeOptions
 from moorage.node.pods.directories import remove
 from moorage.node.pods.host import Host
 from moorage.node.pods.launch import install
-from moorage.node.pods.orphans import end_orphans
+from moorage.node.pods.orphans import stop_orphans
 from moorage.node.pods.state_files import read_state
 from moorage.node.pods.worker import Worker
 from moorage.runtime.tasks import first_of
@@ -41,12 +40,12 @@ _log = structlog.get_logger("moorage.node")
 
 
 class Node:
-    """One node. `run` once; a new process makes a new one over the same folder."""
+    """The embedded node. `run` may be called only once."""
 
     def __init__(self, client: Client, data_dir: Path, options: NodeOptions | None = None) -> None:
         self.options = options or NodeOptions()
         self.api = Api.over(client)
-        self.traffic = Traffic(self.api)
+        self.traffic = ServiceProxy(self.api)
         self._data = data_dir.resolve()
         self._workers: dict[str, tuple[Worker, asyncio.Task[None]]] = {}
         self._stopping = False
@@ -56,17 +55,17 @@ class Node:
     async def run(
         self, stop: asyncio.Event, *, leave_pods: bool = False, serving: Callable[[], None] = lambda: None
     ) -> None:
-        """Works until `stop` is set, then ends all pods gracefully.
+        """Run until `stop` is set, then terminate all pods gracefully.
 
         Args:
-            leave_pods: leave the processes to the next node instead of ending them.
-            serving: called once Services lead to the pods that still run, before anything else is done or said.
+            leave_pods: leave the pods running for the next node.
+            serving: called as soon as Services reach the pods that are still running.
 
         Raises:
             AddressesExhausted: no loopback block is free.
         """
         self._data.chmod(0o700)
-        os.umask(0o022)  # images and hosts files are read by the pods' users; the data folder is closed to all others
+        os.umask(0o022)  # pod users read images and hosts files; the data directory itself is private
         pool = claim(POD_NETWORK, self._data / "node" / "addresses")
         recipes = (*self.options.recipes, HOST_IMAGE)
         images = ImageStore(recipes, self.options.cache, self.options.say, self.wake_all)
@@ -86,7 +85,7 @@ class Node:
                 # A background task that fails meanwhile fails the node.
                 await first_of(stop.wait(), asyncio.shield(watching), asyncio.shield(controllers))
             elif not leave_pods:  # no worker has adopted what an earlier node left
-                await asyncio.gather(*map(end_orphans, self._pod_folders()))
+                await asyncio.gather(*map(stop_orphans, self._pod_folders()))
         finally:
             self._stopping = True
             await _cancelled(controllers)
@@ -98,9 +97,9 @@ class Node:
             pool.close()
 
     async def stop_all(self) -> None:
-        """Ends all pods gracefully, in parallel; they stay on the API server and start again with the next node.
+        """Terminate all pods in parallel. They remain in the API and restart with the next node.
 
-        Services accept no more connections from here on, so nothing has to wait for clients to go elsewhere.
+        Services stop accepting connections first, so pods need not wait for traffic to drain.
         """
         self._stopping = True
         await self.traffic.drain()
@@ -125,10 +124,8 @@ class Node:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
 
-    # --- wiring
-
     def _connect(self, host: Host) -> list[Controller]:
-        """Subscribes everything to everything it must hear of. Traffic first: it hears of an ending pod before its worker."""
+        """Create and subscribe the controllers. The proxy comes first, to see a terminating pod before its worker does."""
         budgets = disruption.controller()
         controllers = [
             self.traffic.controller(),
@@ -143,7 +140,7 @@ class Node:
         for controller in controllers:
             controller.connect(self.api)
         listen = self.api.reflectors
-        listen[PODS].subscribe(lambda old, new: disruption.wake_for(self.api, budgets, new or old or {}))
+        listen[PODS].subscribe(lambda old, new: disruption.enqueue_for(self.api, budgets, new or old or {}))
         listen[PODS].subscribe(lambda old, new: self._pod_changed(host, old, new))
         listen[SERVICES].subscribe(lambda _old, _new: self._refresh_hosts())
         for resource in (CONFIG_MAPS, SECRETS, PVCS):
@@ -184,15 +181,15 @@ class Node:
                 worker.refresh_hosts()
 
     def wake_all(self) -> None:
-        """Every pod looks again soon."""
+        """Make every pod worker sync soon."""
         for worker, _ in self._workers.values():
             worker.wake()
 
     async def _end_orphans(self, host: Host) -> None:
-        """Pods of an earlier node that the API server does not have any more."""
+        """Stop and remove local pods that no longer exist in the API."""
         wanted = {str(pod["metadata"]["uid"]) for pod in self.api.list(PODS)}
         left = [item for item in self._pod_folders() if item.name not in wanted]
-        await asyncio.gather(*(end_orphans(item) for item in left))
+        await asyncio.gather(*(stop_orphans(item) for item in left))
         for item in left:
             self._forget_logs(item)
             host.cgroups.remove(item.name)

@@ -1,7 +1,4 @@
-"""How a node is set up.
-
-Enters: nothing. Leaves: frozen options; all times are seconds.
-"""
+"""Node configuration. All durations are in seconds."""
 
 from __future__ import annotations
 
@@ -19,22 +16,22 @@ _RESTART_BACKOFF = Backoff(base=10.0, cap=300.0, jitter=0.0)
 
 
 def _silent(_: str) -> None:
-    """Says nothing."""
+    """Discard progress messages."""
 
 
 @dataclass(frozen=True, slots=True)
 class NodeOptions:
-    """Options of one node.
+    """Node configuration.
 
     Attributes:
-        recipes: images offered to pods, first match wins; `moorage/host` is always offered, last.
-        cache: where finished images lie.
-        name: the node's name, as `spec.nodeName` of its pods.
-        say: takes progress lines of image builds.
-        restart_backoff: between restarts of a container that ends; the first restart is at once.
-        job_backoff: between a first failed pod of a Job and the next pod; it doubles.
-        steady_after: a container that ran this long starts its back-off anew.
-        resync: every pod and controller looks again after this time at the latest.
+        recipes: images available to pods. The first match wins, and `moorage/host` is always last.
+        cache: the image cache directory.
+        name: the node's name.
+        say: receives image build progress.
+        restart_backoff: the delay between container restarts. The first restart is immediate.
+        job_backoff: the delay after a Job's first failed pod. It doubles with each failure.
+        steady_after: the run time after which a container's backoff resets.
+        resync: the longest interval between syncs of a pod or controller.
     """
 
     recipes: Sequence[Recipe] = ()

@@ -1,4 +1,4 @@
-"""Typed declarations, CRDs and the schema engine: one declaration, three uses. See contracts.md for the names."""
+"""Resource models, CRD generation and Kubernetes-compatible schema validation."""
 
 from .crd.validation import validate_crd, validate_crd_schema
 from .fielderror import (

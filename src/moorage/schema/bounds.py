@@ -1,7 +1,6 @@
-"""The keywords that restrict one value: enum, pattern, lengths, ranges, counts, formats.
+"""Validate one value against enum, pattern, length, range, count and format keywords.
 
-Enters: a Node. Leaves: closures that check one value and add complaints, worded as kube-apiserver words them.
-They look at the value alone; walking into it is `validate.py`'s work.
+Messages match kube-apiserver's. Recursion into the value is in `validate.py`.
 """
 
 from __future__ import annotations
@@ -24,35 +23,35 @@ _LARGEST_FLOAT: Final = 3.4028234663852886e38
 
 
 def checks_of(node: Node) -> tuple[Check, ...]:
-    """The checks of a node in the order in which kube-apiserver makes them."""
+    """Return a node's checks, in the order that kube-apiserver runs them."""
     if "checks" not in node.cache:
-        node.cache["checks"] = tuple(_make_checks(node))
+        node.cache["checks"] = tuple(_build_checks(node))
     found: tuple[Check, ...] = node.cache["checks"]
     return found
 
 
-def _make_checks(node: Node) -> list[Check]:
+def _build_checks(node: Node) -> list[Check]:
     bounds = node.bounds
-    made: list[Check] = []
+    result: list[Check] = []
     if {"minLength", "maxLength", "pattern"} & bounds.keys():
-        made.append(_text_check(bounds))
+        result.append(_text_check(bounds))
     if node.format in INTEGER_RANGES and node.type != "number":
-        made.append(_integer_check(node.format))
+        result.append(_integer_check(node.format))
     elif node.type == "integer" and not node.format:
-        made.append(_whole_check)
+        result.append(_whole_check)
     elif node.format == "float":
-        made.append(_float_check)
+        result.append(_float_check)
     elif node.format in FORMATS:
-        made.append(_format_check(node.format, FORMATS[node.format]))
+        result.append(_format_check(node.format, FORMATS[node.format]))
     if {"minimum", "maximum", "multipleOf"} & bounds.keys():
-        made.append(_number_check(bounds))
+        result.append(_number_check(bounds))
     if {"minItems", "maxItems", "uniqueItems"} & bounds.keys():
-        made.append(_items_check(bounds))
+        result.append(_items_check(bounds))
     if "minProperties" in bounds or "maxProperties" in bounds:
-        made.append(_properties_check(bounds))
+        result.append(_properties_check(bounds))
     if "enum" in bounds:
-        made.append(_enum_check(bounds["enum"]))
-    return made
+        result.append(_enum_check(bounds["enum"]))
+    return result
 
 
 def _text_check(bounds: dict[str, Any]) -> Check:
@@ -122,10 +121,10 @@ def _number_check(bounds: dict[str, Any]) -> Check:
     def check(value: Any, path: Path, out: list[FieldError]) -> None:
         if type(value) not in (int, float):
             return
-        if factor is not None and (complaint := _factor_complaint(value, factor)):
-            _refuse(out, path, value, complaint)
+        if factor is not None and (problem := _multiple_error(value, factor)):
+            _refuse(out, path, value, problem)
         if most is not None and (value > most or (below and value == most)):
-            shown = _number(int(most) if type(value) is int else most)  # so does Kubernetes, wrong as it is
+            shown = _number(int(most) if type(value) is int else most)  # Kubernetes truncates the bound too
             _refuse(out, path, value, f"should be less than {'' if below else 'or equal to '}{shown}")
         if least is not None and (value < least or (above and value == least)):
             shown = _number(int(least) if type(value) is int else least)
@@ -134,7 +133,7 @@ def _number_check(bounds: dict[str, Any]) -> Check:
     return check
 
 
-def _factor_complaint(value: float, factor: float) -> str:
+def _multiple_error(value: float, factor: float) -> str:
     if not factor or Decimal(str(value)) % Decimal(str(factor)) == 0:
         return ""
     return f"should be a multiple of {_number(factor)}"
@@ -185,7 +184,7 @@ def _enum_check(allowed: list[Any]) -> Check:
 
 
 def _equals(value: Any, item: Any) -> bool:
-    """Equality as kube-apiserver tests it: a number is first converted to the kind of the enum's number."""
+    """Compare as kube-apiserver does: a number is first converted to the enum member's type."""
     if type(value) is float and type(item) is int:
         return int(value) == item
     if type(value) is int and type(item) is float:

@@ -1,8 +1,4 @@
-"""Defaults: what the schema fills in, and nulls that make way for them.
-
-Enters: a Node and an object. Leaves: the same object, completed. Running twice changes nothing more.
-Source: apiextensions defaulting; nulls of fields that are not nullable go, with or without a default.
-"""
+"""Apply schema defaults, and drop nulls from fields that are not nullable. Idempotent."""
 
 from __future__ import annotations
 
@@ -15,7 +11,7 @@ from .prune import META
 
 
 def apply_defaults(node: Node, value: Any, *, resource: bool = False) -> None:
-    """Complete `value` in place; nulls in the metadata of a resource go, too."""
+    """Default `value` in place. Nulls in a resource's metadata are dropped too."""
     if type(value) is dict:
         _default_object(node, value)
         if resource or node.embedded:

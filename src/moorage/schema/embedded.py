@@ -1,8 +1,4 @@
-"""Embedded resources: objects inside objects that must look like Kubernetes objects.
-
-Enters: a Node and a value. Leaves: complaints about apiVersion, kind and metadata of embedded resources.
-Source: apiextensions `schema/objectmeta`, recorded from kube-apiserver 1.36.3.
-"""
+"""Validate apiVersion, kind and metadata of `x-kubernetes-embedded-resource` fields, like kube-apiserver."""
 
 from __future__ import annotations
 
@@ -19,11 +15,11 @@ _MIXED = "may have mixed case, but should otherwise match: "
 
 
 has_embedded: Final = partial(anywhere, "embedded", lambda node: node.embedded)
-"""Whether an embedded resource stands anywhere in the schema of a node."""
+"""Whether a node contains an embedded resource."""
 
 
 def check_embedded(node: Node, value: Any, path: Path, out: list[FieldError]) -> None:
-    """Add complaints about all embedded resources below."""
+    """Append the errors of all embedded resources in `value` to `out`."""
     if type(value) is dict:
         if node.embedded:
             _check_resource(value, path, out)

@@ -1,4 +1,4 @@
-"""Equality of JSON values: `1` is not `true`, `1` is not `1.0`, as Kubernetes compares decoded objects."""
+"""Type-strict JSON equality, as in Kubernetes: `1` equals neither `true` nor `1.0`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ from typing import Any
 
 
 def same(one: Any, other: Any) -> bool:
-    """Whether two JSON values are the same, types included."""
     if one is other:
         return True
     if type(one) is not type(other):

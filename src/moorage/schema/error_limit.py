@@ -1,7 +1,4 @@
-"""Of each kind of complaint no more than people read.
-
-Enters: field errors, or sentences that begin with a path and a colon. Leaves: the first of each kind, and how many more there are. Pure.
-"""
+"""Limit how many similar validation errors or warnings are reported."""
 
 from __future__ import annotations
 
@@ -13,33 +10,32 @@ from typing import Final, TypeVar
 from .fielderror import INDEX, NO_VALUE, FieldError
 
 F = TypeVar("F", FieldError, str)
-FEW: Final = 20
-"""Complaints of one kind that are told one by one."""
+MAX_SIMILAR: Final = 20
 _WORD: Final = re.compile(r"\b[a-z]{3,}\b")
 
 
-def few(findings: Iterable[F]) -> Iterator[F]:
-    """The first of each kind, in their order, then how many more there are of it."""
+def limit_similar(findings: Iterable[F]) -> Iterator[F]:
+    """Yield the first findings of each kind, then a count of the rest. Strings must start with `path: `."""
     seen: Counter[tuple[str, str]] = Counter()
     last: dict[tuple[str, str], F] = {}
     for item in findings:
         kind = _kind(item)
         seen[kind] += 1
         last[kind] = item
-        if seen[kind] <= FEW:
+        if seen[kind] <= MAX_SIMILAR:
             yield item
     for kind, item in last.items():
-        if (more := seen[kind] - FEW) > 0:
-            told = f"and {more} more like this"
+        if (more := seen[kind] - MAX_SIMILAR) > 0:
+            summary = f"and {more} more like this"
             if isinstance(item, str):
-                yield f"{item.partition(': ')[0]}: {told}"
+                yield f"{item.partition(': ')[0]}: {summary}"
             else:
-                yield item._replace(value=NO_VALUE, detail=told)
+                yield item._replace(value=NO_VALUE, detail=summary)
 
 
 def _kind(item: FieldError | str) -> tuple[str, str]:
-    """Field and words; what a person wrote is in capitals, in quotes or after a colon, as far as a look tells."""
+    """Group by field and wording, ignoring what looks like user input (capitals, or text after a colon)."""
     if isinstance(item, FieldError):
         return item.place, f"{item.type.name} {item.detail.partition(':')[0]}"
-    path, _, said = item.partition(": ")
-    return INDEX.sub("[]", path), " ".join(_WORD.findall(said.partition(":")[0]))
+    path, _, message = item.partition(": ")
+    return INDEX.sub("[]", path), " ".join(_WORD.findall(message.partition(":")[0]))

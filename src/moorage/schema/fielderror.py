@@ -1,8 +1,4 @@
-"""Errors about one field, worded as kube-apiserver words them.
-
-Enters: a field path, a kind of complaint, the offending value. Leaves: one frozen value with its message and its wire
-cause. It must not know schemas. Source: apimachinery `field.Error`, recorded from kube-apiserver 1.36.3.
-"""
+"""Field errors, formatted like apimachinery's `field.Error`."""
 
 from __future__ import annotations
 
@@ -18,7 +14,7 @@ from moorage.core.meta import JsonObject
 
 
 class ErrorType(Enum):
-    """Kind of complaint: the value is the wire reason, `text` is how it reads."""
+    """The type of a field error. Its value is the reason in a Status cause."""
 
     REQUIRED = "FieldValueRequired"
     INVALID = "FieldValueInvalid"
@@ -58,20 +54,20 @@ class _NoValue(Enum):
 
 
 NO_VALUE: Final = _NoValue.NO_VALUE
-"""Stands for "the message shows no value"; None is the JSON null."""
+"""Omits the value from the message. None would be JSON null."""
 
 NO_PATH: Final = "<nil>"
-"""How Kubernetes prints the path of a complaint about the object as a whole."""
+"""Kubernetes' path for an error about the whole object."""
 
 
 class Verbatim(str):
-    """A value that messages show as it is, without quotes."""
+    """A value that messages show without quotes."""
 
     __slots__ = ()
 
 
 def format_value(value: Any) -> str:
-    """The value as a message shows it: quoted text, plain numbers and booleans, JSON for the rest."""
+    """Format a value for a message: strings quoted, and everything else as JSON."""
     if isinstance(value, Verbatim):
         return str(value)
     if isinstance(value, str):
@@ -129,12 +125,11 @@ def _escape(char: str) -> str:
 
 
 class FieldError(NamedTuple):
-    """One complaint about one field.
+    """A validation error in one field.
 
-    Args:
-        path: dotted path, as in `spec.groups[0].name`; "" is the object as a whole.
-        type: kind of complaint.
-        detail: the sentence after the value; may be empty.
+    Attributes:
+        path: a path such as `spec.groups[0].name`, or "" for the whole object.
+        detail: an optional explanation.
         value: the offending value, or NO_VALUE.
     """
 
@@ -158,12 +153,12 @@ class FieldError(NamedTuple):
 
     @property
     def place(self) -> str:
-        """The path without the places in lists."""
+        """The path without list indexes."""
         return INDEX.sub("[]", self.path)
 
     @property
     def identity(self) -> tuple[str, str, str]:
-        """What makes complaints about two forms of an object the same, wherever in a list they stand."""
+        """A key for matching errors between an old and a new object, regardless of list position."""
         return self.place, self.type.value, self.body
 
     def cause(self) -> JsonObject:
@@ -172,54 +167,46 @@ class FieldError(NamedTuple):
 
 
 def required(path: str, detail: str = "") -> FieldError:
-    """A value is missing."""
     return FieldError(path, ErrorType.REQUIRED, detail)
 
 
 def invalid(path: str, value: Any, detail: str) -> FieldError:
-    """A value breaks a rule."""
     return FieldError(path, ErrorType.INVALID, detail, value)
 
 
 def type_invalid(path: str, value: Any, detail: str) -> FieldError:
-    """A value has another JSON type than its schema says."""
     return FieldError(path, ErrorType.TYPE_INVALID, detail, value)
 
 
 def duplicate(path: str, value: Any, detail: str = "") -> FieldError:
-    """A value stands twice where it may stand once."""
     return FieldError(path, ErrorType.DUPLICATE, detail, value)
 
 
 def not_found(path: str, value: Any, detail: str = "") -> FieldError:
-    """A referenced thing does not exist."""
     return FieldError(path, ErrorType.NOT_FOUND, detail, value)
 
 
 def forbidden(path: str, detail: str) -> FieldError:
-    """The field may not be set, or not be changed, here."""
     return FieldError(path, ErrorType.FORBIDDEN, detail)
 
 
 def internal(path: str, detail: str) -> FieldError:
-    """The check itself failed."""
     return FieldError(path, ErrorType.INTERNAL, detail)
 
 
 def not_supported(path: str, value: Any, supported: Iterable[str]) -> FieldError:
-    """A value is none of the supported ones, which are shown in the given order (a set: sorted)."""
+    """Build an "Unsupported value" error. `supported` keeps its order, unless it is a set, which is sorted."""
     ordered = sorted(supported) if isinstance(supported, Set) else supported
     listed = ", ".join(_quote(item) for item in ordered)
     return FieldError(path, ErrorType.NOT_SUPPORTED, f"supported values: {listed}" if listed else "", value)
 
 
 def too_long(path: str, value: Any, limit: int) -> FieldError:
-    """A text has more than `limit` bytes; a negative limit is unknown."""
+    """Build a "Too long" error. A negative limit means that it is unknown."""
     detail = f"may not be more than {limit} byte{'' if limit == 1 else 's'}" if limit >= 0 else "value is too long"
     return FieldError(path, ErrorType.TOO_LONG, detail, value)
 
 
 def too_many(path: str, actual: int, limit: int) -> FieldError:
-    """A list or map has more than `limit` entries."""
     detail = f"must have at most {limit} item{'' if limit == 1 else 's'}" if limit >= 0 else "has too many items"
     return FieldError(path, ErrorType.TOO_MANY, detail, actual if actual >= 0 else f"must have at most {limit} items")

@@ -1,7 +1,4 @@
-"""Paths of fields while a walk is under way: cheap to extend, made into text only for a complaint.
-
-Enters: a parent path and a property name or an index. Leaves: text such as `spec.groups[0].name`.
-"""
+"""Field paths as linked tuples: cheap to extend, and formatted only when an error needs them."""
 
 from __future__ import annotations
 
@@ -15,11 +12,11 @@ class MapKey(str):
 
 
 Path: TypeAlias = tuple[Any, str | int] | None
-"""None is the object as a whole; else (path of the parent, property name or index)."""
+"""None for the root, otherwise (parent path, property name or index)."""
 
 
 def path_text(path: Path, base: str = "") -> str:
-    """The dotted form below `base`."""
+    """Format a path, as in `spec.groups[0].name`."""
     parts: list[str] = []
     while path is not None:
         path, step = path

@@ -1,7 +1,4 @@
-"""String formats as kube-apiserver knows them; a format that it does not know restricts nothing.
-
-Enters: a format name and text. Leaves: whether the text has the format. Source: recorded from kube-apiserver 1.36.3.
-"""
+"""OpenAPI string formats as kube-apiserver 1.36 validates them. Unknown formats accept any value."""
 
 from __future__ import annotations
 
@@ -76,12 +73,12 @@ def is_byte(text: str) -> bool:
 
 
 def is_duration(text: str) -> bool:
-    """A Go duration, or a text that holds an amount and a unit, such as `2 days`."""
+    """A Go duration, or any string containing an amount and a unit, such as `2 days`."""
     return bool(_DURATION.fullmatch(text)) or bool(_AMOUNT.search(text.lower()))
 
 
 def is_uri(text: str) -> bool:
-    """What Go's ParseRequestURI takes: an absolute URI or an absolute path."""
+    """An absolute URI or absolute path, as accepted by Go's ParseRequestURI."""
     if not text or any(ord(char) <= 0x20 or ord(char) == 0x7F for char in text):
         return False
     if re.search(r"%(?![0-9A-Fa-f]{2})", text):
@@ -102,17 +99,15 @@ def is_hostname(text: str) -> bool:
 
 
 def is_ipv4(text: str) -> bool:
-    """A dotted address."""
     return _is_address(text) and ":" not in text
 
 
 def is_ipv6(text: str) -> bool:
-    """An address with colons."""
     return _is_address(text) and ":" in text
 
 
 def _is_address(text: str) -> bool:
-    """Leading zeros in the parts of an IPv4 address are let through, as kube-apiserver does."""
+    """Like kube-apiserver, accept leading zeros in IPv4 octets."""
     try:
         ipaddress.ip_address(text if ":" in text else _LEADING_ZERO.sub(r"\1", text))
     except ValueError:
@@ -121,7 +116,6 @@ def _is_address(text: str) -> bool:
 
 
 def is_cidr(text: str) -> bool:
-    """An address with a prefix length."""
     address, slash, length = text.partition("/")
     if not slash or not length.isdecimal() or not _is_address(address):
         return False
@@ -152,7 +146,7 @@ def _long_name(text: str) -> bool:
 
 QUANTITY: Final = "io.k8s.Quantity"
 MICRO_TIME: Final = "io.k8s.MicroTime"
-"""Names of formats that only built-in types have; no schema of a user can ask for them by accident."""
+"""Formats of built-in types, named so that a user's schema cannot match them by accident."""
 
 
 def is_quantity(text: str) -> bool:
@@ -175,7 +169,6 @@ FORMATS: Final[Mapping[str, Callable[[str], bool]]] = {
     "k8s-short-name": _short_name, "k8s-long-name": _long_name,
     QUANTITY: is_quantity, MICRO_TIME: _matches(_MICRO_TIME),
 }  # fmt: skip
-"""Formats of strings by name; other names restrict nothing."""
 
 INTEGER_RANGES: Final[Mapping[str, tuple[int, int]]] = {
     "int32": (-(2**31), 2**31 - 1),

@@ -1,8 +1,4 @@
-"""One declared kind: its names, its model, its CRD.
-
-Enters: a room's declaration. Leaves: the ResourceType, the CRD, typed objects from the wire and back. It reads no
-object's meaning.
-"""
+"""A custom resource kind: its names, model and CRD."""
 
 from __future__ import annotations
 
@@ -25,7 +21,7 @@ R = TypeVar("R", bound=Resource)
 
 @dataclass(frozen=True)
 class Kind(Generic[R]):
-    """A namespaced kind that we define. `doc` is one sentence; `columns` are what `kubectl get` prints."""
+    """A namespaced custom resource kind. `doc` is its description, and `columns` appear in `kubectl get`."""
 
     group: str
     version: str
@@ -39,22 +35,21 @@ class Kind(Generic[R]):
 
     @cached_property
     def resource(self) -> ResourceType:
-        """How the kind is addressed on a server."""
         return ResourceType(self.group, self.version, self.kind, self.plural)
 
     def schema(self) -> JsonObject:
-        """The structural OpenAPI v3 schema; the caller may change it."""
+        """Build a new copy of the OpenAPI v3 schema."""
         return {**resource_schema(self.model), "description": self.doc}
 
     @cached_property
     def structural(self) -> Structural:
-        """The compiled schema, shared by all who check objects of this kind."""
+        """The compiled schema."""
         from .structural import Structural
 
         return Structural.compile(self.schema())
 
     def crd(self) -> JsonObject:
-        """The CustomResourceDefinition as it is applied to a server."""
+        """Build the CustomResourceDefinition."""
         version: JsonObject = {
             "name": self.version,
             "served": True,
@@ -91,17 +86,13 @@ class Kind(Generic[R]):
         return names
 
     def parse(self, obj: JsonObject) -> R:
-        """The typed form of an object that the server admitted; an absent status reads as an empty one.
-
-        Raises:
-            pydantic_core.ValidationError: the object does not fit its own schema, which is a bug of whoever admitted it.
-        """
+        """Parse a stored object, treating a missing status as empty. Raises pydantic's ValidationError."""
         if obj.get("status") is None and "status" in self.model.model_fields:
             obj = {**obj, "status": {}}
         return self.model.model_validate(obj)
 
     def to_wire(self, resource: R) -> JsonObject:
-        """The wire form with apiVersion and kind; unset optionals and an empty status are left out."""
+        """Serialize a resource, omitting unset fields and an empty status."""
         wire: JsonObject = {"apiVersion": self.resource.api_version, "kind": self.kind}
         wire.update(resource.to_wire())
         wire |= {"apiVersion": self.resource.api_version, "kind": self.kind}

@@ -1,7 +1,4 @@
-"""Lists that are sets or maps: no entry twice.
-
-Enters: a Node and a value. Leaves: complaints about duplicates, one per repeated entry. It changes nothing.
-"""
+"""Find duplicates in lists whose `x-kubernetes-list-type` is set or map."""
 
 from __future__ import annotations
 
@@ -16,7 +13,7 @@ from .node import MISSING, Node, anywhere
 
 
 def key_of(node: Node, item: Any) -> Hashable:
-    """What identifies an entry of a list map among its siblings: the values of its keys, defaults filled in."""
+    """Return a list item's identity: the values of its key fields, with defaults applied."""
     if type(item) is not dict:
         return _frozen(item)
     return tuple(_frozen(_key_value(node, item, key)) for key in node.list_keys)
@@ -36,11 +33,11 @@ def _frozen(value: Any) -> Hashable:
 
 
 has_lists: Final = partial(anywhere, "lists", lambda node: node.list_type in ("set", "map"))
-"""Whether a set or list map stands anywhere in the schema of a node."""
+"""Whether a node contains a set or a list map."""
 
 
 def check_lists(node: Node, value: Any, path: Path, out: list[FieldError]) -> None:
-    """Add one complaint for each entry that stands in a set or list map for the second time."""
+    """Append one error to `out` for each duplicated entry."""
     if type(value) is dict:
         for key, item in value.items():
             child = node.child(key)
@@ -67,10 +64,10 @@ def _check_unique(node: Node, value: list[Any], path: Path, out: list[FieldError
         key = key_of(node, item) if node.list_type == "map" else _frozen(item)
         times = seen[key] = seen.get(key, 0) + 1
         if times == 2:
-            out.append(duplicate(path_text((path, at)), _shown(node, item)))
+            out.append(duplicate(path_text((path, at)), _display_value(node, item)))
 
 
-def _shown(node: Node, item: Any) -> Any:
+def _display_value(node: Node, item: Any) -> Any:
     if node.list_type == "set" or type(item) is not dict:
         return item
     keys = {key: _key_value(node, item, key) for key in node.list_keys}

@@ -1,7 +1,6 @@
-"""Typed declarations: the one place where a field of our own kinds is written down.
+"""Base classes for the pydantic models from which CRDs are generated.
 
-Enters: class bodies of a room's `types.py`. Leaves: frozen structures that read the wire form, and the marks from
-which `crd.py` makes the CRD. It validates only what parsing needs; bounds and rules are the schema engine's work.
+Models check types only. Bounds and CEL rules go into the CRD, where the API server enforces them.
 """
 
 from typing import Any, ClassVar, Final, Literal, NamedTuple, Self
@@ -17,7 +16,7 @@ ListType = Literal["atomic", "map", "set"]
 
 
 class Marks(NamedTuple):
-    """What `field` noted about one field, for the CRD; names as in the CRD."""
+    """CRD metadata that `field` attaches to a pydantic field."""
 
     bounds: tuple[tuple[str, Any], ...] = ()
     rules: tuple[Rule, ...] = ()
@@ -54,17 +53,18 @@ def field(
     default_in_schema: bool = True,
     example: Any = None,
 ) -> Any:
-    """Declare one field of a Model.
+    """Declare a model field.
 
     Args:
-        default: none given: the field is required; None: optional; else the default, which the server materialises
+        default: omit for a required field, or pass None for an optional one. The API server applies any other default,
             unless `default_in_schema` is False.
-        doc: the description in the CRD, `explain` and the reference; one or two sentences.
-        alias: the wire name where camelCase of the attribute is not it (`treeDN`).
-        format: `int32`, `int64`, `date-time`, ... as in OpenAPI.
-        rules: CEL rules at this field.
-        example: a valid value; it stands in the CRD, and `explain` shows it.
-    The other arguments are the CRD's bounds of the same name.
+        doc: the description in the CRD, `explain` and the reference.
+        alias: the JSON name, if it is not the attribute in camelCase (`treeDN`).
+        format: an OpenAPI format, such as `int32` or `date-time`.
+        rules: CEL rules for this field.
+        example: a valid value, shown in the CRD and by `explain`.
+
+    The other arguments are the OpenAPI constraints of the same name.
     """
     given = {
         "minimum": minimum, "maximum": maximum, "min_length": min_length, "max_length": max_length,
@@ -122,12 +122,12 @@ class Model(BaseModel):
 
     @staticmethod
     def wire_name(attribute: str) -> str:
-        """camelCase of the attribute's name."""
+        """Convert an attribute name to camelCase."""
         first, *others = attribute.split("_")
         return first + "".join(word.capitalize() for word in others)
 
     def to_wire(self) -> JsonObject:
-        """The wire form of what was set; unset and absent fields are left out."""
+        """Serialize to JSON, omitting unset and None fields."""
         return self.model_dump(by_alias=True, exclude_unset=True, exclude_none=True)
 
 
@@ -143,7 +143,7 @@ class OwnerReference(Model):
 
 
 class ObjectMeta(Model):
-    """metav1.ObjectMeta; fields that we do not name are kept as they are. Times are RFC 3339 text."""
+    """metav1.ObjectMeta. Undeclared fields are preserved, and timestamps are RFC 3339 strings."""
 
     unknown = "allow"
 
@@ -162,7 +162,7 @@ class ObjectMeta(Model):
 
 
 class Resource(Model):
-    """Base of a declared kind: `class Thing(Resource): spec: ThingSpec; status: ThingStatus`."""
+    """Base class for custom resources. Subclasses add `spec` and `status`."""
 
     api_version: str = ""
     kind: str = ""
@@ -170,17 +170,15 @@ class Resource(Model):
 
     @property
     def key(self) -> Key:
-        """Namespace and name."""
         return Key(self.metadata.namespace, self.metadata.name)
 
     @property
     def ref(self) -> Ref:
-        """A reference to this object."""
         return Ref(self.api_version, self.kind, self.key, self.metadata.uid)
 
 
 class StoredCondition(Model):
-    """metav1.Condition as a status holds it: `conditions: tuple[StoredCondition, ...]`, a list map by type."""
+    """One aspect of the resource's current state."""
 
     type: str = field(
         doc="Type of condition in CamelCase.",
@@ -198,14 +196,14 @@ class StoredCondition(Model):
         max_length=1024,
         pattern=r"^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$",
     )
-    message: str = field(doc="The details of the transition, for people; may be empty.", max_length=32768)
+    message: str = field(doc="A human-readable explanation. May be empty.", max_length=32768)
 
 
 def conditions_field() -> Any:
-    """The `conditions` field of a status."""
+    """Declare `status.conditions`."""
     return field(
         (),
-        doc="What is known about the resource; Ready sums it up.",
+        doc="The resource's current state. Ready summarizes the other conditions.",
         list_type="map",
         list_map_keys=("type",),
         default_in_schema=False,

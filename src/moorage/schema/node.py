@@ -1,7 +1,6 @@
-"""Schemas compiled to small node objects that all walks share.
+"""Compile an OpenAPI v3 schema into the Node graph used for pruning, defaulting and validation.
 
-Enters: an OpenAPI v3 schema as a dict, definitions for `$ref`. Leaves: one tree (or graph, for types that contain
-themselves) of Nodes. It checks nothing: `crdcheck.py` judges schemas, this file reads what is admitted.
+Recursive types produce cycles. The schema is assumed to be valid (see `crd/schema_validation.py`).
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ class _Missing(Enum):
 
 
 MISSING: Final = _Missing.MISSING
-"""Stands for "there is no such value"; None is the JSON null."""
+"""An absent value. None would be JSON null."""
 
 Kinds: TypeAlias = frozenset[type]
 _KINDS: Final[Mapping[str, Kinds]] = {
@@ -81,32 +80,27 @@ class Node:
     cache: dict[str, Any] = field(default_factory=dict)
 
     def children(self) -> tuple[Node, ...]:
-        """The nodes one step below."""
         found = (*self.properties.values(), self.additional, self.items)
         return tuple(child for child in found if child is not None)
 
     def child(self, key: str) -> Node | None:
-        """The node of one property or map value; None when the schema knows none."""
+        """Return the node of a property or map value, or None if the schema has none."""
         return self.properties.get(key, self.additional)
 
 
 class Compiler:
-    """Compiles schemas; one per set of definitions, so that shared types are compiled once. Threads may share it."""
+    """Compiles schemas that share definitions, each definition once. Thread-safe."""
 
     def __init__(self, definitions: Mapping[str, JsonObject]) -> None:
-        self._one = threading.Lock()  # a type that is half made is nobody else's
+        self._lock = threading.Lock()  # hides partly compiled types from other threads
         self._definitions = definitions
         self._named: dict[str, Node] = {}
         self._open: set[str] = set()
         self._waiting: list[tuple[str, Node, JsonObject]] = []
 
     def compile(self, schema: JsonObject) -> Node:
-        """The node of one schema.
-
-        Raises:
-            KeyError: a `$ref` names no definition.
-        """
-        with self._one:
+        """Compile a schema. Raises KeyError for an unresolved `$ref`."""
+        with self._lock:
             return self._fill(Node(), schema)
 
     def _named_node(self, name: str) -> Node:
@@ -124,7 +118,7 @@ class Compiler:
         return self._named[name]
 
     def _finish(self, name: str) -> None:
-        """Fill the overlays of a type that contains itself, which had to wait until it was whole."""
+        """Complete the overlays of a recursive type, now that it is fully compiled."""
         ready = [item for item in self._waiting if item[0] == name]
         self._waiting = [item for item in self._waiting if item[0] != name]
         for _, node, schema in ready:
@@ -177,7 +171,7 @@ class Compiler:
 
 
 def _copy_into(overlay: Node, target: Node, schema: JsonObject) -> None:
-    """A reference with a default or a list rule of its own beside it."""
+    """Copy a referenced node, applying the keywords written next to the `$ref`."""
     for name in Node.__slots__:
         setattr(overlay, name, getattr(target, name))
     overlay.cache = {}
@@ -231,14 +225,14 @@ def _is_plain(node: Node) -> bool:
 
 
 def anywhere(what: str, test: Callable[[Node], bool], node: Node) -> bool:
-    """Whether a node or one below it passes a test; remembered as `what` on all nodes that were looked at."""
+    """Whether `test` holds for a node or any descendant. Results are cached under the key `what`."""
     if what not in node.cache:
         _search(what, test, node)
     return bool(node.cache[what])
 
 
 def _search(what: str, test: Callable[[Node], bool], root: Node) -> None:
-    """Each node is looked at once, also where types contain themselves; what passes is so for all that lead to it."""
+    """Visit each node once, even in cycles, then propagate matches to their ancestors."""
     nodes, above, todo = {id(root): root}, dict[int, list[Node]](), [root]
     while todo:
         node = todo.pop()
@@ -258,4 +252,4 @@ def _search(what: str, test: Callable[[Node], bool], root: Node) -> None:
 
 
 has_rules: Final = partial(anywhere, "rules", lambda node: bool(node.rules))
-"""Whether a rule stands anywhere in the schema of a node."""
+"""Whether a node contains a CEL rule."""

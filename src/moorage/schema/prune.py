@@ -1,8 +1,4 @@
-"""Unknown fields: found, named, and dropped.
-
-Enters: a Node and an object. Leaves: the paths of fields that the schema does not know; the object without them.
-Source: apiextensions pruning; the root and embedded resources keep apiVersion, kind and metadata.
-"""
+"""Find and remove unknown fields. Root and embedded resources keep apiVersion, kind and metadata."""
 
 from __future__ import annotations
 
@@ -47,33 +43,33 @@ META: Final = Node(
 
 
 def leaves_metadata_open(node: Node | None) -> bool:
-    """Whether a schema says no more of metadata than a CRD may: the name and its prefix."""
+    """Whether a metadata schema declares at most name and generateName, as in a CRD."""
     return node is None or node.properties.keys() <= {"name", "generateName"}
 
 
 @dataclass(slots=True)
-class _Walk:
+class _Traversal:
     drop: bool
     found: list[str] = field(default_factory=list)
 
 
 def unknown_fields(node: Node, obj: Any, *, drop: bool) -> list[str]:
-    """Paths of fields that the schema does not know, in the order of the object; dropped from it when `drop`."""
-    walk = _Walk(drop)
-    _visit(node, obj, None, walk, resource=True)
-    return walk.found
+    """Return the paths of unknown fields, and remove them from `obj` if `drop` is set."""
+    traversal = _Traversal(drop)
+    _visit(node, obj, None, traversal, resource=True)
+    return traversal.found
 
 
-def _visit(node: Node, value: Any, path: Path, walk: _Walk, *, resource: bool = False) -> None:
+def _visit(node: Node, value: Any, path: Path, traversal: _Traversal, *, resource: bool = False) -> None:
     if type(value) is dict:
-        _visit_object(node, value, path, walk, resource or node.embedded)
+        _visit_object(node, value, path, traversal, resource or node.embedded)
     elif type(value) is list and (node.items is not None or not node.opaque):
         for at, item in enumerate(value):
             if type(item) in (dict, list):
-                _visit(node.items or _CLOSED, item, (path, at), walk)
+                _visit(node.items or _CLOSED, item, (path, at), traversal)
 
 
-def _visit_object(node: Node, value: dict[str, Any], path: Path, walk: _Walk, resource: bool) -> None:
+def _visit_object(node: Node, value: dict[str, Any], path: Path, traversal: _Traversal, resource: bool) -> None:
     properties, additional, opaque = node.properties, node.additional, node.opaque
     gone: list[str] = []
     for key, item in value.items():
@@ -82,10 +78,10 @@ def _visit_object(node: Node, value: dict[str, Any], path: Path, walk: _Walk, re
             child = META
         if child is not None:
             if type(item) in (dict, list):
-                _visit(child, item, (path, key), walk)
+                _visit(child, item, (path, key), traversal)
         elif not opaque and not (resource and key in _TYPE_META):
             gone.append(key)
-            walk.found.append(path_text((path, key)))
-    if walk.drop:
+            traversal.found.append(path_text((path, key)))
+    if traversal.drop:
         for key in gone:
             del value[key]

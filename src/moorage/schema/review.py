@@ -1,7 +1,4 @@
-"""The vocabulary of admission: what a rule sees, what it answers.
-
-Enters: an object, its stored form, its siblings and the time, all as values. Leaves: all complaints at once. Pure.
-"""
+"""Admission types: the request (Review), the result (Verdict) and a kind's hooks (Admission)."""
 
 from __future__ import annotations
 
@@ -12,17 +9,17 @@ from typing import Any, Literal, NamedTuple
 
 from moorage.core.meta import JsonObject, ResourceType
 
-from .error_limit import few
+from .error_limit import limit_similar
 from .fielderror import ErrorType, FieldError
 from .kind import Kind
 
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """All complaints about one object, and what a person should know though it is admitted.
+    """The errors and warnings from validating an object.
 
-    `kept` are structural complaints that ratcheting forgave: the value was stored already and did not change. The API
-    server says nothing of them (as kube-apiserver, which warns only of kept CEL rules); `lint` shows them.
+    `kept` holds structural errors that ratcheting allowed because the value did not change. `lint` shows them. The API
+    server, like kube-apiserver, does not.
     """
 
     errors: tuple[FieldError, ...] = ()
@@ -39,20 +36,18 @@ class Verdict:
 
 
 def verdict(errors: Iterable[FieldError] = (), warnings: Iterable[str] = ()) -> Verdict:
-    """A Verdict from any iterables."""
     return Verdict(tuple(errors), tuple(warnings))
 
 
 class Review(NamedTuple):
-    """One question to a room's validation.
+    """An admission request.
 
-    Args:
-        operation: CREATE or UPDATE.
+    Attributes:
         object: the new object, after defaulting.
-        old: the stored object on UPDATE, else None.
-        siblings: the other objects of the kind in the same namespace; where `Admission.meets` is given, at least those that it names.
-        now: the time of the question, aware.
-        parent: the object that `Admission.parent` names, None when it is not known here.
+        old: the stored object on UPDATE.
+        siblings: other objects of the kind in the namespace, possibly narrowed by `Admission.meets`.
+        now: the current time, with a time zone.
+        parent: the object that `Admission.parent` refers to, if it is known.
     """
 
     operation: Literal["CREATE", "UPDATE"]
@@ -64,20 +59,20 @@ class Review(NamedTuple):
 
     @property
     def terminating(self) -> bool:
-        """Whether the object is being deleted; then nothing about its spec blocks (decisions Keystone 17)."""
+        """Whether the object is being deleted. Validation must not block the removal of its finalizers."""
         return bool(self.object["metadata"].get("deletionTimestamp"))
 
 
 @dataclass(frozen=True, slots=True)
 class Admission:
-    """What a room exports as ADMISSION: `default` gives the completed object, `validate` the verdict.
+    """A kind's defaulting and validation hooks.
 
-    Args:
-        revise: the new object of an update without those stored values that an earlier `default` derived from what has changed since;
-            it runs before `default`. Takes the new object, which it leaves alone, and the stored one.
-        parent: type and name, in the same namespace, of the object of another kind that `validate` wants to see when it is known.
-        meets: values of an object, which follow from its spec alone; `validate` says the same of it whether it sees all siblings or only those
-            that share a value with it. None: every sibling may matter.
+    Attributes:
+        revise: given the new and old objects, returns a copy without defaults that were derived from fields that have
+            changed. Runs before `default`.
+        parent: returns the type and name of an object in the same namespace that `validate` needs.
+        meets: returns index keys computed from the spec. Only siblings that share a key may affect `validate`. If None,
+            any sibling may.
     """
 
     kind: Kind[Any]
@@ -88,28 +83,28 @@ class Admission:
     meets: Callable[[JsonObject], Iterable[str]] | None = None
 
     def judge(self, review: Review) -> Verdict:
-        """What `validate` says, of each kind no more than people read.
+        """Run `validate`, and limit repeated errors.
 
-        A terminating object passes, and what its stored form earns as well blocks no update (decisions, Keystone 17, Admission 5).
+        A terminating object always passes. Errors that the stored object already has do not block an update.
         """
         if review.terminating:
             return Verdict()
         found = self.validate(review)
         errors: Iterable[FieldError] = found.errors
         if errors and review.old is not None:
-            known = {error.identity for error in self._earned(review._replace(object=review.old))}
+            known = {error.identity for error in self._existing_errors(review._replace(object=review.old))}
             errors = [error for error in errors if error.type is ErrorType.INTERNAL or error.identity not in known]
-        return Verdict(tuple(few(errors)), tuple(few(dict.fromkeys(found.warnings))), found.kept)
+        return Verdict(tuple(limit_similar(errors)), tuple(limit_similar(dict.fromkeys(found.warnings))), found.kept)
 
-    def _earned(self, review: Review) -> tuple[FieldError, ...]:
-        """The complaints of a stored object; one that cannot be read has none."""
+    def _existing_errors(self, review: Review) -> tuple[FieldError, ...]:
+        """Return a stored object's errors, or none if it cannot be parsed."""
         try:
             return self.validate(review).errors
         except ValueError:
             return ()
 
     def complete(self, obj: JsonObject, old: JsonObject | None) -> JsonObject:
-        """What the mutating webhook makes of a new object; `old` is the stored one of an update."""
+        """Apply defaults, as the mutating webhook does."""
         return self.default(self.revise(obj, old) if self.revise and old is not None else obj)
 
     @property

@@ -1,7 +1,4 @@
-"""What a declaration says besides types: CEL rules and printer columns.
-
-Enters: literals in a room's `types.py`. Leaves: their entries in a CRD. It evaluates nothing.
-"""
+"""Declarations of CEL validation rules and printer columns for CRDs."""
 
 from __future__ import annotations
 
@@ -13,12 +10,12 @@ ColumnType = Literal["string", "integer", "number", "boolean", "date"]
 
 
 class Rule(NamedTuple):
-    """One `x-kubernetes-validations` entry. A rule that names `oldSelf` holds between the stored and the new value.
+    """One `x-kubernetes-validations` entry.
 
-    Args:
-        expression: CEL over `self` (and `oldSelf`) that must be true.
-        message: the sentence shown when it is not.
-        field_path: JSON path below this node that the complaint names, such as `.name`.
+    Attributes:
+        expression: CEL over `self`, and optionally `oldSelf`, that must be true.
+        message: the error message.
+        field_path: the field to report, relative to this node, such as `.name`.
     """
 
     expression: str
@@ -26,7 +23,6 @@ class Rule(NamedTuple):
     field_path: str = ""
 
     def to_wire(self) -> JsonObject:
-        """The CRD entry, keys in a fixed order."""
         wire: JsonObject = {"rule": self.expression}
         if self.message:
             wire["message"] = self.message
@@ -36,7 +32,7 @@ class Rule(NamedTuple):
 
 
 class Column(NamedTuple):
-    """One printer column. `priority` 0 is shown always, more only with `-o wide`."""
+    """A printer column. A priority above 0 shows it only with `-o wide`."""
 
     name: str
     type: ColumnType
@@ -44,7 +40,6 @@ class Column(NamedTuple):
     priority: int = 0
 
     def to_wire(self) -> JsonObject:
-        """The `additionalPrinterColumns` entry, keys in a fixed order."""
         wire: JsonObject = {"name": self.name, "type": self.type, "jsonPath": self.json_path}
         if self.priority:
             wire["priority"] = self.priority

@@ -1,8 +1,4 @@
-"""Structural schemas at work: one compiled schema prunes, defaults and validates objects of one kind.
-
-Enters: an OpenAPI v3 schema (a CRD's or a built-in type's) and plain objects. Leaves: verdicts; `prune` and `default`
-change the object they are given. It knows no server. CEL is loaded only when a rule has to run.
-"""
+"""Prune, default and validate objects with a compiled structural schema. CEL is loaded only when a rule runs."""
 
 from __future__ import annotations
 
@@ -24,31 +20,27 @@ _NO_DEFINITIONS: Final[Mapping[str, JsonObject]] = {}
 
 
 class Structural:
-    """A compiled schema; immutable and free to share between tasks and threads."""
+    """A compiled schema. Immutable and thread-safe."""
 
     def __init__(self, root: Node) -> None:
         self.root = root
 
     @classmethod
     def compile(cls, schema: JsonObject, definitions: Mapping[str, JsonObject] = _NO_DEFINITIONS) -> Structural:
-        """Compile one schema. `$ref` names are looked up in `definitions` by their last path segment.
-
-        Raises:
-            KeyError: a `$ref` names no definition.
-        """
+        """Compile a schema, resolving each `$ref` in `definitions` by its last path segment. Raises KeyError."""
         return cls.by(Compiler(definitions), schema)
 
     @classmethod
     def by(cls, compiler: Compiler, schema: JsonObject) -> Structural:
-        """Compile one schema of several that share definitions. Raises KeyError, as `compile`."""
+        """Like `compile`, for one of several schemas that share a compiler."""
         return cls(compiler.compile(schema))
 
     def prune(self, obj: JsonObject) -> list[str]:
-        """Drop fields that the schema does not know, in place; their paths, such as `spec.foo`."""
+        """Remove unknown fields in place, and return their paths."""
         return unknown_fields(self.root, obj, drop=True)
 
     def unknown(self, obj: JsonObject) -> list[str]:
-        """Paths of fields that the schema does not know; the object stays as it is."""
+        """Return the paths of unknown fields."""
         return unknown_fields(self.root, obj, drop=False)
 
     def default(self, obj: JsonObject) -> None:
@@ -56,12 +48,12 @@ class Structural:
         apply_defaults(self.root, obj, resource=True)
 
     def validate(self, obj: JsonObject, old: JsonObject | None = None, *, path: str = "") -> Verdict:
-        """Types, bounds, formats, enums, list types. What was stored before and is unchanged is kept.
+        """Check types, bounds, formats, enums and list types. Unchanged values are allowed (ratcheting).
 
         Args:
             obj: the new object, pruned and defaulted.
             old: the stored object on an update.
-            path: prefix of the paths in the verdict, when `obj` is a part of something.
+            path: a prefix for error paths, if `obj` is part of a larger object.
         """
         found = Findings()
         start = (None, path) if path else None
@@ -84,11 +76,10 @@ class Structural:
 
     @property
     def has_rules(self) -> bool:
-        """Whether the schema has CEL rules anywhere."""
         return has_rules(self.root)
 
     def validate_rules(self, obj: JsonObject, old: JsonObject | None = None) -> Verdict:
-        """Run the CEL rules of the schema; those that name `oldSelf` need `old`."""
+        """Run the CEL rules. Transition rules need `old`."""
         if not self.has_rules:
             return Verdict()
         from .cel.evaluation import check_rules
@@ -106,12 +97,7 @@ _UNCHECKED: Final = (
 
 
 def check(structural: Structural, obj: JsonObject, old: JsonObject | None = None) -> Verdict:
-    """Structure, then rules, as kube-apiserver joins them: rules run only when the structure lets them.
-
-    Args:
-        obj: the new object, pruned and defaulted.
-        old: the stored object on an update.
-    """
+    """Validate a pruned and defaulted object. As in kube-apiserver, some structural errors skip the CEL rules."""
     found = structural.validate(obj, old)
     if not structural.has_rules:
         return found

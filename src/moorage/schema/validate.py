@@ -1,7 +1,6 @@
-"""Structural validation: types, bounds, formats, required fields, and what stays as it was.
+"""Validate types, bounds, formats and required fields.
 
-Enters: a Node, a value, its stored form. Leaves: complaints, apart from them those about values that were stored
-already and did not change (ratcheting; spec/embedded.md, Points 4). It changes nothing.
+Errors in values that did not change are collected separately (ratcheting).
 """
 
 from __future__ import annotations
@@ -25,14 +24,12 @@ _NAMED_FORMATS: Final = (CHECKED_FORMATS - {QUANTITY}) | {"double", "password"}
 
 @dataclass(slots=True)
 class Findings:
-    """What a walk found: errors, and errors that ratcheting forgives."""
-
     errors: list[FieldError] = field(default_factory=list)
     ratcheted: list[FieldError] = field(default_factory=list)
 
 
 def validate(node: Node, value: Any, old: Any, path: Path, found: Findings) -> None:
-    """Check `value` and all below it. `old` is the stored value at the same place, or MISSING."""
+    """Validate `value` recursively. `old` is the stored value at the same path, or MISSING."""
     kind = type(value)
     if node.plain and kind in node.kinds:
         return
@@ -69,7 +66,7 @@ def _check(node: Node, value: Any, old: Any, path: Path, found: Findings) -> Non
 
 
 def _check_type(node: Node, value: Any, path: Path, found: Findings) -> None:
-    """A value of another type: the format is named where there is one, and then kinds of numbers are told apart."""
+    """Report a type mismatch. If the schema has a format, the message names it and uses Go's numeric types."""
     kind = type(value)
     if kind is float and node.type == "integer" and value.is_integer() and (not node.format or abs(value) < 2**63):
         return
@@ -116,7 +113,7 @@ def _errors_of(node: Node, value: Any, path: Path) -> list[FieldError]:
 
 
 def _closest(nodes: tuple[Node, ...], results: list[list[FieldError]], value: Any) -> list[FieldError]:
-    """The complaints of the alternative that fits best: most of its fields are there; the first of equals."""
+    """Return the errors of the first alternative with the most fields present."""
     scores = [_score(node, value) for node in nodes]
     return results[scores.index(max(scores))]
 
@@ -155,7 +152,7 @@ def _check_group(about: tuple[str, str, list[FieldError]], results: list[list[Fi
 
 
 def _add_new(errors: list[FieldError], found: Findings) -> None:
-    """Complaints that the schema itself made already are not made again for an alternative."""
+    """Add errors that have not been reported yet."""
     for error in errors:
         if error not in found.errors:
             found.errors.append(error)

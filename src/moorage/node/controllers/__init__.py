@@ -1,1 +1,1 @@
-"""Controllers of the built-in workloads: each decides from a snapshot, purely, and performs what it decided."""
+"""Controllers for the built-in workload kinds."""

@@ -1,8 +1,4 @@
-"""When a CronJob runs, and what becomes of what it started. Pure; the time is given.
-
-Enters: a CronJob, its Jobs. Leaves: the verdict. Times are wall times of the CronJob's zone; `core/cron.py` reads the schedule.
-Source: Kubernetes documentation, "CronJob".
-"""
+"""Pure CronJob decisions: when to start a Job and which old Jobs to delete."""
 
 from __future__ import annotations
 
@@ -12,16 +8,17 @@ from datetime import datetime, timedelta
 
 from moorage.core import cron as schedules
 from moorage.core.meta import JsonObject, ref_of
+from moorage.core.timestamps import format_timestamp
 from moorage.node.controllers.job_rules import finished
-from moorage.node.times import parse, stamp
+from moorage.node.times import parse
 from moorage.runtime.spec import Event
 
 _TOO_MANY = 100
 
 
 @dataclass(frozen=True, slots=True)
-class Verdict:
-    """What to do now. `run_for`: the scheduled time of the Job to make; `after`: seconds until the next look."""
+class Decision:
+    """`run_for` is the scheduled time of the Job to create. `after` is the requeue delay in seconds."""
 
     status: JsonObject
     run_for: datetime | None = None
@@ -30,29 +27,25 @@ class Verdict:
     events: tuple[Event, ...] = ()
 
 
-def judge(cron: JsonObject, jobs: Sequence[JsonObject], at: datetime) -> Verdict:
-    """The verdict on a CronJob with these Jobs.
-
-    Raises:
-        InputError: the schedule or the time zone cannot be read.
-    """
+def decide(cron: JsonObject, jobs: Sequence[JsonObject], at: datetime) -> Decision:
+    """Decide what to do at time `at`. Raises InputError for an invalid schedule or time zone."""
     active = [job for job in jobs if finished(job) is None]
     old = _history(cron, jobs)
     if cron["spec"].get("suspend"):
-        return Verdict(_status(cron, jobs, active), delete=old)
-    upcoming = _schedule(cron).next(at, _made(cron))
+        return Decision(_status(cron, jobs, active), delete=old)
+    upcoming = _schedule(cron).next(at, _created_at(cron))
     after = (upcoming - at).total_seconds()
     due, events = _due(cron, at)
     policy = cron["spec"].get("concurrencyPolicy", "Allow")
     if due is None or (policy == "Forbid" and active):
         held = (Event("Normal", "JobAlreadyActive", "Not starting job because prior execution is running"),)
-        return Verdict(_status(cron, jobs, active), None, old, after, held if due else events)
+        return Decision(_status(cron, jobs, active), None, old, after, held if due else events)
     replaced = tuple(active) if policy == "Replace" else ()
-    return Verdict(_status(cron, jobs, active), due, (*old, *replaced), after, events)
+    return Decision(_status(cron, jobs, active), due, (*old, *replaced), after, events)
 
 
 def job_name(cron: JsonObject, due: datetime) -> str:
-    """The name of the Job for a scheduled time: a second one cannot be made for the same time."""
+    """Name a Job after its scheduled time, so that it cannot be created twice."""
     return f"{cron['metadata']['name'][:52]}-{int(due.timestamp()) // 60}"
 
 
@@ -61,24 +54,24 @@ def _schedule(cron: JsonObject) -> schedules.Schedule:
     return schedules.read(spec["schedule"], schedules.time_zone(spec.get("timeZone") or "Etc/UTC"))
 
 
-def _made(cron: JsonObject) -> datetime:
+def _created_at(cron: JsonObject) -> datetime:
     return parse(str(cron["metadata"]["creationTimestamp"]))
 
 
 def _due(cron: JsonObject, at: datetime) -> tuple[datetime | None, tuple[Event, ...]]:
-    """The latest scheduled time that was not served yet, if it may still start."""
+    """Return the latest missed time that is still within the starting deadline."""
     last = (cron.get("status") or {}).get("lastScheduleTime")
-    since = parse(str(last)) if last else _made(cron)
+    since = parse(str(last)) if last else _created_at(cron)
     limit = cron["spec"].get("startingDeadlineSeconds")
     if limit is not None:
         since = max(since, at - timedelta(seconds=int(limit)))
     schedule, due, missed = _schedule(cron), None, 0
-    for moment in schedule.after(since, _made(cron)):
+    for moment in schedule.after(since, _created_at(cron)):
         if moment > at:
             break
         due, missed = moment, missed + 1
         if missed > _TOO_MANY:
-            due = schedule.latest(at, _made(cron))
+            due = schedule.latest(at, _created_at(cron))
             text = "too many missed start times. Set or decrease .spec.startingDeadlineSeconds or check clock skew"
             return due, (Event("Warning", "TooManyMissedTimes", text),)
     return due, ()
@@ -110,12 +103,12 @@ def _reference(job: JsonObject) -> JsonObject:
 
 
 def scheduled(status: JsonObject, due: datetime) -> JsonObject:
-    """The status after a Job was made for `due`."""
-    return {**status, "lastScheduleTime": stamp(due.astimezone(parse("1970-01-01T00:00:00+00:00").tzinfo))}
+    """Record in the status that a Job was created for `due`."""
+    return {**status, "lastScheduleTime": format_timestamp(due)}
 
 
 def _history(cron: JsonObject, jobs: Sequence[JsonObject]) -> tuple[JsonObject, ...]:
-    """Ended Jobs beyond the history limits, oldest first."""
+    """Return finished Jobs beyond the history limits, oldest first."""
     found: list[JsonObject] = []
     limits = (("Complete", "successfulJobsHistoryLimit", 3), ("Failed", "failedJobsHistoryLimit", 1))
     for type_, field, default in limits:

@@ -1,7 +1,4 @@
-"""CronJob: a Job for each scheduled time.
-
-Enters: a CronJob and its Jobs. Leaves: Jobs and status. The rules are in `cron_rules.py`; here are the reads and writes.
-"""
+"""The CronJob controller. Its decisions are in `cron_rules.py`."""
 
 from __future__ import annotations
 
@@ -10,17 +7,17 @@ from datetime import datetime
 from moorage.core.errors import InputError
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, is_terminating, owner_reference, ref_of
+from moorage.core.timestamps import format_timestamp
 from moorage.kube.errors import AlreadyExists
 from moorage.kube.resources import CRON_JOBS, JOBS
 from moorage.node.api import Api
-from moorage.node.controllers.cron_rules import Verdict, job_name, judge, scheduled
+from moorage.node.controllers.cron_rules import Decision, decide, job_name, scheduled
 from moorage.node.controllers.loop import Controller
-from moorage.node.times import now, stamp
+from moorage.node.times import now
 from moorage.runtime.spec import Event
 
 
 def controller() -> Controller:
-    """The CronJob controller."""
     return Controller(CRON_JOBS, _reconcile, (JOBS,))
 
 
@@ -28,34 +25,39 @@ async def _reconcile(api: Api, cron: JsonObject) -> float | None:
     if is_terminating(cron):
         return None
     try:
-        verdict = judge(cron, api.owned(JOBS, cron), now())
+        decision = decide(cron, api.owned(JOBS, cron), now())
     except InputError as error:
-        api.tell(cron, Event("Warning", "UnparseableSchedule", str(error)))
+        api.record_event(cron, Event("Warning", "UnparseableSchedule", str(error)))
         return None
-    return await _perform(api, cron, verdict)
+    return await _perform(api, cron, decision)
 
 
-async def _perform(api: Api, cron: JsonObject, verdict: Verdict) -> float | None:
-    for job in verdict.delete:
+async def _perform(api: Api, cron: JsonObject, decision: Decision) -> float | None:
+    for job in decision.delete:
         await api.delete(JOBS, job)
-    status = verdict.status
-    if verdict.run_for is not None:
+    status = decision.status
+    if decision.run_for is not None:
         try:
-            made = await api.create(JOBS, _job(cron, verdict.run_for))
-            api.tell(cron, Event("Normal", "SuccessfulCreate", f"Created job {made['metadata']['name']}"))
+            made = await api.create(JOBS, _job(cron, decision.run_for))
+            api.record_event(cron, Event("Normal", "SuccessfulCreate", f"Created job {made['metadata']['name']}"))
         except AlreadyExists:
-            api.tell(cron, Event("Normal", "JobExists", f"Job {job_name(cron, verdict.run_for)} is there already"))
-        status = scheduled(status, verdict.run_for)
+            api.record_event(
+                cron, Event("Normal", "JobExists", f"Job {job_name(cron, decision.run_for)} is there already")
+            )
+        status = scheduled(status, decision.run_for)
     await api.set_status(CRON_JOBS, cron, status)
-    for event in verdict.events:
-        api.tell(cron, event)
-    return verdict.after
+    for event in decision.events:
+        api.record_event(cron, event)
+    return decision.after
 
 
 def _job(cron: JsonObject, due: datetime) -> JsonObject:
     template = cron["spec"]["jobTemplate"]
     meta = template.get("metadata") or {}
-    notes = {**(meta.get("annotations") or {}), "batch.kubernetes.io/cronjob-scheduled-timestamp": stamp(due)}
+    notes = {
+        **(meta.get("annotations") or {}),
+        "batch.kubernetes.io/cronjob-scheduled-timestamp": format_timestamp(due),
+    }
     return {
         "apiVersion": "batch/v1",
         "kind": "Job",

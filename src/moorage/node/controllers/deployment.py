@@ -1,8 +1,4 @@
-"""Deployment: a ReplicaSet for each template, moved from old to new as the strategy says.
-
-Enters: a Deployment and what it owns. Leaves: ReplicaSets made, sized, taken away; the status. The decisions are in
-`rollout.py`, `scaling.py` and `progress.py`; here are the reads and writes.
-"""
+"""The Deployment controller. Its decisions are in `rollout.py`, `scaling.py` and `progress.py`."""
 
 from __future__ import annotations
 
@@ -17,26 +13,25 @@ from moorage.runtime.spec import Event
 
 
 def controller() -> Controller:
-    """The Deployment controller."""
     return Controller(DEPLOYMENTS, _reconcile, (REPLICA_SETS,))
 
 
 async def _reconcile(api: Api, deployment: JsonObject) -> float | None:
     if is_terminating(deployment):
         return None
-    sets = rollout.sort_out(deployment, api.owned(REPLICA_SETS, deployment))
+    sets = rollout.classify(deployment, api.owned(REPLICA_SETS, deployment))
     if scaling.was_scaled(deployment, sets):
         for replica_set, wanted in scaling.sizes(deployment, sets):
             await _scale(api, deployment, replica_set, wanted)
-        sets = rollout.sort_out(deployment, api.owned(REPLICA_SETS, deployment))
+        sets = rollout.classify(deployment, api.owned(REPLICA_SETS, deployment))
     if sets.new is None and not deployment["spec"].get("paused"):
         await _create(api, deployment, sets)
-        sets = rollout.sort_out(deployment, api.owned(REPLICA_SETS, deployment))
+        sets = rollout.classify(deployment, api.owned(REPLICA_SETS, deployment))
     if sets.new is not None:
         await _annotate(api, deployment, sets)
         if not deployment["spec"].get("paused"):
             await _resize(api, deployment, sets)
-    sets = rollout.sort_out(deployment, api.owned(REPLICA_SETS, deployment))
+    sets = rollout.classify(deployment, api.owned(REPLICA_SETS, deployment))
     for surplus in rollout.superfluous(deployment, sets):
         await api.delete(REPLICA_SETS, surplus)
     await api.set_status(DEPLOYMENTS, deployment, progress.status_of(deployment, sets, now()))
@@ -45,7 +40,7 @@ async def _reconcile(api: Api, deployment: JsonObject) -> float | None:
 
 
 def _poll(deployment: JsonObject, api: Api, sets: rollout.Sets) -> float | None:
-    """Recreate waits for old pods to be gone, which no ReplicaSet tells."""
+    """Poll during a Recreate rollout, because no ReplicaSet event reports that the old pods are gone."""
     waits = (deployment["spec"].get("strategy") or {}).get("type") == "Recreate" and _old_pods(api, sets)
     return 1.0 if waits else None
 
@@ -64,7 +59,7 @@ async def _create(api: Api, deployment: JsonObject, sets: rollout.Sets) -> None:
         count = int((deployment.get("status") or {}).get("collisionCount") or 0) + 1
         await api.patch(DEPLOYMENTS, deployment, {"status": {"collisionCount": count}}, "status")
         raise
-    _tell_scaled(api, deployment, made, 0, rollout.size(made))
+    _record_scaling(api, deployment, made, 0, rollout.size(made))
 
 
 def _recreates(deployment: JsonObject) -> bool:
@@ -72,10 +67,10 @@ def _recreates(deployment: JsonObject) -> bool:
 
 
 async def _annotate(api: Api, deployment: JsonObject, sets: rollout.Sets) -> None:
-    """The revision on both objects; no request when they are right."""
+    """Set the revision annotation on the Deployment and its new ReplicaSet."""
     assert sets.new is not None
     revision = rollout.next_revision(sets)
-    wanted = rollout.notes(deployment, revision)
+    wanted = rollout.replica_set_annotations(deployment, revision)
     have = sets.new["metadata"].get("annotations") or {}
     if not wanted.items() <= have.items():
         await api.patch(REPLICA_SETS, sets.new, {"metadata": {"annotations": wanted}})
@@ -85,26 +80,26 @@ async def _annotate(api: Api, deployment: JsonObject, sets: rollout.Sets) -> Non
 
 
 async def _resize(api: Api, deployment: JsonObject, sets: rollout.Sets) -> None:
-    """The new ReplicaSet first, then, from what that left, the old ones."""
+    """Scale the new ReplicaSet, then the old ones."""
     assert sets.new is not None
     wanted = rollout.new_size(deployment, sets, _old_pods(api, sets))
     if wanted != rollout.size(sets.new):
         await _scale(api, deployment, sets.new, wanted)
-        sets = rollout.sort_out(deployment, api.owned(REPLICA_SETS, deployment))
+        sets = rollout.classify(deployment, api.owned(REPLICA_SETS, deployment))
     for replica_set, smaller in rollout.old_sizes(deployment, sets):
         await _scale(api, deployment, replica_set, smaller)
 
 
 async def _scale(api: Api, deployment: JsonObject, replica_set: JsonObject, wanted: int) -> None:
     before = rollout.size(replica_set)
-    notes = rollout.size_notes(deployment)
+    notes = rollout.size_annotations(deployment)
     await api.patch(REPLICA_SETS, replica_set, {"spec": {"replicas": wanted}, "metadata": {"annotations": notes}})
-    _tell_scaled(api, deployment, replica_set, before, wanted)
+    _record_scaling(api, deployment, replica_set, before, wanted)
 
 
-def _tell_scaled(api: Api, deployment: JsonObject, replica_set: JsonObject, before: int, after: int) -> None:
+def _record_scaling(api: Api, deployment: JsonObject, replica_set: JsonObject, before: int, after: int) -> None:
     if before == after:
         return
     way = "up" if after > before else "down"
     text = f"Scaled {way} replica set {replica_set['metadata']['name']} from {before} to {after}"
-    api.tell(deployment, Event("Normal", "ScalingReplicaSet", text))
+    api.record_event(deployment, Event("Normal", "ScalingReplicaSet", text))

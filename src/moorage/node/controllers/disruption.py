@@ -1,7 +1,4 @@
-"""PodDisruptionBudget: the status only; nothing on one machine evicts pods.
-
-Enters: a budget and the pods of its namespace. Leaves: its status. Source: Kubernetes documentation, "Disruptions".
-"""
+"""Maintain PodDisruptionBudget status. The embedded node never evicts pods."""
 
 from __future__ import annotations
 
@@ -10,21 +7,21 @@ from collections.abc import Sequence
 
 from moorage.core.meta import JsonObject, key_of
 from moorage.core.selectors import from_wire
+from moorage.core.timestamps import format_timestamp
 from moorage.kube.resources import PDBS, PODS
 from moorage.node.api import Api
 from moorage.node.controllers.loop import Controller
 from moorage.node.controllers.templates import is_active
 from moorage.node.network.services import is_ready
-from moorage.node.times import now, stamp
+from moorage.node.times import now
 
 
 def controller() -> Controller:
-    """The controller of budgets; pods wake it through `wake_for`."""
     return Controller(PDBS, _reconcile)
 
 
-def wake_for(api: Api, budgets: Controller, pod: JsonObject) -> None:
-    """Wakes the budgets of the pod's namespace."""
+def enqueue_for(api: Api, budgets: Controller, pod: JsonObject) -> None:
+    """Enqueue the budgets in the pod's namespace."""
     for budget in api.list(PDBS, pod["metadata"]["namespace"]):
         budgets.queue.add(key_of(budget))
 
@@ -36,12 +33,11 @@ async def _reconcile(api: Api, budget: JsonObject) -> float | None:
         for pod in api.list(PODS, budget["metadata"]["namespace"])
         if is_active(pod) and selector.matches(pod["metadata"].get("labels"))
     ]
-    await api.set_status(PDBS, budget, status_of(budget, pods, stamp(now())))
+    await api.set_status(PDBS, budget, status_of(budget, pods, format_timestamp(now())))
     return None
 
 
 def status_of(budget: JsonObject, pods: Sequence[JsonObject], at: str) -> JsonObject:
-    """The status of a budget over these pods."""
     total, healthy = len(pods), sum(map(is_ready, pods))
     spec = budget["spec"]
     if "maxUnavailable" in spec:

@@ -1,14 +1,11 @@
-"""Job: pods until enough have succeeded, or too many have failed.
-
-Enters: a Job and its pods. Leaves: pods and status. The rules are in `job_rules.py`; here are the reads and writes.
-"""
+"""The Job controller. Its decisions are in `job_rules.py`."""
 
 from __future__ import annotations
 
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.kube.resources import JOBS, PODS
 from moorage.node.api import Api
-from moorage.node.controllers.job_rules import Verdict, free_indexes, judge
+from moorage.node.controllers.job_rules import Decision, decide, free_indexes
 from moorage.node.controllers.loop import Controller
 from moorage.node.controllers.templates import pod_from
 from moorage.node.times import now
@@ -18,34 +15,34 @@ _INDEX = "batch.kubernetes.io/job-completion-index"
 
 
 def controller(node: str, first_backoff: float = 10.0) -> Controller:
-    """The Job controller of a node. `first_backoff`: seconds between a first failure and the next pod."""
+    """Create the controller. `first_backoff` is the delay in seconds after the first failure."""
 
     async def reconcile(api: Api, job: JsonObject) -> float | None:
         if is_terminating(job):
             return None
-        verdict = judge(job, api.owned(PODS, job), now(), first_backoff)
-        return await _perform(api, job, verdict, node)
+        decision = decide(job, api.owned(PODS, job), now(), first_backoff)
+        return await _perform(api, job, decision, node)
 
     return Controller(JOBS, reconcile, (PODS,))
 
 
-async def _perform(api: Api, job: JsonObject, verdict: Verdict, node: str) -> float | None:
-    if verdict.delete_job:
+async def _perform(api: Api, job: JsonObject, decision: Decision, node: str) -> float | None:
+    if decision.delete_job:
         await api.delete(JOBS, job, propagation="Foreground")
         return None
-    for pod in verdict.delete:
+    for pod in decision.delete:
         await api.delete(PODS, pod)
     indexes = free_indexes(job, api.owned(PODS, job))
-    for number in range(verdict.make):
+    for number in range(decision.make):
         made = await api.create(PODS, _pod(job, node, indexes[number] if number < len(indexes) else None))
-        api.tell(job, Event("Normal", "SuccessfulCreate", f"Created pod: {made['metadata']['name']}"))
-    status = {**verdict.status}
-    if verdict.make:
-        status["active"] = int(status.get("active", 0)) + verdict.make
+        api.record_event(job, Event("Normal", "SuccessfulCreate", f"Created pod: {made['metadata']['name']}"))
+    status = {**decision.status}
+    if decision.make:
+        status["active"] = int(status.get("active", 0)) + decision.make
     await api.set_status(JOBS, job, status)
-    for event in verdict.events:
-        api.tell(job, event)
-    return verdict.after
+    for event in decision.events:
+        api.record_event(job, event)
+    return decision.after
 
 
 def _pod(job: JsonObject, node: str, index: int | None) -> JsonObject:

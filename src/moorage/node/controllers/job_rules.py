@@ -1,8 +1,4 @@
-"""What a Job needs next. Pure; the time is given.
-
-Enters: a Job, its pods. Leaves: the verdict (how many pods to make, which to take away, the status). It must not read a
-clock. Source: Kubernetes documentation, "Jobs": completions, parallelism, back-off limit, deadline, suspend, TTL.
-"""
+"""Pure Job decisions: completions, parallelism, backoff, deadline, suspension and TTL."""
 
 from __future__ import annotations
 
@@ -12,17 +8,18 @@ from datetime import datetime
 from typing import Any
 
 from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.timestamps import format_timestamp
 from moorage.node.controllers.templates import is_active
 from moorage.node.network.services import is_ready
-from moorage.node.times import age, parse, stamp
+from moorage.node.times import age, parse
 from moorage.runtime.spec import Event
 
 _FIRST_BACKOFF, _LONGEST_BACKOFF = 10.0, 600.0
 
 
 @dataclass(frozen=True, slots=True)
-class Verdict:
-    """What to do now. `after`: seconds until the next look; `delete_job`: its TTL is over."""
+class Decision:
+    """`after` is the requeue delay in seconds. `delete_job` means that the TTL has expired."""
 
     status: JsonObject
     make: int = 0
@@ -32,8 +29,10 @@ class Verdict:
     events: tuple[Event, ...] = ()
 
 
-def judge(job: JsonObject, pods: Sequence[JsonObject], at: datetime, first_backoff: float = _FIRST_BACKOFF) -> Verdict:
-    """The verdict on a Job with these pods, ended and ending ones included."""
+def decide(
+    job: JsonObject, pods: Sequence[JsonObject], at: datetime, first_backoff: float = _FIRST_BACKOFF
+) -> Decision:
+    """Decide what to do at time `at`. `pods` includes finished and terminating pods."""
     if finished(job) is not None:
         return _after_end(job, pods, at)
     count = _count(job, pods)
@@ -48,12 +47,12 @@ def judge(job: JsonObject, pods: Sequence[JsonObject], at: datetime, first_backo
     status = _status(job, count, at)
     left = _deadline_left(job, status, at)
     if wait > 0 and make:
-        return Verdict(status, 0, surplus, _sooner(wait, left))
-    return Verdict(status, make, surplus, left)
+        return Decision(status, 0, surplus, _sooner(wait, left))
+    return Decision(status, make, surplus, left)
 
 
 def finished(job: JsonObject) -> JsonObject | None:
-    """The Complete or Failed condition of a Job that has ended."""
+    """Return the Job's Complete or Failed condition, if it has finished."""
     conditions = (job.get("status") or {}).get("conditions") or ()
     found: JsonObject | None = next(
         (item for item in conditions if item["type"] in ("Complete", "Failed") and item["status"] == "True"), None
@@ -102,7 +101,7 @@ def free_indexes(job: JsonObject, pods: Sequence[JsonObject]) -> list[int]:
 
 
 def _restarts(pod: JsonObject) -> int:
-    """Restarts count as failures where the pod restarts its containers itself."""
+    """With `restartPolicy: OnFailure`, container restarts count as failures."""
     if pod["spec"].get("restartPolicy") != "OnFailure":
         return 0
     statuses = (pod.get("status") or {}).get("containerStatuses") or ()
@@ -138,7 +137,7 @@ def _completed(job: JsonObject, count: _Count) -> bool:
 
 
 def _missing(job: JsonObject, count: _Count) -> tuple[int, tuple[JsonObject, ...]]:
-    """How many pods to make, and which are too many."""
+    """Return the number of pods to create and the surplus pods."""
     parallel = int(job["spec"].get("parallelism", 1))
     completions = job["spec"].get("completions")
     if completions is None:
@@ -151,7 +150,7 @@ def _missing(job: JsonObject, count: _Count) -> tuple[int, tuple[JsonObject, ...
 
 
 def _backoff(count: _Count, at: datetime, first: float) -> float:
-    """Seconds that the next pod has to wait after the last failure."""
+    """Return the remaining backoff in seconds."""
     if not count.failed or not count.last_failure:
         return 0.0
     delay = min(first * 2.0 ** (count.failed - 1), _LONGEST_BACKOFF)
@@ -170,7 +169,7 @@ def _sooner(first: float, second: float | None) -> float:
 
 def _status(job: JsonObject, count: _Count, at: datetime) -> JsonObject:
     before: JsonObject = job.get("status") or {}
-    began = None if job["spec"].get("suspend") else before.get("startTime") or stamp(at)
+    began = None if job["spec"].get("suspend") else before.get("startTime") or format_timestamp(at)
     facts: dict[str, Any] = {
         "active": len(count.active),
         "ready": sum(map(is_ready, count.active)),
@@ -201,10 +200,10 @@ def _ranges(numbers: list[int]) -> str:
 
 def _condition(job: JsonObject, wanted: JsonObject, at: datetime) -> list[JsonObject]:
     old = [item for item in (job.get("status") or {}).get("conditions") or () if item["type"] != wanted["type"]]
-    return [*old, {**wanted, "lastProbeTime": stamp(at), "lastTransitionTime": stamp(at)}]
+    return [*old, {**wanted, "lastProbeTime": format_timestamp(at), "lastTransitionTime": format_timestamp(at)}]
 
 
-def _ended(job: JsonObject, count: _Count, at: datetime, what: tuple[str, str, str]) -> Verdict:
+def _ended(job: JsonObject, count: _Count, at: datetime, what: tuple[str, str, str]) -> Decision:
     type_, reason, message = what
     status = _status(job, count, at) | {"ready": 0}
     status.pop("active", None)
@@ -214,24 +213,24 @@ def _ended(job: JsonObject, count: _Count, at: datetime, what: tuple[str, str, s
         status["conditions"] = _condition(conditions, wanted, at)
         conditions = {"status": status}
     if type_ == "Complete":
-        status["completionTime"] = stamp(at)
+        status["completionTime"] = format_timestamp(at)
     event = Event("Normal", "Completed", "Job completed") if type_ == "Complete" else Event("Warning", reason, message)
-    return Verdict(status, 0, count.active, _ttl_left(job, {"status": status}, at), events=(event,))
+    return Decision(status, 0, count.active, _ttl_left(job, {"status": status}, at), events=(event,))
 
 
-def _suspended(job: JsonObject, count: _Count, at: datetime) -> Verdict:
+def _suspended(job: JsonObject, count: _Count, at: datetime) -> Decision:
     status = _status(job, count, at)
     wanted = {"type": "Suspended", "status": "True", "reason": "JobSuspended", "message": "Job suspended"}
     old = next((item for item in status.get("conditions") or () if item["type"] == "Suspended"), None)
     if old is None or old["status"] != "True":
         status["conditions"] = _condition(job, wanted, at)
-    return Verdict(status, 0, count.active)
+    return Decision(status, 0, count.active)
 
 
-def _after_end(job: JsonObject, pods: Sequence[JsonObject], at: datetime) -> Verdict:
+def _after_end(job: JsonObject, pods: Sequence[JsonObject], at: datetime) -> Decision:
     left = _ttl_left(job, job, at)
     still = tuple(pod for pod in pods if is_active(pod))
-    return Verdict(dict(job["status"]), 0, still, left, delete_job=left is not None and left <= 0)
+    return Decision(dict(job["status"]), 0, still, left, delete_job=left is not None and left <= 0)
 
 
 def _ttl_left(job: JsonObject, ended: JsonObject, at: datetime) -> float | None:

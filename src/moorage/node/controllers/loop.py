@@ -1,8 +1,4 @@
-"""One controller: a queue of keys, and one function that brings an object nearer to what it declares.
-
-Enters: changes of watched objects. Leaves: calls of `reconcile`, one at a time per key, again with back-off after failures.
-It must not know what a reconcile does.
-"""
+"""The work queue loop shared by the node's controllers. Failed keys are retried with backoff."""
 
 from __future__ import annotations
 
@@ -21,14 +17,14 @@ from moorage.runtime.queue import Queue
 _log = structlog.get_logger("moorage.node")
 
 Reconcile = Callable[[Api, JsonObject], Awaitable[float | None]]
-"""Works on one object; the answer is the seconds after which to look again, or None."""
+"""Reconciles an object and returns a requeue delay in seconds, or None."""
 
 
 @dataclass(slots=True)
 class Controller:
-    """A reconcile function and what wakes it.
+    """A reconcile function and its watches.
 
-    `children`: types whose controlling owner is of our kind. `gone`: called with the key of an object that is no more.
+    `children` are the types that this kind owns. `gone` is called with the key of a deleted object.
     """
 
     resource: ResourceType
@@ -39,13 +35,12 @@ class Controller:
     queue: Queue = field(default_factory=Queue)
 
     def connect(self, api: Api) -> None:
-        """Listens for changes of our objects and of their children."""
+        """Subscribe to changes of the kind and its children."""
         api.reflectors[self.resource].subscribe(self._own)
         for child in self.children:
             api.reflectors[child].subscribe(self._child)
 
     async def run(self, api: Api) -> None:
-        """Works until cancelled."""
         while (key := await self.queue.get()) is not None:
             try:
                 await self._one(api, key)
@@ -84,7 +79,6 @@ class Controller:
 
 
 async def run_all(api: Api, controllers: list[Controller]) -> None:
-    """Runs controllers side by side until cancelled."""
     async with asyncio.TaskGroup() as group:
         for controller in controllers:
             group.create_task(controller.run(api))

@@ -1,23 +1,19 @@
-"""The status of a Deployment: counts, Available, Progressing. Pure; the time is given.
-
-Enters: a Deployment, its ReplicaSets, the time. Leaves: the status, and when the progress deadline will be over.
-Source: Kubernetes documentation, "Deployment status"; what `kubectl rollout status` reads.
-"""
+"""Compute a Deployment's status: replica counts and the conditions that `kubectl rollout status` reads."""
 
 from __future__ import annotations
 
 from datetime import datetime
 
 from moorage.core.meta import JsonObject
+from moorage.core.timestamps import format_timestamp
 from moorage.node.controllers.rollout import Sets, bounds, desired, observed
-from moorage.node.times import age, stamp
+from moorage.node.times import age
 
 _DONE = "NewReplicaSetAvailable"
 _LATE = "ProgressDeadlineExceeded"
 
 
 def status_of(deployment: JsonObject, sets: Sets, at: datetime) -> JsonObject:
-    """The status to store."""
     before: JsonObject = deployment.get("status") or {}
     total = sum(observed(item, "replicas") for item in sets.all)
     available = sum(observed(item, "availableReplicas") for item in sets.all)
@@ -37,7 +33,7 @@ def status_of(deployment: JsonObject, sets: Sets, at: datetime) -> JsonObject:
 
 
 def time_left(deployment: JsonObject, at: datetime) -> float | None:
-    """Seconds until the progress deadline, from the stored condition; None when nothing is awaited."""
+    """Return the seconds until the progress deadline, or None if no rollout is in progress."""
     limit = deployment["spec"].get("progressDeadlineSeconds", 600)
     item = _find(deployment, "Progressing")
     if item is None or item["reason"] in (_DONE, _LATE) or deployment["spec"].get("paused"):
@@ -96,13 +92,13 @@ def is_complete(deployment: JsonObject, sets: Sets, counts: dict[str, int]) -> b
 
 
 def _template_changed(deployment: JsonObject) -> bool:
-    """Whether the spec changed since the stored status; sizes alone count, too, as they restart the clock."""
+    """Whether the spec changed since the last status. Scaling counts, because it resets the deadline."""
     seen = (deployment.get("status") or {}).get("observedGeneration", 0)
     return bool(seen < deployment["metadata"].get("generation", 1))
 
 
 def _moved(deployment: JsonObject, counts: dict[str, int]) -> bool:
-    """Whether the rollout came nearer to its end since the stored status."""
+    """Whether the rollout has progressed since the last status."""
     before: JsonObject = deployment.get("status") or {}
     old = before.get("replicas", 0) - before.get("updatedReplicas", 0)
     return bool(
@@ -118,15 +114,15 @@ def _progress(state: str, reason: str, message: str, *, fresh: bool = False) -> 
 
 
 def _dated(deployment: JsonObject, item: JsonObject, at: datetime) -> JsonObject:
-    """`lastTransitionTime` moves with the status, `lastUpdateTime` with any change, and with each step of a rollout."""
+    """Set `lastTransitionTime` when the status changes, and `lastUpdateTime` on any change or rollout step."""
     item = dict(item)
     fresh = item.pop("fresh", False)
     old = _find(deployment, item["type"])
     if old is None:
-        return {**item, "lastUpdateTime": stamp(at), "lastTransitionTime": stamp(at)}
+        return {**item, "lastUpdateTime": format_timestamp(at), "lastTransitionTime": format_timestamp(at)}
     same = all(old.get(key) == item[key] for key in ("status", "reason", "message"))
-    updated = old.get("lastUpdateTime") if same and not fresh else stamp(at)
-    moved = old.get("lastTransitionTime") if old.get("status") == item["status"] else stamp(at)
+    updated = old.get("lastUpdateTime") if same and not fresh else format_timestamp(at)
+    moved = old.get("lastTransitionTime") if old.get("status") == item["status"] else format_timestamp(at)
     return {**item, "lastUpdateTime": updated, "lastTransitionTime": moved}
 
 

@@ -1,8 +1,4 @@
-"""ReplicaSet: as many pods as declared.
-
-Enters: a ReplicaSet and its pods. Leaves: pods made or taken away, and the status. Source: Kubernetes documentation,
-"ReplicaSet"; API reference, ReplicaSetStatus.
-"""
+"""The ReplicaSet controller."""
 
 from __future__ import annotations
 
@@ -10,6 +6,7 @@ from collections.abc import Sequence
 from datetime import datetime
 
 from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.timestamps import format_timestamp
 from moorage.kube.errors import ApiError
 from moorage.kube.resources import PODS, REPLICA_SETS
 from moorage.node.api import Api
@@ -23,7 +20,6 @@ _BURST = 500
 
 
 def controller(node: str) -> Controller:
-    """The ReplicaSet controller of a node."""
 
     async def reconcile(api: Api, replica_set: JsonObject) -> float | None:
         return await _reconcile(api, replica_set, node)
@@ -37,10 +33,12 @@ async def _reconcile(api: Api, replica_set: JsonObject, node: str) -> float | No
     if not is_terminating(replica_set):
         missing = int(replica_set["spec"].get("replicas", 1)) - len(pods)
         try:
-            pods = await _make(api, replica_set, pods, missing, node) if missing > 0 else pods
-            for victim in doomed(pods, -missing):
+            pods = await _create_pods(api, replica_set, pods, missing, node) if missing > 0 else pods
+            for victim in pods_to_delete(pods, -missing):
                 await api.delete(PODS, victim)
-                api.tell(replica_set, Event("Normal", "SuccessfulDelete", f"Deleted pod: {victim['metadata']['name']}"))
+                api.record_event(
+                    replica_set, Event("Normal", "SuccessfulDelete", f"Deleted pod: {victim['metadata']['name']}")
+                )
         except ApiError as error:
             failure = error
     pods = [pod for pod in api.owned(PODS, replica_set) if is_active(pod)]
@@ -51,17 +49,19 @@ async def _reconcile(api: Api, replica_set: JsonObject, node: str) -> float | No
     return next_availability(replica_set, pods, now())
 
 
-async def _make(api: Api, replica_set: JsonObject, pods: list[JsonObject], count: int, node: str) -> list[JsonObject]:
+async def _create_pods(
+    api: Api, replica_set: JsonObject, pods: list[JsonObject], count: int, node: str
+) -> list[JsonObject]:
     made = []
     for _ in range(min(count, _BURST)):
         pod = await api.create(PODS, pod_from(replica_set["spec"]["template"], replica_set, node))
-        api.tell(replica_set, Event("Normal", "SuccessfulCreate", f"Created pod: {pod['metadata']['name']}"))
+        api.record_event(replica_set, Event("Normal", "SuccessfulCreate", f"Created pod: {pod['metadata']['name']}"))
         made.append(pod)
     return pods + made
 
 
-def doomed(pods: Sequence[JsonObject], count: int) -> list[JsonObject]:
-    """The pods to take away: pending before running, unready before ready, young before old."""
+def pods_to_delete(pods: Sequence[JsonObject], count: int) -> list[JsonObject]:
+    """Choose pods to delete: pending before running, unready before ready, newer before older."""
 
     def rank(pod: JsonObject) -> tuple[bool, bool, str]:
         status = pod.get("status") or {}
@@ -79,7 +79,7 @@ def is_available(pod: JsonObject, seconds: int, at: datetime) -> bool:
 
 
 def next_availability(replica_set: JsonObject, pods: Sequence[JsonObject], at: datetime) -> float | None:
-    """Seconds until the next ready pod counts as available; None when none is awaited."""
+    """Return the seconds until the next ready pod becomes available, if any."""
     seconds = int(replica_set["spec"].get("minReadySeconds", 0))
     left = [
         seconds - age(_ready_since(pod), at) for pod in pods if is_ready(pod) and not is_available(pod, seconds, at)
@@ -88,7 +88,6 @@ def next_availability(replica_set: JsonObject, pods: Sequence[JsonObject], at: d
 
 
 def status_of(replica_set: JsonObject, pods: Sequence[JsonObject], at: datetime, failure: str = "") -> JsonObject:
-    """The status of a ReplicaSet with these active pods."""
     labels = replica_set["spec"]["template"]["metadata"].get("labels") or {}
     seconds = int(replica_set["spec"].get("minReadySeconds", 0))
     full = [pod for pod in pods if labels.items() <= (pod["metadata"].get("labels") or {}).items()]
@@ -102,7 +101,7 @@ def status_of(replica_set: JsonObject, pods: Sequence[JsonObject], at: datetime,
     status = {name: value for name, value in status.items() if value or name in ("replicas", "observedGeneration")}
     if failure:
         old = (replica_set.get("status") or {}).get("conditions") or []
-        since = old[0]["lastTransitionTime"] if old else at.strftime("%Y-%m-%dT%H:%M:%SZ")
+        since = old[0]["lastTransitionTime"] if old else format_timestamp(at)
         reason = {"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate", "message": failure}
         status["conditions"] = [{**reason, "lastTransitionTime": since}]
     return status

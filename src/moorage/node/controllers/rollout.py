@@ -1,8 +1,4 @@
-"""How a Deployment moves from its old ReplicaSets to the new one. Pure.
-
-Enters: a Deployment, its ReplicaSets. Leaves: the ReplicaSet to make, and the sizes to set. It must not read a clock.
-Source: Kubernetes documentation, "Deployments": rolling update, Recreate, maxSurge, maxUnavailable, revision history.
-"""
+"""Pure Deployment rollout decisions: RollingUpdate, Recreate and revision history."""
 
 from __future__ import annotations
 
@@ -22,7 +18,7 @@ _NOT_COPIED = (REVISION, DESIRED, MAXIMUM, "kubectl.kubernetes.io/last-applied-c
 
 @dataclass(frozen=True, slots=True)
 class Sets:
-    """A Deployment's ReplicaSets: the one of its present template, if it is there, and the others, oldest first."""
+    """A Deployment's ReplicaSets: the one for its current template, if any, and the rest, oldest first."""
 
     new: JsonObject | None
     old: tuple[JsonObject, ...]
@@ -33,12 +29,11 @@ class Sets:
 
 
 def size(replica_set: JsonObject) -> int:
-    """Declared replicas."""
     return int(replica_set["spec"].get("replicas", 1))
 
 
 def observed(replica_set: JsonObject, field: str) -> int:
-    """A count of the status; 0 while there is none."""
+    """Read a count from the status, defaulting to 0."""
     return int((replica_set.get("status") or {}).get(field, 0))
 
 
@@ -46,12 +41,14 @@ def desired(deployment: JsonObject) -> int:
     return int(deployment["spec"].get("replicas", 1))
 
 
-def sort_out(deployment: JsonObject, replica_sets: Sequence[JsonObject]) -> Sets:
-    """Finds the ReplicaSet of the present template."""
-    born = sorted(replica_sets, key=lambda item: (item["metadata"]["creationTimestamp"], item["metadata"]["name"]))
+def classify(deployment: JsonObject, replica_sets: Sequence[JsonObject]) -> Sets:
+    """Split ReplicaSets into the new one and the old ones."""
+    was_started = sorted(
+        replica_sets, key=lambda item: (item["metadata"]["creationTimestamp"], item["metadata"]["name"])
+    )
     wanted = deployment["spec"]["template"]
-    new = next((item for item in born if _plain(item["spec"]["template"]) == _plain(wanted)), None)
-    return Sets(new, tuple(item for item in born if item is not new))
+    new = next((item for item in was_started if _plain(item["spec"]["template"]) == _plain(wanted)), None)
+    return Sets(new, tuple(item for item in was_started if item is not new))
 
 
 def _plain(template: JsonObject) -> JsonObject:
@@ -94,7 +91,7 @@ def _share(value: int | str, total: int, rounded: object) -> int:
 
 
 def new_replica_set(deployment: JsonObject, sets: Sets) -> JsonObject:
-    """The ReplicaSet to make for the present template."""
+    """Build the ReplicaSet for the current template."""
     template = copied(deployment["spec"]["template"])
     mark = template_hash(template, int((deployment.get("status") or {}).get("collisionCount") or 0))
     labels = {**(template["metadata"].get("labels") or {}), HASH_LABEL: mark}
@@ -113,7 +110,7 @@ def new_replica_set(deployment: JsonObject, sets: Sets) -> JsonObject:
             "name": f"{meta['name'][:242]}-{mark}",
             "namespace": meta["namespace"],
             "labels": labels,
-            "annotations": notes(deployment, next_revision(sets)),
+            "annotations": replica_set_annotations(deployment, next_revision(sets)),
             "ownerReferences": [owner_reference(ref_of(deployment))],
         },
         "spec": spec,
@@ -122,21 +119,21 @@ def new_replica_set(deployment: JsonObject, sets: Sets) -> JsonObject:
     return made
 
 
-def notes(deployment: JsonObject, revision: int) -> dict[str, str]:
-    """The annotations of the new ReplicaSet: the Deployment's own, the revision, the sizes kubectl shows."""
+def replica_set_annotations(deployment: JsonObject, revision: int) -> dict[str, str]:
+    """Build the new ReplicaSet's annotations."""
     own = deployment["metadata"].get("annotations") or {}
     kept = {key: value for key, value in own.items() if key not in _NOT_COPIED}
-    return {**kept, **size_notes(deployment), REVISION: str(revision)}
+    return {**kept, **size_annotations(deployment), REVISION: str(revision)}
 
 
-def size_notes(deployment: JsonObject) -> dict[str, str]:
-    """The annotations that tell for which size of the Deployment a ReplicaSet got its own."""
+def size_annotations(deployment: JsonObject) -> dict[str, str]:
+    """Build the annotations that record the Deployment's size when the ReplicaSet was scaled."""
     surge, _ = bounds(deployment)
     return {DESIRED: str(desired(deployment)), MAXIMUM: str(desired(deployment) + surge)}
 
 
 def new_size(deployment: JsonObject, sets: Sets, old_pods: Sequence[JsonObject]) -> int:
-    """The size that the new ReplicaSet gets now. `old_pods`: pods of old ReplicaSets, ending ones included."""
+    """Return the new ReplicaSet's next size. `old_pods` includes terminating pods."""
     assert sets.new is not None
     wanted, have = desired(deployment), size(sets.new)
     if have >= wanted:
@@ -154,7 +151,7 @@ def _occupies(pod: JsonObject) -> bool:
 
 
 def old_sizes(deployment: JsonObject, sets: Sets) -> list[tuple[JsonObject, int]]:
-    """The old ReplicaSets that shrink now, with their new sizes: first what is not available, then oldest first."""
+    """Return the old ReplicaSets to scale down, with their sizes. Unavailable pods are removed first, then the oldest."""
     sizes = {item["metadata"]["name"]: size(item) for item in sets.old}
     if not any(sizes.values()):
         return []
@@ -178,7 +175,7 @@ def old_sizes(deployment: JsonObject, sets: Sets) -> list[tuple[JsonObject, int]
 
 
 def _shrink_unavailable(old: Sequence[JsonObject], sizes: dict[str, int], budget: int) -> int:
-    """Takes away pods that serve nobody; the budget that is left."""
+    """Remove unavailable replicas from `sizes`, and return the remaining budget."""
     for item in old:
         name = item["metadata"]["name"]
         idle = sizes[name] - min(observed(item, "availableReplicas"), sizes[name])

@@ -1,8 +1,4 @@
-"""What a change of `replicas` does to the ReplicaSets of a Deployment, in the middle of a rollout, too. Pure.
-
-Enters: a Deployment, its ReplicaSets with the size that each was made for in its annotations. Leaves: new sizes. The rollout itself is
-`rollout.py`. Source: Kubernetes documentation, "Deployments": proportional scaling.
-"""
+"""Proportional scaling: distribute a change of `replicas` over a Deployment's ReplicaSets."""
 
 from __future__ import annotations
 
@@ -11,14 +7,14 @@ from moorage.node.controllers.rollout import DESIRED, MAXIMUM, Sets, bounds, des
 
 
 def was_scaled(deployment: JsonObject, sets: Sets) -> bool:
-    """Whether `replicas` is another than when the ReplicaSets got their sizes."""
+    """Whether `replicas` changed since the ReplicaSets were last scaled."""
     return any(_noted(item, DESIRED) not in (None, desired(deployment)) for item in _active(sets))
 
 
 def sizes(deployment: JsonObject, sets: Sets) -> list[tuple[JsonObject, int]]:
-    """The ReplicaSets that have pods, with their new sizes: each grows or shrinks by its share, the largest takes what rounding leaves.
+    """Return the new size of each non-empty ReplicaSet. The largest absorbs the rounding remainder.
 
-    Empty where nothing is shared out: a Recreate rollout under way.
+    Returns nothing during a Recreate rollout.
     """
     active = _active(sets)
     if len(active) == 1:
@@ -47,7 +43,7 @@ def _shared(deployment: JsonObject, active: list[JsonObject]) -> list[tuple[Json
 
 
 def _share(deployment: JsonObject, replica_set: JsonObject, allowed: int) -> int:
-    """By how many pods a ReplicaSet changes, so that it keeps its part of all."""
+    """Return the change in replicas that preserves a ReplicaSet's proportion."""
     before = _noted(replica_set, MAXIMUM) or int((deployment.get("status") or {}).get("replicas") or 0)
     if not allowed:
         return -size(replica_set)
@@ -59,7 +55,7 @@ def _active(sets: Sets) -> list[JsonObject]:
 
 
 def _saturated(deployment: JsonObject, new: JsonObject | None) -> bool:
-    """Whether the new ReplicaSet has all pods that are wanted, and they serve."""
+    """Whether the new ReplicaSet has all desired pods available."""
     if new is None or _noted(new, DESIRED) != desired(deployment):
         return False
     return size(new) == observed(new, "availableReplicas") == desired(deployment)

@@ -1,7 +1,4 @@
-"""Pods from templates: names, labels, owners, hashes. Pure.
-
-Enters: an owner and a pod template. Leaves: objects to create. Source: Kubernetes API reference, PodTemplateSpec.
-"""
+"""Build pods from pod templates."""
 
 from __future__ import annotations
 
@@ -15,7 +12,7 @@ HASH_LABEL = "pod-template-hash"
 
 
 def template_hash(template: JsonObject, collisions: int = 0) -> str:
-    """Ten letters over a pod template, free of vowels as Kubernetes' are; equal templates give equal hashes."""
+    """Hash a template to ten characters, without vowels, as Kubernetes does."""
     text = json.dumps([template, collisions], sort_keys=True, separators=(",", ":"))
     number = int.from_bytes(hashlib.sha256(text.encode()).digest()[:8])
     letters = ""
@@ -26,7 +23,7 @@ def template_hash(template: JsonObject, collisions: int = 0) -> str:
 
 
 def pod_from(template: JsonObject, owner: JsonObject, node: str) -> JsonObject:
-    """A pod of this template, owned by `owner`, bound to this node; its name is left to the server."""
+    """Build a pod that is already bound to `node`. The server generates its name."""
     meta = template.get("metadata") or {}
     base = str(owner["metadata"]["name"])
     return {
@@ -45,6 +42,6 @@ def pod_from(template: JsonObject, owner: JsonObject, node: str) -> JsonObject:
 
 
 def is_active(pod: JsonObject) -> bool:
-    """Whether a pod counts: not ended, not being deleted."""
+    """Whether a pod has neither finished nor been deleted."""
     phase = (pod.get("status") or {}).get("phase")
     return phase not in ("Succeeded", "Failed") and not pod["metadata"].get("deletionTimestamp")

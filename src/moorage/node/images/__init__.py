@@ -1,1 +1,1 @@
-"""Images: root filesystems in folders, made once from a recipe and bound read-only into pods."""
+"""Local images: root filesystems built once from a recipe and mounted read-only into pods."""

@@ -1,8 +1,4 @@
-"""Makes a root filesystem from a recipe, stage by stage, each stage marked when it is done.
-
-Enters: a recipe and a work folder. Leaves: `root/` in the work folder, complete; a second run goes on after the last
-finished stage. It must not touch the finished cache (`store.py` renames) nor start any service of the packages.
-"""
+"""Build a root filesystem from a recipe. An interrupted build resumes after its last completed stage."""
 
 from __future__ import annotations
 
@@ -17,7 +13,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from moorage.core.errors import EnvironmentError_
-from moorage.node.images.recipe import Loaded, PythonPart
+from moorage.node.images.recipe import LoadedRecipe, PythonPart
 
 Progress = Callable[[str], None]
 
@@ -29,16 +25,16 @@ _TOP_FOLDERS = ("boot", "home", "media", "mnt", "opt", "root", "run", "srv", "tm
 
 
 class ImageBuildError(EnvironmentError_):
-    """A stage of an image build failed; the message ends with what the tool said last."""
+    """A build stage failed. The message includes the tool's last output."""
 
     code = "image_build_failed"
 
 
 @dataclass(frozen=True, slots=True)
 class Build:
-    """One build: the work folder belongs to it alone."""
+    """One build, with exclusive use of its work directory."""
 
-    recipe: Loaded
+    recipe: LoadedRecipe
     work: Path
     progress: Progress
 
@@ -47,11 +43,7 @@ class Build:
         return self.work / "root"
 
     async def run(self) -> None:
-        """All stages that are not done yet.
-
-        Raises:
-            ImageBuildError: a tool is missing or failed.
-        """
+        """Run the remaining stages. Raises ImageBuildError."""
         self.work.mkdir(parents=True, exist_ok=True)
         base = self._debian if self.recipe.file.kind == "debian" else self._host
         await self._stage("base", base)
@@ -120,15 +112,15 @@ class Build:
         await self._tool_run(command, quiet=True, accept=(0, 1))
 
     async def _finish(self) -> None:
-        wanted = self.recipe.file
+        spec = self.recipe.file
         etc = self.root / "etc"
-        for user in wanted.users:
+        for user in spec.users:
             shell = "/usr/sbin/nologin"
             _append_line(etc / "passwd", f"{user.name}:x:{user.uid}:{user.gid}::{user.home}:{shell}")
             _append_line(etc / "group", f"{user.name}:x:{user.gid}:")
-        for name in wanted.directories:
+        for name in spec.directories:
             (self.root / name.lstrip("/")).mkdir(parents=True, exist_ok=True)
-        for name, text in wanted.files.items():
+        for name, text in spec.files.items():
             place = self.root / name.lstrip("/")
             place.parent.mkdir(parents=True, exist_ok=True)
             place.write_text(text)
@@ -153,7 +145,7 @@ class Build:
                     self.progress(f"{self.recipe.reference}: {text[3:]}")
             code = await process.wait()
         except BaseException:
-            with suppress(ProcessLookupError):  # it has just ended
+            with suppress(ProcessLookupError):  # it has just exited
                 os.killpg(process.pid, signal.SIGTERM)
             await process.wait()
             raise
@@ -178,7 +170,7 @@ def _host_tree(root: Path) -> None:
 
 
 async def _debian_sources(suite: str) -> str:
-    """The machine's own Debian archives of `suite`, its updates and its security suite, as apt knows them."""
+    """Return the host's apt sources for `suite`, including updates and security."""
     line = "deb $(REPO_URI) $(RELEASE) $(COMPONENT)"
     command = ("apt-get", "indextargets", "--format", line, "Created-By: Packages", "Origin: Debian")
     process = await asyncio.create_subprocess_exec(*command, stdout=asyncio.subprocess.PIPE)
@@ -189,7 +181,7 @@ async def _debian_sources(suite: str) -> str:
     return "\n".join(dict.fromkeys(found)) + "\n"
 
 
-def _python_part(recipe: Loaded) -> PythonPart:
+def _python_part(recipe: LoadedRecipe) -> PythonPart:
     assert recipe.file.python is not None
     return recipe.file.python
 
@@ -210,7 +202,7 @@ def _uv() -> str:
 
 
 def _place_script(script: Path, place: Path) -> None:
-    """Moves a console script and points its first line to the image's own interpreter."""
+    """Move a console script, and point its shebang at the image's interpreter."""
     text = script.read_bytes()
     if text.startswith(b"#!") and b"python" in text.split(b"\n", 1)[0]:
         text = b"#!/usr/bin/python3\n" + text.split(b"\n", 1)[1]

@@ -1,11 +1,7 @@
-"""An image's recipe, read from `image.toml`.
+"""Load an image recipe (`image.toml`) and compute its cache digest.
 
-Enters: the folder of a recipe. Leaves: a frozen `Loaded` and the digest by which its root filesystem is cached.
-It must not build anything.
-
-Kinds of recipes:
-  debian   a root filesystem made by mmdebstrap (packages) and uv (a locked requirements file)
-  host     the machine's own `/usr`, bound read-only, with small `/etc` files of its own; for tests and the demo
+A `debian` recipe is built with mmdebstrap and uv. A `host` recipe mounts the host's `/usr` read-only, for tests and
+demos.
 """
 
 from __future__ import annotations
@@ -24,7 +20,7 @@ from moorage.core.digest import json_digest
 from moorage.core.errors import InputError
 
 _BUILDER_VERSION = 1
-"""Part of every digest: raise it when the builder makes a different tree from the same recipe."""
+"""Part of every digest. Increment it when the same recipe would build a different tree."""
 
 
 _SHAPES = {
@@ -38,7 +34,7 @@ class _Part(BaseModel):
 
 
 class PythonPart(_Part):
-    """Wheels of a hash-pinned requirements file, laid into `target`; their scripts into `scripts`."""
+    """Hash-pinned wheels to install into `target`, with their scripts in `scripts`."""
 
     version: str
     requirements: str
@@ -56,7 +52,7 @@ class UserPart(_Part):
 
 
 class RecipeFile(_Part):
-    """`image.toml` as it stands."""
+    """The contents of `image.toml`."""
 
     name: str
     tag: str
@@ -74,8 +70,8 @@ class RecipeFile(_Part):
 
 
 @dataclass(frozen=True, slots=True)
-class Loaded:
-    """A recipe and where it lives. `digest`: sixteen hex digits over everything that shapes the tree."""
+class LoadedRecipe:
+    """A loaded recipe. `digest` covers everything that affects the built tree."""
 
     file: RecipeFile
     folder: Path
@@ -89,16 +85,12 @@ class Loaded:
 
     @property
     def folder_name(self) -> str:
-        """The folder below the image cache: `<name>-<digest>`, slashes turned into dashes."""
+        """The directory name in the image cache."""
         return f"{self.file.name.replace('/', '-')}-{self.digest}"
 
 
-def load(folder: Path) -> Loaded:
-    """The recipe of `folder/image.toml`.
-
-    Raises:
-        InputError: the file is missing, is not TOML, or has an unknown or wrong field.
-    """
+def load(folder: Path) -> LoadedRecipe:
+    """Load `folder/image.toml`. Raises InputError if it is missing or invalid."""
     path = folder / "image.toml"
     try:
         parsed = RecipeFile.model_validate(tomllib.loads(path.read_text()))
@@ -108,11 +100,11 @@ def load(folder: Path) -> Loaded:
     except tomllib.TOMLDecodeError as error:
         raise InputError(str(path), str(error)) from error
     except ValidationError as error:
-        raise InputError(str(path), _complaints(error)) from error
+        raise InputError(str(path), _format_errors(error)) from error
     for name, shape in _SHAPES.items():
         if not shape.fullmatch(getattr(parsed, name)):
             raise InputError(str(path), f"{name}: does not match {shape.pattern}")
-    return Loaded(parsed, folder, _digest(parsed, requirements), requirements)
+    return LoadedRecipe(parsed, folder, _digest(parsed, requirements), requirements)
 
 
 def _digest(parsed: RecipeFile, requirements: str) -> str:
@@ -125,5 +117,5 @@ def _digest(parsed: RecipeFile, requirements: str) -> str:
     return json_digest(facts)
 
 
-def _complaints(error: ValidationError) -> str:
+def _format_errors(error: ValidationError) -> str:
     return "; ".join(f"{'.'.join(map(str, item['loc']))}: {item['msg']}" for item in error.errors())

@@ -1,8 +1,4 @@
-"""A finished image: its root filesystem and how its processes start.
-
-Enters: a cache folder that the builder finished. Leaves: where each path of the image lies on this machine.
-It must not change the image.
-"""
+"""A built image: its root filesystem and process defaults."""
 
 from __future__ import annotations
 
@@ -12,17 +8,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path, PurePosixPath
 
-from moorage.node.images.recipe import Loaded
+from moorage.node.images.recipe import LoadedRecipe
 
 _SYMLINK_LIMIT = 40
 
 
 @dataclass(frozen=True, slots=True)
 class RootFs:
-    """A root filesystem bound read-only into sandboxes.
-
-    `borrowed`: paths of the image that are folders of this machine (a `host` image borrows `/usr`).
-    """
+    """A read-only root filesystem. `borrowed` maps image paths to host paths, such as a `host` image's `/usr`."""
 
     reference: str
     root: Path
@@ -34,14 +27,14 @@ class RootFs:
     borrowed: Mapping[str, Path] = field(default_factory=dict)
 
     def source(self, path: str) -> Path:
-        """Where an absolute path of the image lies on this machine; symlinks of the image are not followed."""
+        """Map an image path to its host path, without following symlinks."""
         for prefix, folder in self.borrowed.items():
             if path == prefix or path.startswith(prefix + "/"):
                 return folder / path[len(prefix) :].lstrip("/")
         return self.root / path.lstrip("/")
 
     def resolve(self, path: str) -> str:
-        """`path` with the image's symlinks followed, inside the image; missing parts stay as they are."""
+        """Resolve symlinks within the image. Missing components are kept."""
         todo, done, followed = list(PurePosixPath(path).parts[1:]), "", 0
         while todo:
             part = todo.pop(0)
@@ -70,7 +63,7 @@ class RootFs:
         return mode is not None and stat.S_ISDIR(mode)
 
     def children(self, path: str) -> list[str]:
-        """The names in a folder of the image, sorted; borrowed folders included."""
+        """List a directory of the image, sorted."""
         try:
             names = set(os.listdir(self.source(path)))
         except OSError:
@@ -78,17 +71,17 @@ class RootFs:
         return sorted(names)
 
 
-def finished(recipe: Loaded, folder: Path) -> RootFs:
-    """The root filesystem of a recipe that stands finished in `folder`."""
-    wanted = recipe.file
-    user = next((item for item in wanted.users if item.name == wanted.user), None)
+def finished(recipe: LoadedRecipe, folder: Path) -> RootFs:
+    """Describe the image that was built in `folder`."""
+    spec = recipe.file
+    user = next((item for item in spec.users if item.name == spec.user), None)
     return RootFs(
         reference=recipe.reference,
         root=folder / "root",
         uid=user.uid if user else 0,
         gid=user.gid if user else 0,
-        working_directory=wanted.working_directory,
-        entrypoint=wanted.entrypoint,
-        environment=dict(wanted.environment),
-        borrowed={path: Path(path) for path in ("/usr", "/etc/ld.so.cache")} if wanted.kind == "host" else {},
+        working_directory=spec.working_directory,
+        entrypoint=spec.entrypoint,
+        environment=dict(spec.environment),
+        borrowed={path: Path(path) for path in ("/usr", "/etc/ld.so.cache")} if spec.kind == "host" else {},
     )

@@ -1,8 +1,4 @@
-"""The images that this node can run: looked up by reference, built once, kept outside the checkout.
-
-Enters: image references of pods. Leaves: `Found`, `Building` or `Missing`, at once; builds run behind.
-It must not block a caller for the length of a build, and two processes never build one image at the same time.
-"""
+"""The image cache. Lookups return at once, builds run in the background, and a file lock prevents duplicate builds."""
 
 from __future__ import annotations
 
@@ -18,11 +14,11 @@ from pathlib import Path
 from moorage.core.errors import InputError, MoorageError
 from moorage.files import sync_directory, sync_filesystem
 from moorage.node.images.build import Build
-from moorage.node.images.recipe import Loaded, load
+from moorage.node.images.recipe import LoadedRecipe, load
 from moorage.node.images.rootfs import RootFs, finished
 
-_LOCK_LOOK = 0.2
-"""Seconds between two looks at a lock that another process holds."""
+_LOCK_POLL = 0.2
+"""Seconds between attempts to take the build lock."""
 _RETRY_AFTER = 30.0
 
 
@@ -34,16 +30,16 @@ def default_cache() -> Path:
 
 @dataclass(frozen=True, slots=True)
 class Recipe:
-    """A recipe offered to pods.
+    """A recipe available to pods.
 
-    `names`: patterns (shell style) of references. A pattern without a tag stands for that repository with the tag
-    of the recipe, or with no tag; `repository:*` takes any tag.
+    `names` are glob patterns for image references. A pattern without a tag matches the recipe's tag or no tag.
+    `repository:*` matches any tag.
     """
 
     names: tuple[str, ...]
     folder: Path
 
-    def serves(self, reference: str, recipe: Loaded) -> bool:
+    def serves(self, reference: str, recipe: LoadedRecipe) -> bool:
         repository, tag = split_reference(reference)
         for pattern in self.names:
             wanted, wanted_tag = split_reference(pattern)
@@ -64,14 +60,12 @@ def split_reference(reference: str) -> tuple[str, str]:
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """The root filesystem is there."""
-
     rootfs: RootFs
 
 
 @dataclass(frozen=True, slots=True)
 class Pending:
-    """Not there: `reason` is ImageBuilding, ImageBuildFailed, ImageNotFound or ErrImageNeverPull."""
+    """The image is unavailable. `reason` is ImageBuilding, ImageBuildFailed, ImageNotFound or ErrImageNeverPull."""
 
     reason: str
     message: str
@@ -80,23 +74,21 @@ class Pending:
 @dataclass(slots=True)
 class _Job:
     task: asyncio.Task[None] | None = None
-    said: str = ""
+    last_progress: str = ""
     failed: str = ""
     retry_at: float = 0.0
 
 
 @dataclass(slots=True)
 class ImageStore:
-    """All recipes of one node and their builds."""
-
     recipes: Sequence[Recipe]
     cache: Path
     say: Callable[[str], None]
     changed: Callable[[], None] = lambda: None
     _jobs: dict[str, _Job] = field(default_factory=dict)
 
-    def look(self, reference: str, policy: str = "IfNotPresent") -> Found | Pending:
-        """What is known of an image now; starts the build of a known recipe that is not built yet."""
+    def lookup(self, reference: str, policy: str = "IfNotPresent") -> Found | Pending:
+        """Look up an image, and start building it if necessary."""
         try:
             recipe = self._recipe(reference)
         except InputError as error:
@@ -111,12 +103,7 @@ class ImageStore:
         return self._build(recipe)
 
     async def prepare(self, reference: str) -> RootFs:
-        """The root filesystem of a reference, built now if need be.
-
-        Raises:
-            InputError: no recipe gives this reference, or the recipe is unusable.
-            ImageBuildError: the build failed.
-        """
+        """Return an image, building it first if necessary. Raises InputError or ImageBuildError."""
         recipe = self._recipe(reference)
         if recipe is None:
             raise InputError(f"image {reference}", self._unknown(reference))
@@ -124,13 +111,13 @@ class ImageStore:
         return finished(recipe, self.cache / recipe.folder_name)
 
     async def close(self) -> None:
-        """Ends the builds that run; what they finished is kept for the next start."""
+        """Cancel running builds. Completed stages are kept."""
         tasks = [job.task for job in self._jobs.values() if job.task is not None]
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
 
-    def _recipe(self, reference: str) -> Loaded | None:
+    def _recipe(self, reference: str) -> LoadedRecipe | None:
         for offered in self.recipes:
             recipe = load(offered.folder)
             if offered.serves(reference, recipe):
@@ -144,24 +131,24 @@ class ImageStore:
             "moorage up --image NAME=FOLDER"
         )
 
-    def _build(self, recipe: Loaded) -> Pending:
+    def _build(self, recipe: LoadedRecipe) -> Pending:
         job = self._jobs.setdefault(recipe.digest, _Job())
         loop = asyncio.get_running_loop()
         if job.task is None and loop.time() >= job.retry_at:
-            job.said, job.failed = f"{recipe.reference}: waiting for the builder", ""
+            job.last_progress, job.failed = f"{recipe.reference}: waiting for the builder", ""
             job.task = loop.create_task(self._watch(recipe, job))
         if job.failed:
             return Pending("ImageBuildFailed", job.failed)
-        return Pending("ImageBuilding", job.said)
+        return Pending("ImageBuilding", job.last_progress)
 
-    async def _watch(self, recipe: Loaded, job: _Job) -> None:
-        def said(text: str) -> None:
-            job.said = text
+    async def _watch(self, recipe: LoadedRecipe, job: _Job) -> None:
+        def last_progress(text: str) -> None:
+            job.last_progress = text
             self.say(text)
             self.changed()
 
         try:
-            await self._make(recipe, said)
+            await self._make(recipe, last_progress)
         except (MoorageError, OSError) as error:
             job.failed = str(error)
             self.say(f"{recipe.reference}: {error}")
@@ -172,7 +159,7 @@ class ImageStore:
             job.task = None
             self.changed()
 
-    async def _make(self, recipe: Loaded, progress: Callable[[str], None]) -> None:
+    async def _make(self, recipe: LoadedRecipe, progress: Callable[[str], None]) -> None:
         self.cache.mkdir(parents=True, exist_ok=True)
         place = self.cache / recipe.folder_name
         work = self.cache / f"{recipe.folder_name}.partial"
@@ -190,15 +177,15 @@ class ImageStore:
 
 
 async def _locked(descriptor: int, waiting: Callable[[], None]) -> None:
-    """Takes an exclusive lock that dies with this process."""
-    told = False
+    """Take an exclusive lock, which is released if this process dies."""
+    reported = False
     while True:
         try:
             fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            if not told:
+            if not reported:
                 waiting()
-            told = True
-            await asyncio.sleep(_LOCK_LOOK)
+            reported = True
+            await asyncio.sleep(_LOCK_POLL)
         else:
             return

@@ -1,1 +1,1 @@
-"""The network of one machine: loopback addresses, names, and forwarding from Services to pods."""
+"""Local networking: loopback addresses, Service names and forwarding from Services to pods."""

@@ -1,9 +1,7 @@
-"""Loopback addresses for pods and Services of this machine.
+"""Allocate loopback addresses: 127.96.0.0/12 for pods and 127.112.0.0/12 for Services.
 
-Enters: uids. Leaves: an address per uid, never one that another node process on the machine holds.
-Pods live in 127.96.0.0/12; the other half, 127.112.0.0/12, is the API server's to give to Services. Each node process
-claims a /20 by binding a guard socket to its first address, so two nodes on one machine never meet; the claim ends with
-the process.
+Each process claims a /20 by binding a guard socket to its first address. Two nodes on one machine therefore never
+collide, and a claim ends with its process.
 """
 
 from __future__ import annotations
@@ -36,7 +34,7 @@ class AddressesExhausted(EnvironmentError_):
 
 @dataclass(slots=True)
 class Pool:
-    """The addresses of one block; the first address is the guard's."""
+    """The addresses of one block. The first is reserved for the guard socket."""
 
     block: IPv4Network
     _guard: socket.socket | None = None
@@ -44,11 +42,7 @@ class Pool:
     _next: int = 1
 
     def take(self, uid: str) -> str:
-        """The address of `uid`, the same on each call.
-
-        Raises:
-            AddressesExhausted: all are in use.
-        """
+        """Return the address of `uid`, allocating one if necessary. Raises AddressesExhausted."""
         if uid in self._taken:
             return self._taken[uid]
         used = set(self._taken.values())
@@ -63,7 +57,7 @@ class Pool:
         raise AddressesExhausted(f"block {self.block}", "all addresses are in use")
 
     def keep(self, uid: str, address: str) -> bool:
-        """Takes over an address that `uid` has already; False when it lies outside, or is another's."""
+        """Reserve an address that `uid` already has. Returns False if it is outside the block or taken."""
         inside = ip_address(address) in self.block and IPv4Address(address) != self.block[0]
         free = self._taken.get(uid, address) == address and address not in {
             value for key, value in self._taken.items() if key != uid
@@ -72,25 +66,24 @@ class Pool:
             self._taken[uid] = address
         return inside and free
 
-    def give_back(self, uid: str) -> None:
-        """Frees the address of `uid`."""
+    def release(self, uid: str) -> None:
         self._taken.pop(uid, None)
 
     def close(self) -> None:
-        """Ends the claim on the block."""
+        """Release the block."""
         if self._guard is not None:
             self._guard.close()
             self._guard = None
 
 
 def claim(network: IPv4Network, memory: Path, *, keep: bool = False) -> Pool:
-    """Claims a block of `network`: the one noted in `memory` if it is free, else the next free one, which is noted.
+    """Claim a block of `network`, preferring the one recorded in the file `memory`, and record it.
 
     Args:
-        keep: only the noted block will do, once one is noted: its addresses are stored (ClusterIPs never change).
+        keep: accept only the recorded block, because stored ClusterIPs never change.
 
     Raises:
-        AddressesExhausted: every block, or the one to keep, is claimed by other processes.
+        AddressesExhausted: other processes hold every acceptable block.
         StorageError: the record of the block to keep is damaged.
     """
     noted = _noted(network, memory)
@@ -119,7 +112,7 @@ def _noted(network: IPv4Network, memory: Path) -> IPv4Network | None:
 
 
 def _candidates(network: IPv4Network, memory: Path, noted: IPv4Network | None) -> Iterable[IPv4Network]:
-    """The noted block, then all, from one that the path decides: folders used in turn rarely share a block."""
+    """Yield the recorded block, then all blocks. The start depends on the path, so data directories rarely share one."""
     if noted is not None:
         yield noted
     blocks = list(network.subnets(new_prefix=_BLOCK_PREFIX))
@@ -128,7 +121,7 @@ def _candidates(network: IPv4Network, memory: Path, noted: IPv4Network | None) -
 
 
 def _guard(address: str) -> socket.socket | None:
-    """A bound UDP socket on the discard port or, for plain users, on an agreed high port; None when it is taken."""
+    """Bind a UDP socket to the discard port, or a fixed high port without root. Returns None if it is taken."""
     for port in (_GUARD_PORT, 50096):
         guard = socket.socket(socket.AF_INET, socket.SOCK_DGRAM | socket.SOCK_CLOEXEC)
         try:

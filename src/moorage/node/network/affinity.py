@@ -1,7 +1,4 @@
-"""Session affinity by client address. Pure; the time is given.
-
-Enters: a client, backends. Leaves: the same backends, the remembered one first. Source: Kubernetes, Service sessionAffinity.
-"""
+"""ClientIP session affinity for Services."""
 
 from __future__ import annotations
 
@@ -16,13 +13,12 @@ _REMEMBERED = 4096
 
 @dataclass(slots=True)
 class Affinity:
-    """Which backend each client had. `timeout` None means that clients are not remembered."""
+    """Remembers each client's backend. Disabled when `timeout` is None."""
 
     timeout: float | None = None
     _known: dict[str, tuple[tuple[str, int], float]] = field(default_factory=dict)
 
     def configure(self, spec: JsonObject) -> None:
-        """Takes `sessionAffinity` of a Service spec."""
         if spec.get("sessionAffinity") != "ClientIP":
             self.timeout = None
             self._known.clear()
@@ -31,7 +27,7 @@ class Affinity:
         self.timeout = float(config.get("timeoutSeconds") or _DEFAULT_TIMEOUT)
 
     def order(self, client: str, backends: Sequence[tuple[str, int]], now: float) -> Sequence[tuple[str, int]]:
-        """The backends with the client's own first; that choice is remembered."""
+        """Put the client's previous backend first, and remember the choice."""
         if self.timeout is None or not backends:
             return backends
         known = self._known.pop(client, None)

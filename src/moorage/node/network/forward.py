@@ -1,8 +1,4 @@
-"""Forwards TCP connections from one address and port to whichever backend is chosen for each.
-
-Enters: a listening address and a function that picks backends. Leaves: bytes, both ways, half-closes included. It must not
-look into the bytes, nor know Services or pods. A connection stays with its backend; a change of backends concerns new ones.
-"""
+"""A TCP proxy that supports half-close. Backend changes affect only new connections."""
 
 from __future__ import annotations
 
@@ -14,7 +10,7 @@ from moorage.http.server import create_server
 
 Backend = tuple[str, int]
 Choose = Callable[[str], Sequence[Backend]]
-"""Backends for a client address, best first; a later one is tried when an earlier one refuses."""
+"""Returns the backends for a client address, in the order to try them."""
 
 _CONNECT_TIMEOUT = 5.0
 
@@ -32,36 +28,32 @@ class Forwarder:
         return self._server is not None
 
     async def listen(self, host: str, port: int) -> None:
-        """Starts to accept connections.
-
-        Raises:
-            OSError: the address is taken, or the port needs a privilege.
-        """
+        """Start accepting connections. Raises OSError."""
         self._server = await create_server(
             lambda: _Client(self._choose, self._links), host=host, port=port, backlog=512
         )
 
     async def stop_listening(self) -> None:
-        """Accepts no more; connections that stand go on."""
+        """Stop accepting connections, and leave established ones open."""
         if self._server is not None:
             server, self._server = self._server, None
             server.close()
 
     async def close(self) -> None:
-        """Accepts no more and ends all connections."""
+        """Stop accepting connections, and abort established ones."""
         await self.stop_listening()
         for link in list(self._links):
             link.abort()
 
 
 class _Side(asyncio.Protocol):
-    """One end of a link; what it receives goes to the other end."""
+    """One side of a proxied connection."""
 
     def __init__(self) -> None:
         self.transport: asyncio.Transport | None = None
         self.other: _Side | None = None
         self.ended = False
-        """It sends nothing any more."""
+        """Whether this side has sent EOF."""
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
@@ -71,7 +63,7 @@ class _Side(asyncio.Protocol):
             self.other.transport.write(data)
 
     def eof_received(self) -> bool:
-        """A side may end before the other; when both have, nobody else closes what is still open."""
+        """Propagate the half-close, and close the transport once both sides have sent EOF."""
         self.ended = True
         other = self.other
         if other is not None and other.transport is not None and other.transport.can_write_eof():
@@ -98,7 +90,7 @@ class _Side(asyncio.Protocol):
 
 
 class _Client(_Side):
-    """The accepted end: connects to a backend, then lets the bytes flow."""
+    """The accepted side, which connects to a backend."""
 
     def __init__(self, choose: Choose, links: set[_Client]) -> None:
         super().__init__()
@@ -115,7 +107,7 @@ class _Client(_Side):
         self._task = asyncio.get_running_loop().create_task(self._connect(self.transport))
 
     def data_received(self, data: bytes) -> None:
-        """uvloop starts to read after `connection_made`, whatever was paused there: what comes early is kept."""
+        """Buffer early data: uvloop starts reading after `connection_made` even if reading was paused there."""
         if self.other is None and self.transport is not None:
             self._early.append(data)
             self.transport.pause_reading()

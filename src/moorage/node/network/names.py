@@ -1,7 +1,4 @@
-"""Names of Services: the hosts file of pods.
-
-Enters: Services. Leaves: text and addresses. It must not open a socket.
-"""
+"""Resolve Service names through each pod's hosts file."""
 
 from __future__ import annotations
 
@@ -37,7 +34,7 @@ def service_lines(services: Iterable[JsonObject], headless: Mapping[Key, str]) -
 
 
 def hosts_text(pod: JsonObject, pod_ip: str, hostname: str, services: str) -> str:
-    """The whole hosts file of a pod; Services of its own namespace are known by their bare names, too."""
+    """Build a pod's hosts file. Services in its own namespace also get their short names."""
     namespace = pod["metadata"]["namespace"]
     own = f"{pod_ip}\t{hostname}\n" if pod_ip else ""
     for alias in pod["spec"].get("hostAliases") or ():
@@ -53,6 +50,6 @@ def _with_bare_name(line: str, namespace: str) -> str:
 
 
 def write_hosts(folder: Path, text: str) -> bool:
-    """Replaces the hosts file by a rename, so a reader sees the old or the new one; says whether it changed."""
+    """Replace the hosts file atomically, and return whether it changed."""
     folder.mkdir(parents=True, exist_ok=True)
     return write_if_changed(folder / "hosts", text.encode(), 0o644)

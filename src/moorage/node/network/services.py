@@ -1,8 +1,4 @@
-"""Which pods stand behind a Service, and what its Endpoints object says. Pure.
-
-Enters: Services and pods as they stand on the wire. Leaves: backends by port, and the `subsets` to store.
-Source: Kubernetes API reference, Service and Endpoints.
-"""
+"""Compute a Service's backends and Endpoints from its pods."""
 
 from __future__ import annotations
 
@@ -35,7 +31,7 @@ def is_ready(pod: JsonObject) -> bool:
 
 
 def targets(service: JsonObject, pods: Iterable[JsonObject]) -> list[Target]:
-    """The pods behind a Service, those that are not ready included, sorted by name; ended and ending ones are left out."""
+    """Return the selected pods by name, including unready ones but not finished or terminating ones."""
     found = []
     for pod in pods:
         status = pod.get("status") or {}
@@ -71,7 +67,7 @@ def backends(service: JsonObject, pods: Iterable[JsonObject]) -> dict[int, list[
 
 
 def backends_of_endpoints(service: JsonObject, endpoints: JsonObject | None) -> dict[int, list[tuple[str, int]]]:
-    """Backends for each TCP port of a Service without selector: what somebody wrote into its Endpoints."""
+    """Return each TCP port's backends for a Service without a selector, from its user-managed Endpoints."""
     found: dict[int, list[tuple[str, int]]] = {}
     for port in tcp_ports(service):
         behind = found.setdefault(port["port"], [])

@@ -1,7 +1,6 @@
-"""Services at work: forwarders that listen on ClusterIPs, and Endpoints objects that say who is behind.
+"""The Service controller: runs a TCP proxy on each ClusterIP and maintains Endpoints.
 
-Enters: Services, pods, Endpoints from the API. Leaves: open sockets and Endpoints. Who is behind a Service is known at once
-from the same event that tells a pod's worker that its pod ends; so no new connection goes to a pod that is told to stop.
+Backends are read from the same cache as pod workers use, so a terminating pod gets no new connections.
 """
 
 from __future__ import annotations
@@ -37,8 +36,8 @@ _BIND_AGAIN = 5.0
 
 
 @dataclass(slots=True)
-class _Open:
-    """One port of a Service that is served. `where`: ClusterIP and port."""
+class _Listener:
+    """One proxied Service port. `where` is its ClusterIP and port."""
 
     where: Backend
     forwarder: Forwarder
@@ -46,11 +45,11 @@ class _Open:
 
 
 @dataclass(slots=True)
-class Traffic:
+class ServiceProxy:
     """All Services of a node."""
 
     api: Api
-    _open: dict[tuple[Key, int], _Open] = field(default_factory=dict)
+    _open: dict[tuple[Key, int], _Listener] = field(default_factory=dict)
     _written: set[Key] = field(default_factory=set)
     _turn: itertools.count[int] = field(default_factory=itertools.count)
 
@@ -89,17 +88,17 @@ class Traffic:
         return service_lines(services, headless)
 
     async def resume(self) -> None:
-        """Listens for the pods that an earlier node left running; writes nothing."""
+        """Start proxying to the pods that a previous node left running, without writing to the API."""
         for service in self.api.list(SERVICES):
             await self._listen(service)
 
     async def drain(self) -> None:
-        """Accepts no new connection on any Service; those that stand go on."""
+        """Stop accepting connections, and leave established ones open."""
         for item in self._open.values():
             await item.forwarder.stop_listening()
 
     async def close(self) -> None:
-        """Ends all forwarders and their connections."""
+        """Close all proxies and their connections."""
         for item in self._open.values():
             await item.forwarder.close()
         self._open.clear()
@@ -122,7 +121,7 @@ class Traffic:
         return None if listens else _BIND_AGAIN
 
     async def _listen(self, service: JsonObject) -> bool:
-        """Serves exactly the ports of the Service; whether none was refused."""
+        """Listen on exactly the Service's ports. Returns False if any could not be bound."""
         key, address = key_of(service), address_of(service)
         external = service["spec"].get("type") == "ExternalName"
         wanted = (
@@ -139,7 +138,7 @@ class Traffic:
         return not failed
 
     async def _serve(self, service: JsonObject, number: int, where: Backend) -> bool:
-        """Listens while somebody is behind; refuses connections otherwise, as a ClusterIP without endpoints does."""
+        """Listen only while there are backends, so that connections are otherwise refused, as on Kubernetes."""
         key = key_of(service)
         item = self._open.get((key, number))
         if item is None:
@@ -155,11 +154,11 @@ class Traffic:
         except OSError as error:
             why = "this port needs root" if error.errno == errno.EACCES else error.strerror
             text = f"cannot listen on {where[0]}:{where[1]}: {why}"
-            self.api.tell(service, Event("Warning", "ListenFailed", text))
+            self.api.record_event(service, Event("Warning", "ListenFailed", text))
             return False
         return True
 
-    def _make(self, key: Key, number: int, where: Backend) -> _Open:
+    def _make(self, key: Key, number: int, where: Backend) -> _Listener:
         affinity = Affinity()
 
         def choose(client: str) -> Sequence[Backend]:
@@ -170,10 +169,10 @@ class Traffic:
             turned = behind[start:] + behind[:start]
             return affinity.order(client, turned, asyncio.get_running_loop().time())
 
-        return _Open(where, Forwarder(choose), affinity)
+        return _Listener(where, Forwarder(choose), affinity)
 
     async def _closed(self, key: Key) -> None:
-        """A Service is gone: so are its sockets."""
+        """Close a deleted Service's sockets and delete its Endpoints."""
         for owner, number in [item for item in self._open if item[0] == key]:
             await self._open.pop((owner, number)).forwarder.close()
         endpoints = self.api.get(ENDPOINTS, key)

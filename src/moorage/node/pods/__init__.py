@@ -1,1 +1,1 @@
-"""Pods: one supervisor and one sandbox for each container, kept by one worker for each pod."""
+"""Run pods: a worker per pod, and a supervisor process and sandbox per container."""

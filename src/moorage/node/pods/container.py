@@ -1,9 +1,7 @@
-"""One run of one container: adopted, signalled, waited for; launch.py starts it.
+"""Track, signal and adopt one run of a container. `launch.py` starts it.
 
-Enters: the folder of a run. Leaves: a `Run` that follows the supervisor.
-It must not decide whether a container should run. What survives a restart of the node lies in the folder:
-`spec.json`, `state.json`, `exit.json`, `lock` (see shim.py). What a container is told, its environment above all, may hold secrets: it is
-in memory only, handed to the supervisor, who keeps it as long as the container lives.
+The run's directory holds the state that survives a node restart (see `shim.py`). The environment may contain secrets,
+so only the supervisor keeps it, in memory.
 """
 
 from __future__ import annotations
@@ -26,13 +24,13 @@ _GRACE = 10.0
 """Seconds between SIGTERM and SIGKILL when the pod's own grace period is not known."""
 _SETUP_TIMEOUT = 30.0
 """Seconds that a live supervisor gets to write `state.json` before the file counts as lost."""
-SETUP_LOOK = 0.005
-"""Seconds between two looks at a sandbox that is being set up; that takes some tens of milliseconds."""
+SETUP_POLL = 0.005
+"""Polling interval in seconds during sandbox setup, which takes tens of milliseconds."""
 
 
 @dataclass(frozen=True, slots=True)
 class Running:
-    """A container that runs: host process numbers, guarded by their start ticks."""
+    """A running container's host PIDs, with start times that guard against PID reuse."""
 
     shim: int
     shim_ticks: int
@@ -43,7 +41,7 @@ class Running:
 
 @dataclass(frozen=True, slots=True)
 class Exit:
-    """How a container ended. `start_error`: what bubblewrap said when the command could not be started."""
+    """How a container exited. `start_error` is bubblewrap's message if the command could not start."""
 
     code: int
     started_at: str
@@ -66,7 +64,7 @@ class Run:
     _pidfd: int = -1
 
     def signal(self, number: int) -> None:
-        """Sends a signal to the container's first process, if it is still that one."""
+        """Signal the container's main process, if it is still running."""
         if self.running is not None and self.exit is None:
             send(self.running.pid, self.running.ticks, number)
 
@@ -90,7 +88,7 @@ class Run:
             self.exit = _lost(self.running)
 
     def follow(self, shim_pid: int) -> None:
-        """Watches the supervisor; `ended` is set when it is gone and `exit` is known."""
+        """Watch the supervisor, and set `exit` and `ended` when it exits."""
         try:
             self._pidfd = os.pidfd_open(shim_pid)
         except ProcessLookupError:
@@ -99,7 +97,7 @@ class Run:
         asyncio.get_running_loop().add_reader(self._pidfd, self._gone, shim_pid)
 
     def forget(self) -> None:
-        """Stops following; the container goes on."""
+        """Stop watching, and leave the container running."""
         if self._pidfd >= 0:
             asyncio.get_running_loop().remove_reader(self._pidfd)
             os.close(self._pidfd)
@@ -121,7 +119,7 @@ async def adopt(folder: Path) -> Run:
     spec = read_state(folder / "spec.json")
     identity, directory = (spec["identity"], spec["workingDirectory"]) if spec else ((0, 0), "/")
     run = Run(folder, _environment(running), (identity[0], identity[1]), directory, running=running)
-    if lives(folder) and running is not None and alive(running.shim, running.shim_ticks):
+    if is_supervised(folder) and running is not None and alive(running.shim, running.shim_ticks):
         run.follow(running.shim)
         if spec is None:  # probes and hooks cannot run without the container's identity
             await run.stop(as_failed=True)
@@ -135,13 +133,13 @@ async def _await_start(folder: Path) -> Running | None:
     """Wait for a starting supervisor to write `state.json`. If that record is lost, kill the run."""
     loop = asyncio.get_running_loop()
     deadline = loop.time() + _SETUP_TIMEOUT
-    while lives(folder):
+    while is_supervised(folder):
         written = (folder / "state.json").exists()
         if running := read_running(folder):
             return running
         if written or loop.time() >= deadline:
             _kill_supervisor(folder)
-        await asyncio.sleep(SETUP_LOOK)
+        await asyncio.sleep(SETUP_POLL)
     return read_running(folder)
 
 
@@ -156,18 +154,18 @@ def _kill_supervisor(folder: Path) -> None:
 
 
 def _environment(running: Running | None) -> Mapping[str, str]:
-    """What a supervisor that lives was told of its container's environment; empty when it is gone."""
+    """Read the container's environment from its supervisor, if that is still running."""
     if running is None or not alive(running.shim, running.shim_ticks):
         return {}
     try:
-        with open(f"/proc/{running.shim}/fd/{shim.SPEC_FD}") as told:
-            found: dict[str, str] = json.load(told)["environment"]
+        with open(f"/proc/{running.shim}/fd/{shim.SPEC_FD}") as spec:
+            found: dict[str, str] = json.load(spec)["environment"]
     except (OSError, ValueError):
         return {}
     return found
 
 
-def lives(folder: Path) -> bool:
+def is_supervised(folder: Path) -> bool:
     """Whether a supervisor holds the lock of this run."""
     try:
         descriptor = os.open(folder / "lock", os.O_RDONLY | os.O_CLOEXEC)
@@ -184,7 +182,7 @@ def lives(folder: Path) -> bool:
 
 
 def alive(pid: int, ticks: int) -> bool:
-    """Whether the process of this number is still the one that started at `ticks`."""
+    """Whether `pid` is still the process that started at `ticks`."""
     try:
         return shim.start_ticks(pid) == ticks
     except (OSError, IndexError):
@@ -192,7 +190,7 @@ def alive(pid: int, ticks: int) -> bool:
 
 
 def send(pid: int, ticks: int, number: int) -> None:
-    """Sends a signal to a process named by number and start; nothing happens when it is gone."""
+    """Signal a process, unless it has exited or its PID was reused."""
     with contextlib.suppress(ProcessLookupError):
         descriptor = os.pidfd_open(pid)
         try:
@@ -203,7 +201,7 @@ def send(pid: int, ticks: int, number: int) -> None:
 
 
 def read_running(folder: Path) -> Running | None:
-    """The facts of a start, or None when there was none."""
+    """Read the start record, if there is one."""
     facts = read_state(folder / "state.json")
     if facts is None:
         return None
@@ -211,7 +209,7 @@ def read_running(folder: Path) -> Running | None:
 
 
 def read_exit(folder: Path) -> Exit | None:
-    """The facts of an end, or None when it did not end or nobody saw it."""
+    """Read the exit record, if there is one."""
     facts = read_state(folder / "exit.json")
     if facts is None:
         return None

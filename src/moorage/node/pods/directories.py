@@ -1,7 +1,6 @@
-"""Files and folders inside volumes, made and owned without ever following a link that a pod planted.
+"""Create and chown paths inside volumes without following symlinks that a pod may have planted.
 
-Enters: a root folder that the node made, a relative path, an owner. Leaves: what was missing.
-It must not leave the root. Source: path_resolution(7); the subPath races of Kubernetes (CVE-2017-1002101, CVE-2021-25741).
+This guards against the subPath races of CVE-2017-1002101 and CVE-2021-25741.
 """
 
 from __future__ import annotations
@@ -13,11 +12,10 @@ from pathlib import Path
 _FOLDER = os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
 
 
-def make_below(root: Path, relative: Path, owner: int | None, *, is_file: bool = False, mode: int = 0o755) -> None:
-    """Makes what is missing of `root/relative`; `owner`: user and group of what is made (None: ourselves).
+def create_below(root: Path, relative: Path, owner: int | None, *, is_file: bool = False, mode: int = 0o755) -> None:
+    """Create the missing parts of `root/relative`, owned by `owner` if given.
 
-    Raises:
-        OSError: a part on the way is a link or a file, or the disk refused.
+    Raises OSError if a parent is a symlink or a file.
     """
     here = os.open(root, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
@@ -55,7 +53,7 @@ def _file(name: str, parent: int, owner: int | None) -> None:
 
 
 def remove(folder: Path, root: Path) -> None:
-    """Deletes a folder below `root`, and those above it that are empty then, `root` apart."""
+    """Delete a directory, and its empty parents below `root`."""
     shutil.rmtree(folder, ignore_errors=True)
     for above in folder.parents:
         if above == root:
@@ -66,8 +64,8 @@ def remove(folder: Path, root: Path) -> None:
             return
 
 
-def give(root: Path, owner: int | None) -> None:
-    """Makes `owner` the user and group of a whole tree, unless its root is theirs already; links are not followed."""
+def chown_tree(root: Path, owner: int | None) -> None:
+    """Chown a tree without following symlinks, unless `owner` already owns its root."""
     if owner is None or root.lstat().st_uid == owner:
         return
     for _, folders, files, here in os.fwalk(root):

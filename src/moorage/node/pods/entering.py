@@ -1,9 +1,7 @@
-"""One command inside a running sandbox, as one of its own processes: exec probes and preStop hooks.
+"""A standalone script that runs a command inside a running sandbox, for exec probes and hooks.
 
-Enters: argv: process number and start ticks of the sandbox's first process, user and group inside, working folder, then
-the command; its environment is the command's. Leaves: the command's exit code. It must not import anything of ours: it
-runs by `python -I -S`. Everything that entering a namespace brought, capabilities above all, is given up before the command.
-Source: setns(2), user_namespaces(7), ioctl_ns(2), capabilities(7).
+Arguments: PID, start ticks, UID, GID, working directory, command. It runs under `python -I -S`, so it can import only
+the standard library. Capabilities gained by joining the namespaces are dropped before the command starts.
 """
 
 from __future__ import annotations
@@ -39,7 +37,7 @@ def main() -> int:
 
 
 def _enter(spaces: dict[str, int]) -> None:
-    """First the user namespace that owns the mounts, then all others, then the one that the processes live in."""
+    """Join the user namespace that owns the mounts, the other namespaces, and then the process's user namespace."""
     owner = fcntl.ioctl(spaces["mnt"], _NS_GET_USERNS)
     _join(owner)
     for name in _SPACES:
@@ -75,10 +73,7 @@ def _command(uid: int, gid: int, folder: str, command: list[str]) -> None:
 
 
 def _become(command: list[str]) -> None:
-    """Run the command in our place, found by PATH unless it names a folder.
-
-    Not `os.execvp`: it loads a module when it searches, and the container's root holds no Python of ours.
-    """
+    """Exec the command, searching PATH. `os.execvp` imports a module, which fails inside the container's root."""
     places = [""] if "/" in command[0] else [f"{place}/" for place in os.environ.get("PATH", os.defpath).split(":")]
     refusal: OSError = FileNotFoundError()
     for place in places:

@@ -1,9 +1,4 @@
-"""Environment, command and arguments of a container, as a kubelet makes them.
-
-Enters: a pod, a container, the data of the ConfigMaps and Secrets it names, its address. Leaves: plain text values, or a
-`Missing` that says what is not there. It must not read anything by itself.
-Source: Kubernetes API reference, EnvVar, EnvFromSource, `$(VAR)` expansion.
-"""
+"""Resolve a container's environment, command and arguments as the kubelet does."""
 
 from __future__ import annotations
 
@@ -23,18 +18,18 @@ _SUBSCRIPT = re.compile(r"metadata\.(labels|annotations)\['([^']+)'\]")
 
 
 class Missing(InputError):
-    """Something that the pod names is not there; the message names it."""
+    """The pod refers to something that does not exist."""
 
     code = "missing"
 
 
 Lookup = Callable[[str, str], JsonObject | None]
-"""Gives the object of kind ConfigMap or Secret and a name in the pod's namespace."""
+"""Looks up an object by kind and name in the pod's namespace."""
 
 
 @dataclass(frozen=True, slots=True)
-class Facts:
-    """What a container may refer to. `pod_ip` is empty while none is allocated."""
+class PodContext:
+    """The values that a container can refer to. `pod_ip` is empty until it is allocated."""
 
     pod: JsonObject
     lookup: Lookup
@@ -52,12 +47,8 @@ def expand(text: str, values: Mapping[str, str]) -> str:
     return _REFERENCE.sub(one, text)
 
 
-def environment(container: JsonObject, facts: Facts) -> dict[str, str]:
-    """All variables of a container, `envFrom` first.
-
-    Raises:
-        Missing: a named ConfigMap, Secret or key is absent and not optional.
-    """
+def environment(container: JsonObject, facts: PodContext) -> dict[str, str]:
+    """Build the environment, `envFrom` first. Raises Missing for an absent required ConfigMap, Secret or key."""
     values: dict[str, str] = {}
     for source in container.get("envFrom") or ():
         values.update(_from_source(source, facts))
@@ -69,11 +60,7 @@ def environment(container: JsonObject, facts: Facts) -> dict[str, str]:
 
 
 def command(container: JsonObject, entrypoint: tuple[str, ...], values: Mapping[str, str]) -> list[str]:
-    """The argument vector: `command` (or the image's entrypoint) and `args`, expanded.
-
-    Raises:
-        Missing: neither the container nor the image names a command.
-    """
+    """Build the expanded argument vector. Raises Missing if neither the container nor the image has a command."""
     head = list(container.get("command") or entrypoint)
     words = [expand(word, values) for word in [*head, *(container.get("args") or ())]]
     if not words:
@@ -81,12 +68,8 @@ def command(container: JsonObject, entrypoint: tuple[str, ...], values: Mapping[
     return words
 
 
-def field_value(path: str, facts: Facts) -> str:
-    """The value of a downward API field path.
-
-    Raises:
-        Missing: the path is not one that the downward API serves.
-    """
+def field_value(path: str, facts: PodContext) -> str:
+    """Resolve a downward API field path. Raises Missing if it is unsupported."""
     meta, spec = facts.pod["metadata"], facts.pod["spec"]
     plain = {
         "metadata.name": meta["name"],
@@ -125,12 +108,8 @@ def decoded(obj: JsonObject) -> dict[str, bytes]:
     return texts | {key: base64.b64decode(value) for key, value in (obj.get("binaryData") or {}).items()}
 
 
-def named_data(kind: str, name: str, facts: Facts, *, optional: bool) -> dict[str, bytes] | None:
-    """The data of a named ConfigMap or Secret; None where it is absent and optional.
-
-    Raises:
-        Missing: it is absent and not optional.
-    """
+def named_data(kind: str, name: str, facts: PodContext, *, optional: bool) -> dict[str, bytes] | None:
+    """Return a ConfigMap's or Secret's data. If it is absent, return None when optional, or raise Missing."""
     obj = facts.lookup(kind, name)
     if obj is not None:
         return decoded(obj)
@@ -139,7 +118,7 @@ def named_data(kind: str, name: str, facts: Facts, *, optional: bool) -> dict[st
     raise Missing(f'{kind.lower()} "{name}" not found')
 
 
-def _from_source(source: JsonObject, facts: Facts) -> dict[str, str]:
+def _from_source(source: JsonObject, facts: PodContext) -> dict[str, str]:
     prefix = source.get("prefix", "")
     for field, kind in (("configMapRef", "ConfigMap"), ("secretRef", "Secret")):
         if reference := source.get(field):
@@ -148,7 +127,7 @@ def _from_source(source: JsonObject, facts: Facts) -> dict[str, str]:
     return {}
 
 
-def _value(item: JsonObject, container: JsonObject, facts: Facts, before: Mapping[str, str]) -> str | None:
+def _value(item: JsonObject, container: JsonObject, facts: PodContext, before: Mapping[str, str]) -> str | None:
     source: dict[str, Any] = item.get("valueFrom") or {}
     if not source:
         return expand(item.get("value", ""), before)
@@ -162,7 +141,7 @@ def _value(item: JsonObject, container: JsonObject, facts: Facts, before: Mappin
     raise Missing(f"env {item['name']}", "valueFrom names no source that is served here")
 
 
-def _key_value(kind: str, reference: JsonObject, facts: Facts) -> str | None:
+def _key_value(kind: str, reference: JsonObject, facts: PodContext) -> str | None:
     optional = bool(reference.get("optional"))
     data = named_data(kind, reference["name"], facts, optional=optional)
     if data is None:

@@ -1,8 +1,4 @@
-"""Commands inside a running container: exec probes and preStop hooks.
-
-Enters: a run and an argument vector. Leaves: exit code and output. It must not outlive its timeout.
-A process of its own enters the sandbox's namespaces (entering.py).
-"""
+"""Run a command in a running container with a timeout, using the `entering.py` script."""
 
 from __future__ import annotations
 
@@ -25,8 +21,8 @@ _OUTPUT_LIMIT = 10 * 1024
 
 
 @dataclass(frozen=True, slots=True)
-class Ran:
-    """How a command ended; `code` -1 means the time was up. `output`: both streams, at most 10 KiB."""
+class ExecResult:
+    """A command's exit code (-1 on timeout) and the first 10 KiB of its combined output."""
 
     code: int
     output: str
@@ -34,12 +30,8 @@ class Ran:
 
 async def run_inside(
     run: Run, argv: Sequence[str], timeout: float, more: Mapping[str, str] = MappingProxyType({})
-) -> Ran:
-    """Runs a command in the namespaces, environment and folder of a container; `more` are further variables.
-
-    Raises:
-        StartError: the container does not run.
-    """
+) -> ExecResult:
+    """Run a command with the container's environment plus `more`. Raises StartError if the container is not running."""
     running = run.running
     if running is None or run.exit is not None or not alive(running.pid, running.ticks):
         raise StartError("the container", "does not run")
@@ -58,9 +50,9 @@ async def run_inside(
         async with asyncio.timeout(timeout):
             out, _ = await process.communicate()
     except TimeoutError:
-        return Ran(-1, f"command {argv[0]!r} timed out after {timeout:g}s")
+        return ExecResult(-1, f"command {argv[0]!r} timed out after {timeout:g}s")
     finally:
         with contextlib.suppress(ProcessLookupError, PermissionError):
             os.killpg(process.pid, signal.SIGKILL)
         await process.wait()
-    return Ran(process.returncode or 0, out[:_OUTPUT_LIMIT].decode(errors="replace"))
+    return ExecResult(process.returncode or 0, out[:_OUTPUT_LIMIT].decode(errors="replace"))

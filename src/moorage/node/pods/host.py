@@ -1,7 +1,4 @@
-"""What all pod workers of a node share.
-
-Enters: the API, images, addresses, folders. Leaves: the same, by name. It holds no state of a single pod.
-"""
+"""Services and paths shared by all pod workers."""
 
 from __future__ import annotations
 
@@ -16,15 +13,13 @@ from moorage.node.cgroups import Cgroups
 from moorage.node.images.store import ImageStore
 from moorage.node.network.addresses import Pool
 from moorage.node.options import NodeOptions
-from moorage.node.pods.environment import Facts
+from moorage.node.pods.environment import PodContext
 
 _KINDS: dict[str, ResourceType] = {"ConfigMap": CONFIG_MAPS, "Secret": SECRETS, "PersistentVolumeClaim": PVCS}
 
 
 @dataclass(frozen=True, slots=True)
 class Host:
-    """The surroundings of pods on this node."""
-
     api: Api
     images: ImageStore
     addresses: Pool
@@ -35,7 +30,7 @@ class Host:
     supervisor: Path
 
     def pod_folder(self, uid: str) -> Path:
-        """State of one pod; mode 0700, since volumes may hold secrets."""
+        """A pod's state directory. Its mode is 0700, because volumes may contain secrets."""
         return self.data / "node" / "pods" / uid
 
     def log(self, pod: JsonObject, container: str, attempt: int) -> Path:
@@ -43,13 +38,11 @@ class Host:
         return self.log_folder(pod) / container / f"{attempt}.log"
 
     def log_folder(self, pod: JsonObject) -> Path:
-        """All logs of one pod."""
         meta = pod["metadata"]
         return self.logs / str(meta["namespace"]) / str(meta["name"])
 
     @property
     def logs(self) -> Path:
-        """The folder of all logs."""
         return self.data / "logs"
 
     @property
@@ -57,11 +50,10 @@ class Host:
         """The folder of all PersistentVolumeClaims."""
         return self.data / "volumes"
 
-    def facts(self, pod: JsonObject, pod_ip: str) -> Facts:
-        """What the pod's containers may refer to."""
+    def facts(self, pod: JsonObject, pod_ip: str) -> PodContext:
         namespace = pod["metadata"]["namespace"]
 
         def find(kind: str, name: str) -> JsonObject | None:
             return self.api.get(_KINDS[kind], Key(namespace, name))
 
-        return Facts(pod, find, pod_ip, node_name=self.options.name)
+        return PodContext(pod, find, pod_ip, node_name=self.options.name)

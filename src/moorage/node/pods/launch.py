@@ -1,7 +1,6 @@
-"""How a run of a container begins: a supervisor of its own, told what to start.
+"""Start a container under its own supervisor process.
 
-Enters: a folder for this run and what to start in it. Leaves: facts on disk and a `Run`. What a container is told, its environment above
-all, may hold secrets: it goes to the supervisor through a file in memory and is written nowhere.
+The environment may contain secrets, so it is passed through a memfd and never written to disk.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ from typing import Any
 from moorage.core.errors import EnvironmentError_
 from moorage.files import create_directory, write_if_changed
 from moorage.node.pods import shim
-from moorage.node.pods.container import SETUP_LOOK, Run, read_running
+from moorage.node.pods.container import SETUP_POLL, Run, read_running
 from moorage.node.pods.source import Source
 
 _SOURCES = ("shim.py", "stage.py")
@@ -33,14 +32,14 @@ class StartError(EnvironmentError_):
 
 
 @dataclass(frozen=True, slots=True)
-class Start:
-    """What to run.
+class LaunchSpec:
+    """A container's launch specification.
 
     Attributes:
-        arguments: bubblewrap's, without the environment; its sources are of type `Source`.
-        identity: user and group inside the sandbox.
-        log: the file for both streams.
-        user: user (and group) of this machine that it runs as; None: as ourselves.
+        arguments: bubblewrap arguments, without the environment. Host paths have type `Source`.
+        identity: the UID and GID inside the sandbox.
+        log: the file for stdout and stderr.
+        user: the host UID and GID, or None for the node's own.
     """
 
     arguments: Sequence[str]
@@ -56,31 +55,23 @@ class Start:
 
 
 def install(folder: Path) -> Path:
-    """Copies the supervisor's sources into a folder, whole or not at all: what an upgrade does to ours leaves a node that runs alone.
-
-    Raises:
-        OSError: the disk refused.
-    """
+    """Copy the supervisor's source into `folder`, so that a package upgrade does not affect a running node."""
     create_directory(folder, 0o700)
     for name in _SOURCES:
         write_if_changed(folder / name, Path(shim.__file__).with_name(name).read_bytes(), 0o644)
     return folder / _SOURCES[0]
 
 
-async def start(folder: Path, what: Start, working_directory: str = "/") -> Run:
-    """Starts a container under a supervisor of its own; returns when the sandbox runs, or has failed already.
-
-    Raises:
-        StartError: bubblewrap is missing or the supervisor could not start.
-    """
+async def start(folder: Path, launch: LaunchSpec, working_directory: str = "/") -> Run:
+    """Start a container, and return once it is running or has failed. Raises StartError."""
     bwrap = _bubblewrap()
-    facts = _write_facts(folder, what, working_directory)
-    shim_pid = await _spawn(folder, what.supervisor, _told(what, {**facts, "bwrap": bwrap}))
-    run = Run(folder, what.environment, what.identity, working_directory, running=read_running(folder))
+    facts = _write_facts(folder, launch, working_directory)
+    shim_pid = await _spawn(folder, launch.supervisor, _spec_memfd(launch, {**facts, "bwrap": bwrap}))
+    run = Run(folder, launch.environment, launch.identity, working_directory, running=read_running(folder))
     run.follow(shim_pid)
     if run.running is None and not run.ended.is_set():
         await run.ended.wait()
-    await _entered(run, bwrap)
+    await _wait_for_exec(run, bwrap)
     return run
 
 
@@ -91,40 +82,40 @@ def _bubblewrap() -> str:
     return os.path.realpath(found)
 
 
-def _write_facts(folder: Path, what: Start, working_directory: str) -> dict[str, Any]:
-    """Writes down what a later node must know of the run; nothing of it is secret."""
+def _write_facts(folder: Path, launch: LaunchSpec, working_directory: str) -> dict[str, Any]:
+    """Record the non-secret facts that a later node needs to adopt the run."""
     create_directory(folder, 0o700)
     facts = {
-        "identity": list(what.identity),
+        "identity": list(launch.identity),
         "workingDirectory": working_directory,
-        "log": {"path": str(what.log), "limit": what.log_limit, "keep": what.log_keep},
-        "cgroup": str(what.cgroup) if what.cgroup else None,
+        "log": {"path": str(launch.log), "limit": launch.log_limit, "keep": launch.log_keep},
+        "cgroup": str(launch.cgroup) if launch.cgroup else None,
     }
     shim.write_json(str(folder), "spec.json", facts)
     return facts
 
 
-def _told(what: Start, facts: Mapping[str, Any]) -> int:
-    """A file in memory with all that the supervisor needs."""
-    setenv = [part for name, value in what.environment.items() for part in ("--setenv", name, value)]
+def _spec_memfd(launch: LaunchSpec, facts: Mapping[str, Any]) -> int:
+    """Write the supervisor's specification to a memfd."""
+    setenv = [part for name, value in launch.environment.items() for part in ("--setenv", name, value)]
     spec = {
         **facts,
-        "arguments": [*what.arguments, "--clearenv", *setenv],
-        "sources": [index for index, word in enumerate(what.arguments) if isinstance(word, Source)],
-        "user": what.user,
-        "command": list(what.command),
-        "environment": dict(what.environment),
+        "arguments": [*launch.arguments, "--clearenv", *setenv],
+        "sources": [index for index, word in enumerate(launch.arguments) if isinstance(word, Source)],
+        "user": launch.user,
+        "command": list(launch.command),
+        "environment": dict(launch.environment),
     }
-    told = os.memfd_create("spec", os.MFD_CLOEXEC)
-    with open(told, "w", closefd=False) as out:
+    spec_fd = os.memfd_create("spec", os.MFD_CLOEXEC)
+    with open(spec_fd, "w", closefd=False) as out:
         json.dump(spec, out)
-    return told
+    return spec_fd
 
 
-async def _entered(run: Run, bwrap: str) -> None:
-    """Waits until the command has taken bubblewrap's place: only then do signals and entering mean the container."""
+async def _wait_for_exec(run: Run, bwrap: str) -> None:
+    """Wait until bubblewrap has exec'd the command. Before that, signals and exec would not reach the container."""
     while run.running is not None and not run.ended.is_set() and _program(run.running.pid) in (bwrap, ""):  # noqa: ASYNC110
-        await asyncio.sleep(SETUP_LOOK)
+        await asyncio.sleep(SETUP_POLL)
 
 
 def _program(pid: int) -> str:
@@ -134,11 +125,11 @@ def _program(pid: int) -> str:
         return ""
 
 
-async def _spawn(folder: Path, supervisor: Path, told: int) -> int:
-    """Starts the supervisor in a session of its own and waits until it says that it started; its process number."""
-    started, tell = os.pipe()
+async def _spawn(folder: Path, supervisor: Path, spec_fd: int) -> int:
+    """Start the supervisor in a new session, wait for it to report, and return its PID."""
+    started, ready = os.pipe()
     try:
-        pid = _spawn_process(folder, supervisor, (tell, told))
+        pid = _spawn_process(folder, supervisor, (ready, spec_fd))
         await _closed(started)
     finally:
         os.close(started)
@@ -149,7 +140,7 @@ def _spawn_process(folder: Path, supervisor: Path, ends: tuple[int, int]) -> int
     lock = _lock(folder)
     errors = _high(os.open(folder / "shim.log", os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o600))
     null = _high(os.open(os.devnull, os.O_RDWR | os.O_CLOEXEC))
-    high, told = map(_high, ends)
+    high, spec_fd = map(_high, ends)
     try:
         return os.posix_spawn(
             sys.executable,
@@ -161,31 +152,31 @@ def _spawn_process(folder: Path, supervisor: Path, ends: tuple[int, int]) -> int
                 (os.POSIX_SPAWN_DUP2, errors, 2),
                 (os.POSIX_SPAWN_DUP2, high, shim.READY_FD),
                 (os.POSIX_SPAWN_DUP2, lock, shim.LOCK_FD),
-                (os.POSIX_SPAWN_DUP2, told, shim.SPEC_FD),
+                (os.POSIX_SPAWN_DUP2, spec_fd, shim.SPEC_FD),
             ],
             setsid=True,
         )
     finally:
-        for descriptor in (high, told, errors, null, lock):
+        for descriptor in (high, spec_fd, errors, null, lock):
             os.close(descriptor)
 
 
 def _high(descriptor: int) -> int:
-    """The same open file under a number that no dup2 of a spawn overwrites; the old number is closed."""
+    """Move a descriptor above the range that the spawn's dup2 calls overwrite."""
     high = fcntl.fcntl(descriptor, fcntl.F_DUPFD_CLOEXEC, 10)
     os.close(descriptor)
     return high
 
 
 def _lock(folder: Path) -> int:
-    """The run's lock, taken here and handed to the supervisor: there is no moment at which a run holds none."""
+    """Take the run's lock before the supervisor inherits it, so that a live run is never unlocked."""
     first = os.open(folder / "lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     fcntl.flock(first, fcntl.LOCK_EX | fcntl.LOCK_NB)
     return _high(first)
 
 
 async def _closed(descriptor: int) -> None:
-    """Waits until the other end of a pipe is closed."""
+    """Wait until the other end of a pipe is closed."""
     loop = asyncio.get_running_loop()
     done = asyncio.Event()
     loop.add_reader(descriptor, done.set)

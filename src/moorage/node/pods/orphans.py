@@ -5,10 +5,10 @@ from __future__ import annotations
 import asyncio
 from pathlib import Path
 
-from moorage.node.pods.container import adopt, lives
+from moorage.node.pods.container import adopt, is_supervised
 
 
-async def end_orphans(folder: Path, *, as_failed: bool = False) -> None:
+async def stop_orphans(folder: Path, *, as_failed: bool = False) -> None:
     """Stop every running container of the pod in `folder`. The folder is kept; see `Run.stop` for `as_failed`."""
 
     async def stop(run_folder: Path) -> None:
@@ -20,4 +20,4 @@ async def end_orphans(folder: Path, *, as_failed: bool = False) -> None:
 
 def live_runs(folder: Path) -> list[Path]:
     """The run folders of a pod whose supervisors are still running."""
-    return [item for item in folder.glob("containers/*/[0-9]*") if lives(item)]
+    return [item for item in folder.glob("containers/*/[0-9]*") if is_supervised(item)]

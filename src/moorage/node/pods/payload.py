@@ -1,8 +1,4 @@
-"""The files of configMap, secret, downwardAPI and projected volumes.
-
-Enters: a volume of a pod spec and the facts it may refer to. Leaves: relative paths with bytes and modes, or `Missing`.
-It must not touch the disk. Source: Kubernetes API reference, Volume, KeyToPath, ProjectedVolumeSource.
-"""
+"""Compute the files of configMap, secret, downwardAPI and projected volumes."""
 
 from __future__ import annotations
 
@@ -12,7 +8,7 @@ from typing import TypeAlias
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
-from moorage.node.pods.environment import Facts, Missing, field_value, named_data, resource_value
+from moorage.node.pods.environment import Missing, PodContext, field_value, named_data, resource_value
 
 _DEFAULT_MODE = 0o644
 
@@ -30,12 +26,10 @@ Payload: TypeAlias = dict[str, Content]
 PROJECTIONS = ("configMap", "secret", "downwardAPI", "projected")
 
 
-def payload(volume: JsonObject, facts: Facts) -> Payload:
-    """The files of a volume whose source is one of PROJECTIONS.
+def payload(volume: JsonObject, facts: PodContext) -> Payload:
+    """Return a volume's files.
 
-    Raises:
-        Missing: a named object or key is absent and not optional.
-        InputError: two sources write one path, or a path leaves the volume.
+    Raises Missing for an absent required object or key, and InputError for a path outside the volume.
     """
     if projected := volume.get("projected"):
         files: Payload = {}
@@ -46,7 +40,7 @@ def payload(volume: JsonObject, facts: Facts) -> Payload:
     return _one(volume, facts, _DEFAULT_MODE)
 
 
-def _one(source: JsonObject, facts: Facts, mode: int) -> Payload:
+def _one(source: JsonObject, facts: PodContext, mode: int) -> Payload:
     if part := source.get("configMap"):
         return _from_object("ConfigMap", part["name"], part, facts, mode)
     if part := source.get("secret"):
@@ -56,7 +50,7 @@ def _one(source: JsonObject, facts: Facts, mode: int) -> Payload:
     raise Missing(f"volume source {', '.join(source)}", "is not served on this node")
 
 
-def _from_object(kind: str, name: str, part: JsonObject, facts: Facts, mode: int) -> Payload:
+def _from_object(kind: str, name: str, part: JsonObject, facts: PodContext, mode: int) -> Payload:
     optional = bool(part.get("optional"))
     data = named_data(kind, name, facts, optional=optional)
     default = part.get("defaultMode", mode)
@@ -74,7 +68,7 @@ def _from_object(kind: str, name: str, part: JsonObject, facts: Facts, mode: int
     return files
 
 
-def _downward(part: JsonObject, facts: Facts, mode: int) -> Payload:
+def _downward(part: JsonObject, facts: PodContext, mode: int) -> Payload:
     files: Payload = {}
     for item in part.get("items") or ():
         if reference := item.get("fieldRef"):

@@ -1,8 +1,4 @@
-"""From a container of a pod spec to what is started: image, identity, mounts, command, environment.
-
-Enters: a pod, one of its containers, its image, the places of its volumes. Leaves: a `Start`, or `Missing`/`InputError`
-with the sentence for the status. It must not start anything.
-"""
+"""Turn a container spec into a launch specification: user, mounts, command and environment."""
 
 from __future__ import annotations
 
@@ -15,11 +11,11 @@ from pathlib import Path
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.node.images.rootfs import RootFs
-from moorage.node.pods.directories import make_below
-from moorage.node.pods.environment import Facts, Missing, command, environment, expand
-from moorage.node.pods.launch import Start
-from moorage.node.pods.sandbox import Box, Mount, arguments, nested
-from moorage.node.pods.volumes import Place
+from moorage.node.pods.directories import create_below
+from moorage.node.pods.environment import Missing, PodContext, command, environment, expand
+from moorage.node.pods.launch import LaunchSpec
+from moorage.node.pods.sandbox import Mount, Sandbox, arguments, nested
+from moorage.node.pods.volumes import VolumePath
 
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 TERMINATION_LOG = "/dev/termination-log"
@@ -32,30 +28,24 @@ class RunAsRoot(InputError):
 
 
 @dataclass(frozen=True, slots=True)
-class Setting:
-    """What a pod gives to each of its containers.
+class PodSetup:
+    """Pod-level inputs for each container.
 
     Attributes:
-        etc: the folder with `hosts` and `hostname`.
-        user: the user of this machine that runs the pod (users.py).
+        etc: the directory with `hosts` and `hostname`.
+        user: the host user that runs the pod (see `users.py`).
     """
 
-    facts: Facts
-    places: Mapping[str, Place]
+    facts: PodContext
+    places: Mapping[str, VolumePath]
     etc: Path
     user: int | None = None
 
 
-def start_of(container: JsonObject, setting: Setting, rootfs: RootFs, run: Path, log: Path) -> Start:
-    """What to start for a container.
+def launch_spec(container: JsonObject, setting: PodSetup, rootfs: RootFs, run: Path, log: Path) -> LaunchSpec:
+    """Build the launch specification for the run in directory `run`.
 
-    Args:
-        run: the folder of this run; the termination log lies in it.
-        log: the log file of this run.
-
-    Raises:
-        Missing: something that the container names is not there (yet).
-        InputError: the container can never run as declared.
+    Raises Missing if a referenced object does not exist yet, and InputError if the spec can never run.
     """
     uid, gid = identity(setting.facts.pod, container, rootfs)
     pod_values = environment(container, setting.facts)
@@ -69,7 +59,7 @@ def start_of(container: JsonObject, setting: Setting, rootfs: RootFs, run: Path,
     termination = run / "termination-log"
     message_path = container.get("terminationMessagePath") or TERMINATION_LOG
     mounts = [*container_mounts(container, setting, values), Mount(termination, message_path, is_file=True)]
-    box = Box(
+    box = Sandbox(
         rootfs=rootfs,
         mounts=mounts,
         pod_folder=setting.etc,
@@ -78,31 +68,25 @@ def start_of(container: JsonObject, setting: Setting, rootfs: RootFs, run: Path,
         gid=gid,
         working_directory=working_directory(container, rootfs),
     )
-    told = arguments(box)
+    bwrap_arguments = arguments(box)
     for volume, point, is_file in nested(box):
         _make_point(volume, point, setting.user, is_file)
     termination.touch()
     termination.chmod(0o666)
-    words = command(container, rootfs.entrypoint, pod_values)
-    return Start(told, words, values, (uid, gid), log, user=setting.user)
+    argv = command(container, rootfs.entrypoint, pod_values)
+    return LaunchSpec(bwrap_arguments, argv, values, (uid, gid), log, user=setting.user)
 
 
 def working_directory(container: JsonObject, rootfs: RootFs) -> str:
-    """Where the first process starts."""
     return str(container.get("workingDir") or rootfs.working_directory)
 
 
 def hostname(pod: JsonObject) -> str:
-    """The name of the pod's machine, as the pod sees it."""
     return str(pod["spec"].get("hostname") or pod["metadata"]["name"])[:63].rstrip("-.")
 
 
 def identity(pod: JsonObject, container: JsonObject, rootfs: RootFs) -> tuple[int, int]:
-    """The user and group of a container: its own security context, the pod's, the image's.
-
-    Raises:
-        RunAsRoot: runAsNonRoot is declared and the user is 0.
-    """
+    """Return the UID and GID from the container, the pod or the image, in that order. Raises RunAsRoot."""
     wanted = {**(pod["spec"].get("securityContext") or {}), **(container.get("securityContext") or {})}
     uid = wanted.get("runAsUser", rootfs.uid)
     gid = wanted.get("runAsGroup", rootfs.gid if uid == rootfs.uid else 0)
@@ -111,12 +95,10 @@ def identity(pod: JsonObject, container: JsonObject, rootfs: RootFs) -> tuple[in
     return int(uid), int(gid)
 
 
-def container_mounts(container: JsonObject, setting: Setting, values: Mapping[str, str]) -> list[Mount]:
-    """The declared mounts of a container, `subPath` resolved.
+def container_mounts(container: JsonObject, setting: PodSetup, values: Mapping[str, str]) -> list[Mount]:
+    """Resolve a container's volume mounts.
 
-    Raises:
-        InputError: a mount names an unknown volume, or its subPath leaves the volume.
-        Missing: the subPath is not in the volume.
+    Raises InputError for an unknown volume or an escaping subPath, and Missing for an absent subPath.
     """
     found = []
     for item in container.get("volumeMounts") or ():
@@ -133,8 +115,8 @@ def container_mounts(container: JsonObject, setting: Setting, values: Mapping[st
     return found
 
 
-def _sub_path(place: Place, sub: str, user: int | None) -> Path:
-    """The real path of a part of a volume; links that leave the volume are refused before anything is made."""
+def _sub_path(place: VolumePath, sub: str, user: int | None) -> Path:
+    """Resolve a subPath. Symlinks out of the volume are rejected before anything is created."""
     if sub.startswith("/") or ".." in sub.split("/"):
         raise InputError(f"subPath {sub!r}", "must be relative and must not contain '..'")
     root = place.path.resolve()
@@ -149,13 +131,13 @@ def _sub_path(place: Place, sub: str, user: int | None) -> Path:
 
 
 def _make_point(volume: Path, point: Path, user: int | None, is_file: bool) -> None:
-    """A mount point inside a volume; in a foreign read-only folder it must be there already."""
+    """Create a mount point inside a volume. In a read-only host directory, it must already exist."""
     if not os.path.lexists(volume / point):
         _make(volume, point, user, f"mount point {point.name}", is_file=is_file)
 
 
 def _make(root: Path, part: Path, user: int | None, what: str, *, is_file: bool = False, mode: int = 0o755) -> None:
     try:
-        make_below(root, part, user, is_file=is_file, mode=mode)
+        create_below(root, part, user, is_file=is_file, mode=mode)
     except OSError as error:
         raise InputError(what, f"cannot be made inside a volume: {error.strerror}") from error

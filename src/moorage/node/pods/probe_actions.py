@@ -1,7 +1,6 @@
-"""One attempt of a probe or hook: exec, httpGet, tcpSocket.
+"""Run one exec, httpGet, tcpSocket or sleep handler for a probe or hook.
 
-Enters: a handler as a pod spec writes it, the pod's address, a run. Leaves: an `Answer`; it never raises for a failure.
-It must not follow redirects to other hosts, nor trust or check certificates: kubelets do neither.
+Failures are returned, not raised. Redirects are not followed. Like the kubelet, it does not verify certificates.
 """
 
 from __future__ import annotations
@@ -22,41 +21,38 @@ from moorage.http.endpoint import Endpoint
 from moorage.http.errors import HttpError
 from moorage.node.pods.container import Run
 from moorage.node.pods.execution import run_inside
-from moorage.node.pods.probes import Answer
+from moorage.node.pods.probes import ProbeResult
 
 
 def named_ports(container: JsonObject) -> dict[str, int]:
-    """The ports of a container that have names."""
     return {item["name"]: item["containerPort"] for item in container.get("ports") or () if item.get("name")}
 
 
 @dataclass(frozen=True, slots=True)
-class Asker:
-    """Asks one container. `ports`: its named ports; `more`: further variables of commands."""
+class HandlerRunner:
+    """Runs handlers against one container. `more` holds extra environment variables for commands."""
 
     pod_ip: str
     ports: Mapping[str, int]
     run: Run
     more: Mapping[str, str] = field(default_factory=dict)
 
-    async def __call__(self, probe: JsonObject) -> Answer:
-        """One attempt of a probe within its own timeout."""
+    async def __call__(self, probe: JsonObject) -> ProbeResult:
         return await self.attempt(probe, float(probe.get("timeoutSeconds", 1)))
 
-    async def attempt(self, handler: JsonObject, timeout: float) -> Answer:
-        """One attempt of any handler."""
+    async def attempt(self, handler: JsonObject, timeout: float) -> ProbeResult:
         try:
             async with asyncio.timeout(timeout):
                 return await self._ask(handler, timeout)
         except TimeoutError:
-            return Answer(False, f"no answer within {timeout:g}s")
+            return ProbeResult(False, f"no answer within {timeout:g}s")
         except (OSError, ValueError, HttpError, MoorageError) as error:
-            return Answer(False, str(error))
+            return ProbeResult(False, str(error))
 
-    async def _ask(self, handler: JsonObject, timeout: float) -> Answer:
+    async def _ask(self, handler: JsonObject, timeout: float) -> ProbeResult:
         if part := handler.get("exec"):
             ran = await run_inside(self.run, part["command"], timeout, self.more)
-            return Answer(ran.code == 0, ran.output.strip() or f"exit code {ran.code}")
+            return ProbeResult(ran.code == 0, ran.output.strip() or f"exit code {ran.code}")
         if part := handler.get("httpGet"):
             return await self._http(part)
         if part := handler.get("tcpSocket"):
@@ -64,11 +60,11 @@ class Asker:
             writer.close()
             with contextlib.suppress(OSError):
                 await writer.wait_closed()
-            return Answer(True)
+            return ProbeResult(True)
         if part := handler.get("sleep"):
             await asyncio.sleep(part["seconds"])
-            return Answer(True)
-        return Answer(False, f"handler {', '.join(handler)} is not served here")
+            return ProbeResult(True)
+        return ProbeResult(False, f"handler {', '.join(handler)} is not served here")
 
     def _port(self, port: int | str) -> int:
         if isinstance(port, int) or port.isdecimal():
@@ -77,7 +73,7 @@ class Asker:
             raise OSError(f"couldn't find port: {port!r}")
         return self.ports[port]
 
-    async def _http(self, part: JsonObject) -> Answer:
+    async def _http(self, part: JsonObject) -> ProbeResult:
         host, port = part.get("host") or self.pod_ip, self._port(part["port"])
         tls = _any_certificate() if part.get("scheme", "HTTP").upper() == "HTTPS" else None
         authority = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
@@ -90,7 +86,7 @@ class Asker:
                 "GET", target, headers=[*headers.items()], tls=tls, timeout=aiohttp.ClientTimeout()
             ) as response,
         ):
-            return Answer(200 <= response.status < 400, f"HTTP probe failed with statuscode: {response.status}")
+            return ProbeResult(200 <= response.status < 400, f"HTTP probe failed with statuscode: {response.status}")
 
 
 def _any_certificate() -> ssl.SSLContext:

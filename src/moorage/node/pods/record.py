@@ -1,8 +1,4 @@
-"""What is known of one container of a pod over all its runs.
-
-Enters: the folder of its runs. Leaves: the container's state as the status shows it, and when it may start again.
-It must not start anything.
-"""
+"""A container's state across restarts, including its restart backoff."""
 
 from __future__ import annotations
 
@@ -14,7 +10,7 @@ from pathlib import Path
 from moorage.core.meta import JsonObject
 from moorage.files import create_directory
 from moorage.node.options import NodeOptions
-from moorage.node.pods.container import Exit, Run, adopt, lives, read_exit, read_running
+from moorage.node.pods.container import Exit, Run, adopt, is_supervised, read_exit, read_running
 from moorage.node.pods.probes import Prober
 from moorage.node.pods.state_files import read_state
 from moorage.node.pods.status import CREATING, ContainerStatus
@@ -25,7 +21,7 @@ _START_ERROR = 128
 
 
 @dataclass(slots=True)
-class Record:
+class ContainerRecord:
     """One container. `attempt`: number of the current or last run, -1 before the first."""
 
     container: JsonObject
@@ -41,8 +37,8 @@ class Record:
     noted: bool = True
 
     @classmethod
-    async def load(cls, container: JsonObject, folder: Path) -> Record:
-        """What the disk knows; a run that still lives is adopted."""
+    async def load(cls, container: JsonObject, folder: Path) -> ContainerRecord:
+        """Load the state from disk, and adopt a run that is still alive."""
         record = cls(container, folder)
         attempts = _attempts(folder)
         if not attempts:
@@ -50,7 +46,7 @@ class Record:
         record.attempt = attempts[-1]
         if len(attempts) > 1:
             record.last = _terminated(folder / str(attempts[-2]), container)
-        if _has_spec(record.run_folder) or lives(record.run_folder):
+        if _has_spec(record.run_folder) or is_supervised(record.run_folder):
             record.run = await adopt(record.run_folder)
         else:
             record.attempt -= 1  # the node died before anything was started
@@ -75,12 +71,12 @@ class Record:
         return self.run.exit if self.run is not None else None
 
     @property
-    def born(self) -> bool:
+    def was_started(self) -> bool:
         """Whether it was ever started."""
         return self.run is not None
 
     def begin(self) -> Path:
-        """Makes room for the next run; the folder is not made."""
+        """Advance to the next attempt and prune old ones. Returns its directory without creating it."""
         if self.run is not None:
             self.last = _terminated(self.run_folder, self.container)
         self.attempt += 1
@@ -91,7 +87,7 @@ class Record:
         return self.run_folder
 
     def note_exit(self, now: float, options: NodeOptions) -> None:
-        """After an end: when the container may start again. Source: Kubernetes, container restart back-off."""
+        """Update the restart backoff after an exit."""
         if self.noted:
             return
         self.noted = True
@@ -100,8 +96,8 @@ class Record:
         self.not_before = now + options.restart_backoff.delay(self.failures - 1, 0.0) if self.failures else now
         self.failures += 1
 
-    def seen(self, *, restarting: bool) -> ContainerStatus:
-        """The container as the status shows it. `restarting`: it ended and is to start again."""
+    def observed(self, *, restarting: bool) -> ContainerStatus:
+        """Build the container's status. `restarting` means that it has exited and will restart."""
         base = {"restarts": max(self.attempt, 0), "image_id": self.image}
         if self.run is None:
             return ContainerStatus(self.waiting, **base)  # type: ignore[arg-type]
@@ -132,7 +128,7 @@ def _has_spec(folder: Path) -> bool:
 
 
 def _seconds_of(stamp: str) -> str:
-    """A stamp with nanoseconds as Kubernetes' whole-second time."""
+    """Truncate a nanosecond timestamp to whole seconds."""
     return stamp[:19] + "Z" if stamp else stamp
 
 
@@ -150,8 +146,8 @@ def _terminated(folder: Path, container: JsonObject) -> JsonObject:
     if ended is None:
         started = _seconds_of(running.started_at) if running else None
         lost = {"exitCode": 137, "reason": "ContainerStatusUnknown", "startedAt": started}
-        said = _last_line(folder / "shim.log")
-        return {"terminated": {**lost, "message": f"the supervisor ended: {said}"} if said else lost}
+        output = _last_line(folder / "shim.log")
+        return {"terminated": {**lost, "message": f"the supervisor ended: {output}"} if output else lost}
     state: JsonObject = {
         "exitCode": _START_ERROR if ended.start_error else ended.code,
         "reason": _reason(ended),
@@ -176,10 +172,10 @@ def _reason(ended: Exit) -> str:
 
 
 def _message(folder: Path, container: JsonObject, ended: Exit) -> str:
-    """The termination message, or the end of the log where the container asks for that."""
+    """Return the termination message, or the log tail under FallbackToLogsOnError."""
     try:
-        with (folder / "termination-log").open("rb") as said:
-            text = said.read(_MESSAGE_LIMIT).decode(errors="replace")
+        with (folder / "termination-log").open("rb") as output:
+            text = output.read(_MESSAGE_LIMIT).decode(errors="replace")
     except OSError:
         text = ""
     fallback = container.get("terminationMessagePolicy") == "FallbackToLogsOnError"

@@ -1,12 +1,10 @@
-"""The bubblewrap arguments of one container.
+"""Build a container's bubblewrap arguments. Their order matters.
 
-Enters: an image, mounts, identity. Leaves: the argument list, in the one order that works. It must not start anything.
+A mount point cannot be created in a read-only directory. Such directories are "opened": rebuilt entry by entry on the
+sandbox's tmpfs root, which is remounted read-only at the end.
 
-A mount point that is missing below a read-only folder cannot be made, so such folders are "opened": rebuilt on the
-sandbox's own tmpfs root from single binds, and that root is made read-only at the end. Source: spec/testbed.md.
-Users: the sandbox has a user namespace with one mapping, the pod's uid inside to the host user that starts bubblewrap
-(users.py); so files that are given to that user belong to the pod's user, and a process of the pod has no capability
-outside. Source: bwrap(1), user_namespaces(7).
+The user namespace maps the pod's UID to the host user that starts bubblewrap (see `users.py`). That user's files belong
+to the pod, and the pod has no capabilities on the host.
 """
 
 from __future__ import annotations
@@ -19,7 +17,7 @@ from pathlib import Path, PurePosixPath
 
 from moorage.core.errors import InputError
 from moorage.node.images.rootfs import RootFs
-from moorage.node.pods.proc import covers
+from moorage.node.pods.proc import mask_arguments
 from moorage.node.pods.source import Source
 
 POD_FOLDER = "/etc/.pod"
@@ -33,7 +31,7 @@ _ALLOWED = ("/dev/shm", "/dev/termination-log")  # noqa: S108 - of the sandbox
 
 @dataclass(frozen=True, slots=True)
 class Mount:
-    """A file or folder of this machine, without symlinks on the way, at an absolute path of the sandbox."""
+    """A bind mount. The source path contains no symlinks."""
 
     source: Path
     target: str
@@ -42,7 +40,7 @@ class Mount:
 
 
 @dataclass(frozen=True, slots=True)
-class Box:
+class Sandbox:
     """One container's sandbox. `pod_folder`: the folder that holds `hosts` and `hostname`."""
 
     rootfs: RootFs
@@ -54,11 +52,10 @@ class Box:
     working_directory: str = "/"
 
 
-def arguments(box: Box) -> list[str]:
-    """What bwrap is told before the command; environment excluded. Paths of this machine are of type `Source`.
+def arguments(box: Sandbox) -> list[str]:
+    """Return the arguments before the command, without the environment. Host paths have type `Source`.
 
-    Raises:
-        InputError: a mount would cover the root or a folder of the kernel.
+    Raises InputError if a mount would cover the root or a kernel directory.
     """
     mounts = _placed(box)
     opened = _opened(box.rootfs, mounts)
@@ -74,13 +71,13 @@ def arguments(box: Box) -> list[str]:
         *("--uid", str(box.uid), "--gid", str(box.gid), "--hostname", box.hostname[:63]),
         *("--cap-drop", "ALL", "--die-with-parent", "--new-session", "--as-pid-1"),
         *_folder(box.rootfs, "/", opened, frozenset(mount.target for mount in mounts)),
-        *("--proc", "/proc", *covers(), "--dev", "/dev", "--dir", "/sys"),
+        *("--proc", "/proc", *mask_arguments(), "--dev", "/dev", "--dir", "/sys"),
         *_mount_arguments(box.rootfs, mounts, opened),
         *("--remount-ro", "/", "--chdir", box.working_directory),
     ]
 
 
-def nested(box: Box) -> Iterator[tuple[Path, Path, bool]]:
+def nested(box: Sandbox) -> Iterator[tuple[Path, Path, bool]]:
     """Mount points that must exist inside the source of another mount, as (that source, path in it, is file)."""
     mounts = _placed(box)
     for mount in mounts:
@@ -94,8 +91,8 @@ class _Scratch(Mount):
     """A private, empty, writable folder."""
 
 
-def _placed(box: Box) -> list[Mount]:
-    """All mounts at their real places in the image, outer ones first; a mount of the pod replaces one of ours."""
+def _placed(box: Sandbox) -> list[Mount]:
+    """Resolve all mounts within the image, outermost first. The pod's mounts override the default ones."""
     wanted = {_allowed(box.rootfs.resolve(mount.target), mount): mount for mount in box.mounts}
     asked = [_at(mount, target) for target, mount in wanted.items()]
     ours: list[Mount] = [_Scratch(Path(), path) for path in _SCRATCH]
@@ -132,7 +129,7 @@ def _is_below(path: str, folder: str) -> bool:
 
 
 def _opened(rootfs: RootFs, mounts: Sequence[Mount]) -> frozenset[str]:
-    """Folders that are rebuilt from single binds."""
+    """Return the directories that must be rebuilt entry by entry."""
     opened = {"/", "/etc"}
     for mount in mounts:
         if _outer(mount.target, mounts) is None and not _fits(rootfs, mount):

@@ -1,9 +1,10 @@
-"""The supervisor of one container: a small process of its own, so that a container outlives a restart of the node.
+"""The container supervisor: a standalone process that lets a container outlive the node.
 
-Enters: argv[1], the container's folder; a pipe (fd 3) on which the start is told; the lock on `lock` (fd 4), taken already; what to start
-(fd 5, a file in memory: it may hold secrets, and a later node reads it there through /proc). Leaves, in that folder: `state.json` while it runs, `exit.json` when it ended, and the log.
-The lock lasts as long as it lives: who finds it free knows that nothing runs, whatever became of process numbers. It must not import anything of ours:
-it runs by `python -I -S`, with the standard library only.
+It takes the run's directory as its argument, and three descriptors: a pipe to close once started (3), the held lock
+file (4) and a memfd with the launch specification (5). That may contain secrets; a later node reads it through /proc.
+
+It writes `state.json`, `exit.json` and the log. A free lock proves that the run is over, regardless of PID reuse. It
+runs under `python -I -S`, so it can import only the standard library.
 """
 
 from __future__ import annotations
@@ -30,13 +31,13 @@ SPEC_FD = 5
 
 
 def now() -> str:
-    """RFC 3339 time in UTC with nine digits, as log lines and status carry it."""
+    """The current time in RFC 3339, with nanoseconds."""
     seconds, rest = divmod(time.time_ns(), 10**9)
     return datetime.fromtimestamp(seconds, UTC).strftime("%Y-%m-%dT%H:%M:%S") + f".{rest:09d}Z"
 
 
 def start_ticks(pid: int) -> int:
-    """When a process started, in clock ticks since boot: with its number it names a process for good."""
+    """A process's start time in clock ticks since boot. Together with the PID, it identifies the process."""
     with open(f"/proc/{pid}/stat", "rb") as stat:
         return int(stat.read().rpartition(b")")[2].split()[19])
 
@@ -121,7 +122,7 @@ class Log:
 
 
 class Supervisor:
-    """Starts bubblewrap, copies its output to the log, writes down how it went."""
+    """Runs bubblewrap, copies its output to the log and records its exit."""
 
     def __init__(self, folder: str) -> None:
         self.folder = folder
@@ -174,7 +175,7 @@ class Supervisor:
         return process, {out: "stdout", err: "stderr", status: "status"}
 
     def _entrance(self) -> Callable[[], None]:
-        """What the child does before it is bubblewrap; sources of the sandbox get their names on the stage here."""
+        """Return the child's pre-exec function, and rewrite mount sources to their staged paths."""
         words, user = self.spec["arguments"], self.spec["user"]
         sources = [(str(index), words[index], words[index - 1].endswith("-try")) for index in self.spec["sources"]]
         stage = _stage() if user is not None else None
@@ -196,7 +197,7 @@ class Supervisor:
 
     def _said(self, stream: str, data: bytes) -> None:
         if stream == "stderr" and len(self.first_error) < _ERROR_LIMIT:
-            self.first_error += data  # bubblewrap writes its sentence in pieces
+            self.first_error += data  # bubblewrap writes its message in pieces
         self.log.feed(stream, data)
 
     def _status(self, text: bytes) -> bytes:
@@ -238,7 +239,7 @@ class Supervisor:
 
 
 def _stage() -> Any:
-    """The module beside this one; nothing of ours is on the path here."""
+    """Load `stage.py` by path, because Moorage is not importable here."""
     spec = importlib.util.spec_from_file_location("stage", os.path.join(os.path.dirname(__file__), "stage.py"))
     assert spec is not None
     assert spec.loader is not None
@@ -253,15 +254,15 @@ def _enter_cgroup(folder: str) -> None:
 
 
 def tell_start() -> None:
-    """Closes the pipe that the node waits on: the start is known now, one way or the other."""
+    """Close the pipe that the node waits on, whether the start succeeded or failed."""
     try:
         os.close(READY_FD)
     except OSError:
-        return  # told before
+        return  # already closed
 
 
 def _unmoved(_number: int, _frame: object) -> None:
-    """A handler, not SIG_IGN: what is ignored here would be ignored in the container, too."""
+    """Ignore a signal. SIG_IGN would be inherited by the container."""
 
 
 def main() -> None:

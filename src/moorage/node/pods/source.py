@@ -1,12 +1,9 @@
-"""A path of this machine among bubblewrap's words.
-
-Enters: text. Leaves: the same text, marked, so that the supervisor knows which words to lay out for another user.
-"""
+"""A marker type for host paths in bubblewrap arguments, which the supervisor stages for the pod's user."""
 
 from __future__ import annotations
 
 
 class Source(str):
-    """An absolute path of this machine that is bound into a sandbox; free of symlinks where a pod might have made them."""
+    """An absolute host path, with no symlinks that a pod could have created."""
 
     __slots__ = ()

@@ -1,10 +1,8 @@
-"""Between the supervisor's fork and bubblewrap: another user of the machine, with only the sandbox's sources in sight.
+"""Drop root between the supervisor's fork and bubblewrap.
 
-Enters, in the child: the sources of the sandbox and a user id of this machine. Leaves: a process of that user without
-groups or capabilities, in a mount namespace of its own in which source N lies at `STAGE/N`; so the sandbox is built by
-somebody who may read nothing of root's, and folders that only root may pass (data, image cache) still serve as sources.
-It must not import anything of ours: shim.py loads it by path, with the standard library only.
-Source: user_namespaces(7), mount(2), path_resolution(7), session-keyring(7).
+The child bind-mounts each source at `STAGE/N` in a private mount namespace, then becomes the pod's host user. The
+sandbox is thus built without privileges, but can still use sources below root-only directories. `shim.py` loads this
+file by path, so it can import only the standard library.
 """
 
 from __future__ import annotations
@@ -28,13 +26,10 @@ _libc = ctypes.CDLL(None, use_errno=True)
 
 
 def enter(sources: Iterable[tuple[str, str, bool]], user: int) -> None:
-    """Lays out the sources and becomes `user`, for good.
+    """Stage the sources, and permanently become `user`.
 
-    Args:
-        sources: (name on the stage, absolute path without symlinks, whether it may be missing).
-
-    Raises:
-        OSError: a source is missing, has become a link, or the kernel refused.
+    Each source is (staged name, absolute path, whether it is optional). Raises OSError if one is missing or has become
+    a symlink.
     """
     _checked("unshare", _libc.unshare(_CLONE_NEWNS))
     _mount(None, "/", None, _REC | _PRIVATE, None)
@@ -48,7 +43,7 @@ def enter(sources: Iterable[tuple[str, str, bool]], user: int) -> None:
 
 def _become(user: int) -> None:
     if number := _KEYCTL.get(platform.machine()):
-        _libc.syscall(number, _JOIN_SESSION_KEYRING, None)  # a new one: root's keys are not the pod's
+        _libc.syscall(number, _JOIN_SESSION_KEYRING, None)  # a new keyring, so that the pod cannot use root's keys
     resource.setrlimit(resource.RLIMIT_NPROC, (PROCESSES, PROCESSES))
     os.setgroups([])
     os.setresgid(user, user, user)
@@ -56,7 +51,7 @@ def _become(user: int) -> None:
 
 
 def _open(path: str, optional: bool) -> int:
-    """The path, walked without following links: what was checked by the node cannot have been swapped since."""
+    """Open a path without following symlinks, in case it was swapped after the node checked it."""
     here = os.open("/", os.O_PATH)
     try:
         for part in filter(None, path.split("/")):

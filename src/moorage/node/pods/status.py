@@ -1,8 +1,4 @@
-"""The status of a pod, from what its containers do.
-
-Enters: the pod as the API server has it and a view of its containers. Leaves: the whole `status` to store. It must not
-read a clock or a disk. Source: Kubernetes documentation, "Pod Lifecycle"; API reference, PodStatus.
-"""
+"""Compute a pod's phase, conditions and container statuses."""
 
 from __future__ import annotations
 
@@ -29,14 +25,14 @@ class ContainerStatus:
 
     @property
     def exit_code(self) -> int | None:
-        """The code of a container that ended and is not to be restarted now."""
+        """The exit code, if the container is terminated."""
         ended = self.state.get("terminated")
         return int(ended["exitCode"]) if ended else None
 
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """All that the status is made from. `failed`: (reason, message) when the node itself ended the pod."""
+    """The inputs of the status. `failed` is (reason, message) if the node terminated the pod."""
 
     containers: Mapping[str, ContainerStatus]
     pod_ip: str
@@ -56,7 +52,7 @@ def is_sidecar(container: JsonObject) -> bool:
 
 
 def restarts(pod: JsonObject, container: JsonObject, code: int) -> bool:
-    """Whether a container of this pod is started again after it ended with `code`."""
+    """Whether a container restarts after exiting with `code`."""
     policy = pod["spec"].get("restartPolicy", "Always")
     if is_sidecar(container):
         return True
@@ -66,17 +62,16 @@ def restarts(pod: JsonObject, container: JsonObject, code: int) -> bool:
 
 
 def initialized(pod: JsonObject, containers: Mapping[str, ContainerStatus]) -> bool:
-    """Whether every init container ended well, and every sidecar has started."""
+    """Whether every init container has succeeded and every sidecar has started."""
     for container in pod["spec"].get("initContainers") or ():
-        seen = containers.get(container["name"])
-        done = seen is not None and (seen.started if is_sidecar(container) else seen.exit_code == 0)
+        observed = containers.get(container["name"])
+        done = observed is not None and (observed.started if is_sidecar(container) else observed.exit_code == 0)
         if not done:
             return False
     return True
 
 
 def phase_of(pod: JsonObject, view: View) -> Phase:
-    """Where the pod is in its life."""
     if view.failed is not None:
         return "Failed"
     for container in pod["spec"].get("initContainers") or ():
@@ -93,7 +88,7 @@ def phase_of(pod: JsonObject, view: View) -> Phase:
 
 
 def pod_status(pod: JsonObject, view: View) -> JsonObject:
-    """The status to store; times of unchanged conditions and the start time are kept."""
+    """Build the status, keeping the start time and the times of unchanged conditions."""
     before: JsonObject = pod.get("status") or {}
     phase = phase_of(pod, view)
     status: JsonObject = {
@@ -115,13 +110,13 @@ def pod_status(pod: JsonObject, view: View) -> JsonObject:
 
 
 def _final_code(pod: JsonObject, container: JsonObject, view: View) -> int | None:
-    seen = view.containers.get(container["name"])
-    code = seen.exit_code if seen else None
+    observed = view.containers.get(container["name"])
+    code = observed.exit_code if observed else None
     return None if code is None or restarts(pod, container, code) else code
 
 
-def _never_ran(seen: ContainerStatus | None) -> bool:
-    return seen is None or ("waiting" in seen.state and not seen.last)
+def _never_ran(observed: ContainerStatus | None) -> bool:
+    return observed is None or ("waiting" in observed.state and not observed.last)
 
 
 def _statuses(containers: Sequence[JsonObject], view: View) -> list[JsonObject]:
@@ -131,17 +126,17 @@ def _statuses(containers: Sequence[JsonObject], view: View) -> list[JsonObject]:
     ]
 
 
-def _status(container: JsonObject, seen: ContainerStatus) -> JsonObject:
+def _status(container: JsonObject, observed: ContainerStatus) -> JsonObject:
     return {
         "name": container["name"],
         "image": container.get("image", ""),
-        "imageID": seen.image_id,
-        "containerID": seen.container_id,
-        "state": seen.state,
-        "lastState": seen.last,
-        "ready": seen.ready,
-        "started": seen.started,
-        "restartCount": seen.restarts,
+        "imageID": observed.image_id,
+        "containerID": observed.container_id,
+        "state": observed.state,
+        "lastState": observed.last,
+        "ready": observed.ready,
+        "started": observed.started,
+        "restartCount": observed.restarts,
     }
 
 
@@ -166,8 +161,8 @@ def _initialized_condition(spec: JsonObject, view: View, ready: bool) -> JsonObj
     waiting = [
         item["name"]
         for item in spec.get("initContainers") or ()
-        if (seen := view.containers.get(item["name"])) is None
-        or not (seen.started if is_sidecar(item) else seen.exit_code == 0)
+        if (observed := view.containers.get(item["name"])) is None
+        or not (observed.started if is_sidecar(item) else observed.exit_code == 0)
     ]
     message = f"containers with incomplete status: [{' '.join(waiting)}]"
     return {"type": "Initialized", "status": "False", "reason": "ContainersNotInitialized", "message": message}

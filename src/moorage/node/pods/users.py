@@ -1,14 +1,10 @@
-"""Which user of this machine runs a pod.
+"""Choose the host user that runs a pod. It is never root: `runAsUser` applies only inside the sandbox.
 
-Enters: a pod, its address, the data folder. Leaves: a number that is user and group at once, or None.
-It must not change anything. No pod ever runs as user 0 of the machine, whatever `runAsUser` says: that is the user inside.
+- Without root, the node runs pods as its own user.
+- Pods with a PersistentVolumeClaim share a user per namespace, so that they all own the claim's files.
+- Any other pod gets its own user, derived from its unique address.
 
-- A node that is not root has no choice: its pods run as its own user (None).
-- A pod that mounts a PersistentVolumeClaim runs as the user of its namespace, so that all who share a claim own its files.
-- Every other pod runs as a user of its own, by its address: addresses are unique on the machine.
-
-The numbers lie where neither people, subordinate ids, nor systemd's ranges are. Source: systemd, "Users, Groups, UIDs
-and GIDs"; SECURITY.md.
+The IDs avoid the ranges of login users, subordinate IDs and systemd. See SECURITY.md.
 """
 
 from __future__ import annotations
@@ -27,7 +23,7 @@ _SPAN = PODS.num_addresses
 
 
 def user_of(pod: JsonObject, pod_ip: str, data: Path) -> int | None:
-    """The user (and group) of this machine for a pod; None: the node's own."""
+    """Return the host UID, which is also the GID, or None for the node's own user."""
     if os.geteuid() != 0:
         return None
     if any("persistentVolumeClaim" in volume for volume in pod["spec"].get("volumes") or ()):

@@ -1,8 +1,6 @@
-"""CEL behind one door: the only file that imports the engine (cel-expr-python, Google's cel-cpp).
+"""Wrapper around the CEL engine (cel-expr-python), with errors worded like kube-apiserver's.
 
-Enters: an expression and the names of its variables, all dynamic. Leaves: a compiled Program that evaluates to plain Python values,
-or CelError with a sentence worded as kube-apiserver's own engine words it. It knows no schema.
-The engine is loaded on first use, so that programs without rules never pay for it.
+All variables are dynamically typed. The engine is imported on first use, because it is slow to load.
 """
 
 from __future__ import annotations
@@ -37,19 +35,19 @@ _BUDGET: Final = "Iteration budget exceeded"
 
 
 class CelError(Exception):
-    """An expression that does not compile, or whose evaluation failed; the text is the engine's complaint."""
+    """An expression failed to compile or evaluate."""
 
 
 class CelBudgetError(CelError):
-    """Evaluation was stopped because it took too many steps."""
+    """Evaluation exceeded its step budget."""
 
 
 class CelOverloadError(CelError):
-    """Evaluation met values of types that the called function does not take."""
+    """A function was called with unsupported argument types."""
 
 
 class Bindings:
-    """Values of variables, made ready for the engine once and shared by all programs that read them."""
+    """Variable values, converted once and shared between programs."""
 
     __slots__ = ("_ready", "values")
 
@@ -58,7 +56,7 @@ class Bindings:
         self._ready: dict[int, engine.Activation] = {}
 
     def ready(self, env: engine.Env) -> engine.Activation:
-        """The values as the programs of one environment take them."""
+        """Return the activation for an environment."""
         found = self._ready.get(id(env))
         if found is None:
             found = self._ready[id(env)] = env.Activation(self.values)
@@ -66,7 +64,7 @@ class Bindings:
 
 
 class Program:
-    """One compiled expression; free to share."""
+    """A compiled expression. Safe to share."""
 
     def __init__(self, expression: str, variables: tuple[str, ...]) -> None:
         self.expression = expression
@@ -78,30 +76,21 @@ class Program:
 
     @classmethod
     def compile(cls, expression: str, variables: tuple[str, ...]) -> Program:
-        """The program of an expression, from a cache of the last few thousand.
-
-        Raises:
-            CelError: it does not parse, or its types do not fit.
-        """
+        """Compile an expression, with caching. Raises CelError on syntax and type errors."""
         return _cached(expression, variables)
 
     @property
     def result_type(self) -> str:
-        """Type of the result as the checker knows it: `bool`, `string`, `dyn`, ..."""
+        """The checked result type, such as `bool`, `string` or `dyn`."""
         return str(self._compiled.return_type()).lower()
 
     @property
     def tree(self) -> bytes:
-        """The checked expression, serialized; `celtree.py` reads it."""
+        """The serialized checked expression, which `syntax.py` parses."""
         return bytes(self._compiled.serialize())
 
     def evaluate(self, bindings: Bindings) -> Any:
-        """The value for these variables.
-
-        Raises:
-            CelBudgetError: it took too many steps.
-            CelError: it failed, such as by a key that is not there.
-        """
+        """Evaluate the expression. Raises CelError, or CelBudgetError if it takes too many steps."""
         try:
             result = self._compiled.eval(bindings.ready(self._env))
             value = result.plain_value()

@@ -1,8 +1,7 @@
-"""CEL rules over an object: which run, on what, and how their complaints read.
+"""Evaluate a schema's CEL rules against an object, matching kube-apiserver 1.36.
 
-Enters: a Node, an object, its stored form. Leaves: a Verdict. Rules that name `oldSelf` run only where a stored value
-can be found for the place; a rule that fails on a value that did not change only warns (ratcheting).
-Source: apiextensions `schema/cel`, recorded from kube-apiserver 1.36.3.
+Transition rules (those using `oldSelf`) run only where an old value exists. A rule that fails on an unchanged value
+produces a warning instead of an error (ratcheting).
 """
 
 from __future__ import annotations
@@ -27,14 +26,14 @@ _LONGEST_MESSAGE: Final = 5 * 1024
 
 
 @dataclass(slots=True)
-class _Walk:
+class _Traversal:
     errors: list[FieldError] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     stopped: bool = False
 
 
-class _Place(NamedTuple):
-    """A value, what was stored there (or MISSING), and whether the place as a whole stayed as it was."""
+class _Location(NamedTuple):
+    """A value and its old value (or MISSING). `frozen` means that it, or an ancestor, is unchanged."""
 
     value: Any
     old: Any
@@ -44,25 +43,24 @@ class _Place(NamedTuple):
 
 
 def check_rules(node: Node, obj: JsonObject, old: JsonObject | None) -> Verdict:
-    """Run all rules of the schema."""
-    walk = _Walk()
+    traversal = _Traversal()
     stored: Any = MISSING if old is None else old
-    _visit(node, _Place(obj, stored, "", old is not None and same(obj, old), resource=True), walk)
-    return Verdict(tuple(walk.errors), tuple(walk.warnings))
+    _visit(node, _Location(obj, stored, "", old is not None and same(obj, old), resource=True), traversal)
+    return Verdict(tuple(traversal.errors), tuple(traversal.warnings))
 
 
-def _visit(node: Node, place: _Place, walk: _Walk) -> None:
-    if place.value is None or walk.stopped or not has_rules(node):
+def _visit(node: Node, place: _Location, traversal: _Traversal) -> None:
+    if place.value is None or traversal.stopped or not has_rules(node):
         return
     if node.rules:
-        _run_rules(node, place, walk)
+        _run_rules(node, place, traversal)
     if type(place.value) is dict:
-        _visit_object(node, place, walk)
+        _visit_object(node, place, traversal)
     elif type(place.value) is list and node.items is not None:
-        _visit_items(node, node.items, place, walk)
+        _visit_items(node, node.items, place, traversal)
 
 
-def _visit_object(node: Node, place: _Place, walk: _Walk) -> None:
+def _visit_object(node: Node, place: _Location, traversal: _Traversal) -> None:
     before = place.old if type(place.old) is dict else {}
     for key, item in place.value.items():
         child = node.properties.get(key)
@@ -72,49 +70,51 @@ def _visit_object(node: Node, place: _Place, walk: _Walk) -> None:
             child, path = node.additional, f"{place.path}[{key}]"
         else:
             continue
-        _visit(child, _below(place, item, before.get(key, MISSING), path), walk)
+        _visit(child, _below(place, item, before.get(key, MISSING), path), traversal)
 
 
-def _visit_items(node: Node, child: Node, place: _Place, walk: _Walk) -> None:
+def _visit_items(node: Node, child: Node, place: _Location, traversal: _Traversal) -> None:
     before: dict[Any, Any] = {}
     if node.list_type == "map" and type(place.old) is list:
         before = {key_of(node, item): item for item in place.old}
     for at, item in enumerate(place.value):
         stored = before.get(key_of(node, item), MISSING) if before else MISSING
-        _visit(child, _below(place, item, stored, f"{place.path}[{at}]"), walk)
+        _visit(child, _below(place, item, stored, f"{place.path}[{at}]"), traversal)
 
 
-def _below(place: _Place, value: Any, old: Any, path: str) -> _Place:
-    return _Place(value, old, path, place.frozen or (old is not MISSING and same(value, old)))
+def _below(place: _Location, value: Any, old: Any, path: str) -> _Location:
+    return _Location(value, old, path, place.frozen or (old is not MISSING and same(value, old)))
 
 
-def _run_rules(node: Node, place: _Place, walk: _Walk) -> None:
-    seen = {"self": view(node, place.value, resource=place.resource)}
+def _run_rules(node: Node, place: _Location, traversal: _Traversal) -> None:
+    bindings = {"self": view(node, place.value, resource=place.resource)}
     if place.old is not MISSING and place.old is not None:
         old = aligned(node, place.old, place.value)
-        seen["oldSelf"] = seen["old__"] = view(node, old, resource=place.resource)
-    bound = Bindings(seen)
+        bindings["oldSelf"] = bindings["old__"] = view(node, old, resource=place.resource)
+    bound = Bindings(bindings)
     for rule in compiled_rules(node, resource=place.resource):
-        if rule.needs_old and "oldSelf" not in seen:
+        if rule.needs_old and "oldSelf" not in bindings:
             continue
-        error = _run(rule, node, place, bound, walk)
-        if walk.stopped:
+        error = _run(rule, node, place, bound, traversal)
+        if traversal.stopped:
             return
         if error is None:
             continue
         if place.frozen and not rule.uses_old:
-            walk.warnings.append(error.message)
+            traversal.warnings.append(error.message)
         else:
-            walk.errors.append(error)
+            traversal.errors.append(error)
 
 
-def _run(rule: CompiledRule, node: Node, place: _Place, seen: Bindings, walk: _Walk) -> FieldError | None:
+def _run(
+    rule: CompiledRule, node: Node, place: _Location, bindings: Bindings, traversal: _Traversal
+) -> FieldError | None:
     try:
-        answer = rule.holds(seen)
+        answer = rule.holds(bindings)
     except CelBudgetError:
-        walk.stopped = True
-        walk.errors.append(invalid(place.path, node.type, f"call cost exceeds limit for rule: {rule.text}"))
-        walk.errors.append(invalid(place.path, NO_VALUE, _OUT_OF_BUDGET))
+        traversal.stopped = True
+        traversal.errors.append(invalid(place.path, node.type, f"call cost exceeds limit for rule: {rule.text}"))
+        traversal.errors.append(invalid(place.path, NO_VALUE, _OUT_OF_BUDGET))
         return None
     except CelOverloadError as error:
         return invalid(place.path, node.type, f"{error} for rule: {rule.label}")
@@ -122,22 +122,22 @@ def _run(rule: CompiledRule, node: Node, place: _Place, seen: Bindings, walk: _W
         return invalid(place.path, node.type, f"{error} evaluating rule: {rule.label}")
     if answer is True:
         return None
-    return _complaint(rule, place, seen)
+    return _rule_error(rule, place, bindings)
 
 
-def _complaint(rule: CompiledRule, place: _Place, seen: Bindings) -> FieldError:
+def _rule_error(rule: CompiledRule, place: _Location, bindings: Bindings) -> FieldError:
     value = place.value if type(place.value) not in (dict, list) else NO_VALUE
     path = f"{place.path}{rule.field_path}".removeprefix(".")
     kind = _REASONS.get(rule.reason, ErrorType.INVALID)
     if rule.field_path:
         value = NO_VALUE
-    detail = "" if kind is ErrorType.DUPLICATE else _message(rule, seen)
+    detail = "" if kind is ErrorType.DUPLICATE else _message(rule, bindings)
     return FieldError(path, kind, detail, value)
 
 
-def _message(rule: CompiledRule, seen: Bindings) -> str:
+def _message(rule: CompiledRule, bindings: Bindings) -> str:
     try:
-        text = rule.message(seen)
+        text = rule.message(bindings)
     except CelError:
         text = ""
     text = text.strip()

@@ -1,7 +1,6 @@
-"""Kubernetes' `format` library in CEL: `format.dns1123Label().validate(x)` is an optional list of complaints.
+"""Kubernetes' CEL format library, as in `format.dns1123Label().validate(x)`.
 
-Enters: the source of a rule. Leaves: the source with such calls written as one function that the engine can have,
-because functions of ours cannot make optionals. Source: Kubernetes documentation, "Kubernetes format library".
+Python extension functions cannot return optionals, so these calls are rewritten in the rule's source.
 """
 
 from __future__ import annotations
@@ -18,12 +17,12 @@ _LITERAL: Final = re.compile(r"\"(?:\\.|[^\"\\])*\"|'(?:\\.|[^'\\])*'")
 
 
 def _prefix(check: Callable[[str], list[str]]) -> Callable[[str], list[str]]:
-    """A name to which a generated suffix is added may end in a dash."""
+    """A name prefix may end in a dash, because a suffix will follow."""
     return lambda text: check(text[:-1] + "a" if len(text) > 1 and text.endswith("-") else text)
 
 
-def _plain(name: str, complaint: str) -> Callable[[str], list[str]]:
-    return lambda text: [] if FORMATS[name](text) else [complaint]
+def _plain(name: str, problem: str) -> Callable[[str], list[str]]:
+    return lambda text: [] if FORMATS[name](text) else [problem]
 
 
 def _uri(text: str) -> list[str]:
@@ -48,22 +47,22 @@ _CHECKS: Final[Mapping[str, Callable[[str], list[str]]]] = {
 
 
 def with_formats(source: str) -> str:
-    """The source with each `format.NAME().validate(x)` as `optional.ofNonZeroValue(__format('NAME', x))`."""
-    at, made = 0, []
+    """Rewrite `format.NAME().validate(x)` to `optional.ofNonZeroValue(__format('NAME', x))`."""
+    at, result = 0, []
     while (found := _CALL.search(source, at)) is not None:
         name, end = found[1] or found[3], _closing(source, found.end())
         if name not in _CHECKS or end is None:
-            made.append(source[at : found.end()])
+            result.append(source[at : found.end()])
             at = found.end()
             continue
         inner = with_formats(source[found.end() : end])
-        made += [source[at : found.start()], f"optional.ofNonZeroValue(__format('{name}', {inner}))"]
+        result += [source[at : found.start()], f"optional.ofNonZeroValue(__format('{name}', {inner}))"]
         at = end + 1
-    return "".join([*made, source[at:]])
+    return "".join([*result, source[at:]])
 
 
 def _closing(source: str, at: int) -> int | None:
-    """The place of the parenthesis that closes the call whose arguments begin at `at`."""
+    """Find the closing parenthesis of the call whose arguments start at `at`."""
     depth = 1
     while at < len(source):
         if (literal := _LITERAL.match(source, at)) is not None:
@@ -81,4 +80,4 @@ def _validate(name: str, text: str) -> list[str]:
 
 
 ROWS: Final = (("format_validate", "__format", False, ("string", "string"), "strings", _validate),)
-"""Rows for `cellibrary.functions`."""
+"""Overloads for `library.functions`."""

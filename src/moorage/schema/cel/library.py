@@ -1,8 +1,6 @@
-"""The functions that Kubernetes adds to CEL and the engine lacks: strings, lists, regex, URLs, quantities, addresses.
+"""Register the functions that Kubernetes adds to CEL.
 
-Enters: the engine module. Leaves: its function declarations, implemented in Python. Values of Kubernetes' own types
-(URL, Quantity, IP, CIDR, Semver) travel as maps with a `$type` key, because the engine has no foreign types.
-Source: Kubernetes documentation, "Common Expression Language in Kubernetes".
+The engine has no custom types, so URL, Quantity, IP, CIDR and Semver values are maps with a `$type` key.
 """
 
 from __future__ import annotations
@@ -20,21 +18,21 @@ _ANY: Final = ("int", "double", "string", "bool", "bytes", "timestamp", "duratio
 
 
 def _expand(rows: Sequence[Row]) -> list[Row]:
-    """A parameter type `any` becomes one overload for each type: the engine does not match dyn parameters."""
-    made: list[Row] = []
+    """Expand an `any` parameter into one overload per type, because the engine does not match `dyn` parameters."""
+    result: list[Row] = []
     for row in rows:
         if "any" not in row[3]:
-            made.append(row)
+            result.append(row)
             continue
         at = list(row[3]).index("any")
         for kind in _ANY:
             parameters = [*row[3][:at], kind, *row[3][at + 1 :]]
-            made.append((f"{row[0]}_{kind}", row[1], row[2], parameters, row[4], row[5]))
-    return made
+            result.append((f"{row[0]}_{kind}", row[1], row[2], parameters, row[4], row[5]))
+    return result
 
 
 def functions(cel: Any) -> list[Any]:
-    """Declarations for the engine."""
+    """Build the function declarations for the engine module `cel`."""
     kinds = {
         "dyn": cel.Type.DYN, "int": cel.Type.INT, "double": cel.Type.DOUBLE, "string": cel.Type.STRING,
         "bool": cel.Type.BOOL, "bytes": cel.Type.BYTES, "timestamp": cel.Type.TIMESTAMP,
@@ -49,7 +47,7 @@ def functions(cel: Any) -> list[Any]:
 
 
 def _typed(cel: Any, kinds: dict[str, Any]) -> list[Any]:
-    """Functions that only the checker meets: they tell it the types of lists and maps (`celtypes.py`)."""
+    """Identity functions that tell the type checker the element types of lists and maps (see `typecheck.py`)."""
     made = []
     for name in ("string", "bool", "int", "double"):
         shapes = (("list", cel.Type.List(kinds[name])), ("map", cel.Type.Map(kinds["string"], kinds[name])))

@@ -1,7 +1,4 @@
-"""CEL functions on lists that Kubernetes adds: isSorted, sum, min, max, indexOf, lastIndexOf.
-
-Enters: plain lists. Leaves: plain values; ValueError becomes the evaluation's error.
-"""
+"""Kubernetes' CEL list functions. A ValueError becomes an evaluation error."""
 
 from __future__ import annotations
 
@@ -53,4 +50,4 @@ ROWS: Final = (
     ("list_index_of", "indexOf", True, ("list", "any"), "int", _index_of),
     ("list_last_index_of", "lastIndexOf", True, ("list", "any"), "int", _last_index_of),
 )
-"""Rows for `cellibrary.functions`."""
+"""Overloads for `library.functions`."""

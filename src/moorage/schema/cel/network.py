@@ -1,6 +1,6 @@
-"""CEL functions of Kubernetes' own types: URL, Quantity, IP, CIDR, Semver.
+"""Kubernetes' CEL functions for URL, Quantity, IP, CIDR and Semver.
 
-Enters: text and tagged maps. Leaves: plain values and tagged maps (`$type`); equal things give equal maps.
+Values are normalized maps tagged with `$type`, so equal values compare equal.
 """
 
 from __future__ import annotations
@@ -192,7 +192,7 @@ ROWS: Final = (
     ("semver_minor", "minor", True, ("map",), "int", lambda value: _of(value, "Semver")["parts"][1]),
     ("semver_patch", "patch", True, ("map",), "int", lambda value: _of(value, "Semver")["parts"][2]),
 )
-"""Rows for `cellibrary.functions`."""
+"""Overloads for `library.functions`."""
 
 
 def _link_multicast(address: ipaddress.IPv4Address | ipaddress.IPv6Address) -> bool:

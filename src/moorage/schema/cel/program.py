@@ -1,7 +1,4 @@
-"""Rules of one node, compiled once and kept on the node.
-
-Enters: a Node with `x-kubernetes-validations`. Leaves: CompiledRules that answer for given `self` and `oldSelf`.
-"""
+"""Compile and cache the `x-kubernetes-validations` of a schema node."""
 
 from __future__ import annotations
 
@@ -26,17 +23,17 @@ def names_old(expression: str) -> bool:
 
 
 def reads(expression: str, name: str) -> bool:
-    """Whether an expression names a variable, texts left aside."""
+    """Whether an expression uses a variable, ignoring string literals."""
     return re.search(rf"\b{name}\b", _TEXT.sub("''", expression)) is not None
 
 
 class CompiledRule(NamedTuple):
-    """One rule, ready to run.
+    """A compiled validation rule.
 
     Attributes:
-        label: the message, or else the expression: how an evaluation error names the rule.
-        fallback: the sentence when no message expression gives one.
-        problem: why the rule cannot run; each evaluation then fails with it.
+        label: identifies the rule in evaluation errors: its message, or else its expression.
+        fallback: the message to use when no message expression yields one.
+        problem: the compilation error, which every evaluation then raises.
     """
 
     text: str
@@ -48,38 +45,29 @@ class CompiledRule(NamedTuple):
     optional_old: bool
     with_old: Program | None
     without_old: Program | None
-    sentence: Program | None
-    sentence_of_new: Program | None
+    message_program: Program | None
+    message_without_old: Program | None
     problem: str = ""
 
     @property
     def needs_old(self) -> bool:
-        """Whether the rule is skipped where nothing was stored."""
+        """Whether the rule is skipped when there is no old value."""
         return self.uses_old and not self.optional_old
 
-    def holds(self, seen: Bindings) -> Any:
-        """What the rule answers.
-
-        Raises:
-            CelError: it does not compile, or evaluation failed.
-        """
-        program = self.with_old if self.uses_old and "oldSelf" in seen.values else self.without_old
+    def holds(self, bindings: Bindings) -> Any:
+        """Evaluate the rule. Raises CelError."""
+        program = self.with_old if self.uses_old and "oldSelf" in bindings.values else self.without_old
         if program is None:
             raise CelError(self.problem)
-        return program.evaluate(seen)
+        return program.evaluate(bindings)
 
-    def message(self, seen: Bindings) -> str:
-        """The sentence of the message expression; "" when the rule has none.
-
-        Raises:
-            CelError: evaluation failed.
-        """
-        program = self.sentence if "oldSelf" in seen.values else self.sentence_of_new
-        return str(program.evaluate(seen)) if program is not None else ""
+    def message(self, bindings: Bindings) -> str:
+        """Evaluate the message expression, or return "" if there is none. Raises CelError."""
+        program = self.message_program if "oldSelf" in bindings.values else self.message_without_old
+        return str(program.evaluate(bindings)) if program is not None else ""
 
 
 def compiled_rules(node: Node, *, resource: bool = False) -> tuple[CompiledRule, ...]:
-    """The rules of a node."""
     if "compiled" not in node.cache:
         node.cache["compiled"] = tuple(_compile(node, rule, resource) for rule in node.rules)
     found: tuple[CompiledRule, ...] = node.cache["compiled"]
@@ -90,7 +78,7 @@ def _compile(node: Node, rule: JsonObject, resource: bool) -> CompiledRule:
     text = str(rule.get("rule", "")).strip()
     message = str(rule.get("message") or "").strip()
     uses_old, optional = names_old(text), bool(rule.get("optionalOldSelf"))
-    with_old = without_old = sentence = sentence_of_new = None
+    with_old = without_old = message_program = message_without_old = None
     problem = ""
     try:
         source = _typed_source(node, text, resource=resource)
@@ -98,11 +86,11 @@ def _compile(node: Node, rule: JsonObject, resource: bool) -> CompiledRule:
             with_old = _program(source, old=True, optional=optional)
         if not uses_old or optional:
             without_old = _program(source, old=False, optional=optional)
-        if sentence_source := str(rule.get("messageExpression") or "").strip():
-            typed = _typed_source(node, sentence_source, resource=resource)
-            sentence = _program(typed, old=uses_old, optional=optional)
-            if not names_old(sentence_source):
-                sentence_of_new = _program(typed, old=False, optional=optional)
+        if message_source := str(rule.get("messageExpression") or "").strip():
+            typed = _typed_source(node, message_source, resource=resource)
+            message_program = _program(typed, old=uses_old, optional=optional)
+            if not names_old(message_source):
+                message_without_old = _program(typed, old=False, optional=optional)
     except CelError as error:
         problem = f"compilation failed: {error}"
     return CompiledRule(
@@ -115,14 +103,14 @@ def _compile(node: Node, rule: JsonObject, resource: bool) -> CompiledRule:
         optional_old=optional,
         with_old=with_old,
         without_old=without_old,
-        sentence=sentence,
-        sentence_of_new=sentence_of_new,
+        message_program=message_program,
+        message_without_old=message_without_old,
         problem=problem,
     )
 
 
 def _typed_source(node: Node, source: str, *, resource: bool) -> str:
-    """The source as the engine takes it; types are looked at only where a value is converted."""
+    """Rewrite the source for the engine. Type analysis runs only if some field needs conversion."""
     source = with_formats(source)
     if not has_converted(node):
         return source
@@ -142,11 +130,11 @@ def _program(source: str, *, old: bool, optional: bool) -> Program:
 
 
 def _target(node: Node | None, field_path: str) -> str:
-    """The place that a rule's `fieldPath` names, as complaints show it: `.name`, `.labels[key]`."""
-    made = ""
+    """Format a rule's `fieldPath` for error messages: `.name`, `.labels[key]`."""
+    result = ""
     for found in FIELD_STEP.finditer(field_path):
         name = found[1] if found[1] is not None else found[2]
         in_map = node is not None and name not in node.properties and node.additional is not None
-        made += f"[{name}]" if in_map else f".{name}"
+        result += f"[{name}]" if in_map else f".{name}"
         node = node.child(name) if node is not None else None
-    return made
+    return result

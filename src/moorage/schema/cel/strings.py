@@ -1,7 +1,4 @@
-"""CEL functions on text: the strings extension, regular expressions.
-
-Enters: plain values. Leaves: plain values; ValueError becomes the evaluation's error.
-"""
+"""CEL string and regular expression functions. A ValueError becomes an evaluation error."""
 
 from __future__ import annotations
 
@@ -112,7 +109,7 @@ def _format_one(verb: str, precision: str | None, value: Any) -> str:
 
 
 def text_of(value: Any) -> str:
-    """How `%s` shows a value."""
+    """Format a value for `%s`."""
     if isinstance(value, str):
         return value
     if isinstance(value, bool) or value is None:
@@ -152,4 +149,4 @@ ROWS: Final = (
     ("string_find_all", "findAll", True, ("string", "string"), "strings", _find_all),
     ("string_find_all_limit", "findAll", True, ("string", "string", "int"), "strings", _find_all),
 )
-"""Rows for `cellibrary.functions`."""
+"""Overloads for `library.functions`."""

@@ -1,7 +1,6 @@
-"""Checked CEL expressions as trees: read from the bytes that the engine gives.
+"""Parse a serialized `cel.expr.CheckedExpr` into a syntax tree with source positions.
 
-Enters: a serialized `cel.expr.CheckedExpr`. Leaves: small frozen nodes with positions in the source. It reads the few
-protobuf fields that a walk needs, so no protobuf library is asked for. Source: cel-spec, `checked.proto`, `syntax.proto`.
+Field numbers come from cel-spec's `checked.proto` and `syntax.proto`.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ class Ident:
 
 @dataclass(frozen=True, slots=True)
 class Select:
-    """`operand.field`, or `has(operand.field)` when `test`. `at` is the place of the dot."""
+    """`operand.field`, or `has(operand.field)` if `test` is set. `at` is the offset of the dot."""
 
     at: int
     operand: Expr
@@ -44,7 +43,7 @@ class Call:
 
 @dataclass(frozen=True, slots=True)
 class Loop:
-    """A comprehension, what macros such as `all` and `cel.bind` become."""
+    """A comprehension, to which macros such as `all` and `cel.bind` expand."""
 
     at: int
     variables: tuple[str, str]
@@ -67,7 +66,7 @@ Expr: TypeAlias = Ident | Select | Call | Loop | Other
 
 
 def read_tree(serialized: bytes) -> Expr:
-    """The tree of a serialized checked expression (an Any that holds it)."""
+    """Parse a checked expression wrapped in a protobuf Any."""
     checked = _fields(_bytes(_fields(serialized), 2))
     info = _fields(_bytes(checked, 5))
     places: dict[int, int] = {}

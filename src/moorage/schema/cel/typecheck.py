@@ -1,7 +1,7 @@
-"""What a schema knows about an expression: fields that do not exist, and types that the engine cannot see.
+"""Type-check CEL rules against a schema.
 
-Enters: a Node and the source of a rule. Leaves: the source with conversions written in (`timestamp(self.since)`), or
-complaints. The engine sees objects as dynamic maps; conversions around fields tell its checker their types.
+The engine sees objects as dynamic maps. This module reports undefined fields itself, and wraps field accesses in
+conversions, such as `timestamp(self.since)`, so that the engine's checker learns their types.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ _TEXT: Final = Node(type="string")
 _META: Final = Node(type="object", properties={"name": _TEXT, "generateName": _TEXT})
 _WORD: Final = re.compile(r"\s*\.\s*\??\s*(?:`[^`]*`|[A-Za-z_][A-Za-z0-9_]*)")
 _QUOTES: Final = re.compile(r"""\"{3}.*?\"{3}|'{3}.*?'{3}|"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|`""", re.DOTALL)
-"""Literals, and the quote around names that the engine knows and Kubernetes does not."""
+"""String literals, and the backtick quoting that the engine accepts but Kubernetes does not."""
 _VARIABLES: Final = ("self", "oldSelf")
 _NUMBERS: Final = re.compile(
     r"found no matching overload for '_(?:<|>|<=|>=)_' applied to '\((?:int|double|uint), (?:int|double|uint)\)'"
@@ -44,66 +44,58 @@ _MACRO: Final = re.compile(r"\.\s*(?:filter|map|all|exists|exists_one|existsOne|
 
 
 @dataclass(frozen=True, slots=True)
-class _Known:
-    """What is known of an expression: its node, and whether it is wrapped in an optional."""
+class _Inferred:
+    """An expression's inferred schema node, and whether it is wrapped in an optional."""
 
     node: Node | None = None
     optional: bool = False
 
 
-_NOTHING: Final = _Known()
+_NOTHING: Final = _Inferred()
 
 
 @dataclass(slots=True)
-class _Walk:
+class _Traversal:
     source: str
     checking: bool
     inserts: dict[tuple[int, int], str] = field(default_factory=dict)
-    complaints: list[str] = field(default_factory=list)
+    problems: list[str] = field(default_factory=list)
 
 
 def converted_source(node: Node, source: str, *, resource: bool = False) -> str:
-    """The source with conversions of times, durations and bytes, which reach the engine as text.
-
-    Raises:
-        CelError: it does not compile.
-    """
-    walk = _Walk(source, checking=False)
-    _walk_source(node, walk, resource=resource)
-    return _inserted(source, walk.inserts)
+    """Add conversions for timestamps, durations and bytes, which reach the engine as strings. Raises CelError."""
+    traversal = _Traversal(source, checking=False)
+    _analyze(node, traversal, resource=resource)
+    return _inserted(source, traversal.inserts)
 
 
 def check_source(node: Node, source: str, *, resource: bool = False, optional_old: bool = False) -> str:
-    """Compile a rule as strictly as kube-apiserver does; the result type.
-
-    Raises:
-        CelError: it does not compile, or names a field that the schema does not have.
-    """
+    """Compile a rule as strictly as kube-apiserver does, and return its result type. Raises CelError."""
     source = with_formats(source)
-    walk = _Walk(source, checking=True)
-    _walk_source(node, walk, resource=resource, optional_old=optional_old)
+    traversal = _Traversal(source, checking=True)
+    _analyze(node, traversal, resource=resource, optional_old=optional_old)
     if quote := next((found for found in _QUOTES.finditer(source) if found[0] == "`"), None):
-        raise CelError(_pointed(source, quote.start(), "unsupported syntax: '`'"))
-    if walk.complaints:
-        raise CelError("\n".join(walk.complaints))
-    typed = _inserted(source, walk.inserts)
+        raise CelError(_format_error(source, quote.start(), "unsupported syntax: '`'"))
+    if traversal.problems:
+        raise CelError("\n".join(traversal.problems))
+    typed = _inserted(source, traversal.inserts)
     try:
         return Program.compile(typed, _VARIABLES).result_type
     except CelError as error:
-        complaints = _unshifted(str(error), source, walk.inserts)
-    if complaints:
-        raise CelError(complaints)
+        problems = _remap_errors(str(error), source, traversal.inserts)
+    if problems:
+        raise CelError(problems)
     return "bool"
 
 
-def _walk_source(node: Node, walk: _Walk, *, resource: bool, optional_old: bool = False) -> None:
+def _analyze(node: Node, traversal: _Traversal, *, resource: bool, optional_old: bool = False) -> None:
     try:
-        program = Program.compile(walk.source, _VARIABLES)
+        program = Program.compile(traversal.source, _VARIABLES)
     except CelError as error:
-        raise CelError(_unshifted(str(error), walk.source, {})) from None
-    known = _Known(_root(node) if resource or node.embedded else node)
-    old = _Known(known.node, optional=optional_old)
-    _visit(read_tree(program.tree), {"self": known, "oldSelf": old}, walk)
+        raise CelError(_remap_errors(str(error), traversal.source, {})) from None
+    known = _Inferred(_root(node) if resource or node.embedded else node)
+    old = _Inferred(known.node, optional=optional_old)
+    _visit(read_tree(program.tree), {"self": known, "oldSelf": old}, traversal)
 
 
 def _root(node: Node) -> Node:
@@ -111,70 +103,70 @@ def _root(node: Node) -> Node:
     return Node(type="object", properties=properties)
 
 
-def _visit(expr: Expr, scope: Mapping[str, _Known], walk: _Walk) -> _Known:
+def _visit(expr: Expr, scope: Mapping[str, _Inferred], traversal: _Traversal) -> _Inferred:
     match expr:
         case Ident():
             found = scope.get(expr.name, _NOTHING)
         case Select():
-            found = _visit_select(expr, scope, walk)
+            found = _visit_select(expr, scope, traversal)
         case Call():
-            found = _visit_call(expr, scope, walk)
+            found = _visit_call(expr, scope, traversal)
         case Loop():
-            return _visit_loop(expr, scope, walk)
+            return _visit_loop(expr, scope, traversal)
         case Other():
             for part in expr.parts:
-                _visit(part, scope, walk)
+                _visit(part, scope, traversal)
             return _NOTHING
     if found.node is not None and not found.optional:
-        _convert(expr, found.node, walk)
+        _convert(expr, found.node, traversal)
     return found
 
 
-def _visit_select(expr: Select, scope: Mapping[str, _Known], walk: _Walk) -> _Known:
-    operand = _visit(expr.operand, scope, walk)
-    found = _field(operand, expr.field, expr.at, walk)
+def _visit_select(expr: Select, scope: Mapping[str, _Inferred], traversal: _Traversal) -> _Inferred:
+    operand = _visit(expr.operand, scope, traversal)
+    found = _field(operand, expr.field, expr.at, traversal)
     return _NOTHING if expr.test else found
 
 
-def _field(operand: _Known, name: str, at: int, walk: _Walk) -> _Known:
+def _field(operand: _Inferred, name: str, at: int, traversal: _Traversal) -> _Inferred:
     node = operand.node
     if node is None or node.type != "object":
         return _NOTHING
     if node.additional is not None and not node.properties:
-        return _Known(node.additional, operand.optional)
+        return _Inferred(node.additional, operand.optional)
     for key, child in node.properties.items():
         if name in spellings(key):
-            return _Known(child, operand.optional)
-    walk.complaints.append(_pointed(walk.source, at, f"undefined field '{name}'"))
+            return _Inferred(child, operand.optional)
+    traversal.problems.append(_format_error(traversal.source, at, f"undefined field '{name}'"))
     return _NOTHING
 
 
-def _pointed(source: str, at: int, text: str) -> str:
+def _format_error(source: str, at: int, text: str) -> str:
     before = source[: max(at, 0)]
     line, column = before.count("\n") + 1, len(before) - (before.rfind("\n") + 1)
     shown = source.split("\n")[line - 1]
     return f"ERROR: <input>:{line}:{column + 1}: {text}\n | {shown}\n | {'.' * column}^"
 
 
-def _visit_call(expr: Call, scope: Mapping[str, _Known], walk: _Walk) -> _Known:
-    known = [_visit(part, scope, walk) for part in expr.arguments]
+def _visit_call(expr: Call, scope: Mapping[str, _Inferred], traversal: _Traversal) -> _Inferred:
+    known = [_visit(part, scope, traversal) for part in expr.arguments]
     first = known[0] if known else _NOTHING
-    if expr.function in ("_==_", "_!=_") and walk.checking and (why := _unequal(expr.function, known)):
-        walk.complaints.append(_pointed(walk.source, expr.at, why))
+    if expr.function in ("_==_", "_!=_") and traversal.checking and (why := _unequal(expr.function, known)):
+        traversal.problems.append(_format_error(traversal.source, expr.at, why))
     if expr.function == "_?._" and isinstance(expr.arguments[1], Other) and expr.arguments[1].text is not None:
-        found = _field(first, expr.arguments[1].text, expr.at, walk)
-        return _Known(found.node, optional=True)
+        found = _field(first, expr.arguments[1].text, expr.at, traversal)
+        return _Inferred(found.node, optional=True)
     if expr.function in ("_[_]", "_[?_]") and first.node is not None:
         inner = first.node.items if first.node.type == "array" else first.node.additional
-        return _Known(inner, first.optional or expr.function == "_[?_]")
+        return _Inferred(inner, first.optional or expr.function == "_[?_]")
     for part in expr.arguments:
         if isinstance(part, Other) and part.text is not None and not _fits_literal(expr.function, part.text):
-            walk.complaints.append(_pointed(walk.source, part.at, f"invalid {expr.function} argument"))
+            traversal.problems.append(_format_error(traversal.source, part.at, f"invalid {expr.function} argument"))
     return _NOTHING
 
 
-def _unequal(function: str, sides: list[_Known]) -> str:
-    """The complaint about a scalar that is compared with an optional one; empty where the checker cannot tell."""
+def _unequal(function: str, sides: list[_Inferred]) -> str:
+    """Return the error for comparing a scalar with an optional scalar, or "" if that is not known to be the case."""
     names = [side.node.type if side.node is not None else "" for side in sides]
     if len(sides) != 2 or sides[0].optional == sides[1].optional or any(name not in _SCALARS for name in names):
         return ""
@@ -186,7 +178,7 @@ def _unequal(function: str, sides: list[_Known]) -> str:
 
 
 def _fits_literal(function: str, text: str) -> bool:
-    """Whether a literal is a pattern, time or duration where the function wants one."""
+    """Whether a literal is valid as the pattern, timestamp or duration that the function expects."""
     match function:
         case "matches":
             return is_pattern(text)
@@ -198,42 +190,42 @@ def _fits_literal(function: str, text: str) -> bool:
             return True
 
 
-def _visit_loop(expr: Loop, scope: Mapping[str, _Known], walk: _Walk) -> _Known:
-    over = _visit(expr.over, scope, walk).node
-    start = _visit(expr.start, scope, walk)
+def _visit_loop(expr: Loop, scope: Mapping[str, _Inferred], traversal: _Traversal) -> _Inferred:
+    over = _visit(expr.over, scope, traversal).node
+    start = _visit(expr.start, scope, traversal)
     inner = dict(scope)
     inner[expr.accumulator] = start
     one, two = expr.variables
     items = over.items if over is not None and over.type == "array" else None
     values = over.additional if over is not None and over.type == "object" else None
-    keys = _Known(_TEXT) if values is not None else _NOTHING
-    inner[one] = _Known(items) if items is not None and not two else keys
+    keys = _Inferred(_TEXT) if values is not None else _NOTHING
+    inner[one] = _Inferred(items) if items is not None and not two else keys
     if two:
-        inner[two] = _Known(items or values)
+        inner[two] = _Inferred(items or values)
     for part in expr.parts:
-        _visit(part, inner, walk)
+        _visit(part, inner, traversal)
     return _NOTHING
 
 
-def _convert(expr: Expr, node: Node, walk: _Walk) -> None:
-    """Note a conversion around an expression of a scalar type."""
+def _convert(expr: Expr, node: Node, traversal: _Traversal) -> None:
+    """Record a conversion to insert around an expression."""
     call = RUNTIME.get(node.format, "") if node.type == "string" else ""
-    if walk.checking and not call and not node.nullable:
+    if traversal.checking and not call and not node.nullable:
         call = _checking_call(node)
     if not call or (isinstance(expr, Select) and expr.test):
         return
-    span = _span(expr, walk.source)
-    if span is not None and not (isinstance(expr, Ident) and _declares(walk.source, *span)):
-        walk.inserts[span] = call
+    span = _span(expr, traversal.source)
+    if span is not None and not (isinstance(expr, Ident) and _declares(traversal.source, *span)):
+        traversal.inserts[span] = call
 
 
 def _declares(source: str, start: int, end: int) -> bool:
-    """Whether a name stands where a macro is told its variable: `filter(x, ...)` expands to a use of `x` at that place."""
+    """Whether this name declares a macro's variable. `filter(x, ...)` expands to a use of `x` at that position."""
     return source[end:].lstrip().startswith(",") and _MACRO.search(source[:start]) is not None
 
 
 def _checking_call(node: Node) -> str:
-    """The conversion that tells the checker a type; "" for what stays dynamic."""
+    """Return the conversion that gives the checker a node's type, or "" if it stays dynamic."""
     inner, kind = (node.items, "list") if node.type == "array" else (node.additional, "map")
     if node.type in ("array", "object"):
         plain = inner is not None and not inner.nullable and inner.format not in RUNTIME
@@ -259,7 +251,7 @@ def _span(expr: Expr, source: str) -> tuple[int, int] | None:
 
 
 def _closing(source: str, at: int) -> int | None:
-    """The place after the bracket that closes the one at `at`; None when text literals make it unsure."""
+    """Return the offset after the bracket matching the one at `at`, or None if string literals make it ambiguous."""
     depth = 0
     for place in range(at, len(source)):
         char = source[place]
@@ -277,17 +269,17 @@ def _inserted(source: str, inserts: Mapping[tuple[int, int], str]) -> str:
     opening = sorted(((start, -end, f"{call}(") for (start, end), call in inserts.items()))
     marks = [(start, 1, order, text) for order, (start, _, text) in enumerate(opening)]
     marks += [(end, 0, 0, ")") for _, end in inserts]
-    made, last = [], 0
+    result, last = [], 0
     for place, _, _, text in sorted(marks):
-        made += [source[last:place], text]
+        result += [source[last:place], text]
         last = place
-    return "".join([*made, source[last:]])
+    return "".join([*result, source[last:]])
 
 
-def _unshifted(message: str, source: str, inserts: Mapping[tuple[int, int], str]) -> str:
-    """The engine's complaints about the converted source, pointed at the places of the source as written.
+def _remap_errors(message: str, source: str, inserts: Mapping[tuple[int, int], str]) -> str:
+    """Map the engine's errors back to positions in the original source.
 
-    Comparisons between kinds of numbers, which Kubernetes allows, are no complaints.
+    Errors about comparing different numeric types are dropped, because Kubernetes allows that.
     """
     typed = _inserted(source, inserts)
     shown = []
@@ -300,12 +292,12 @@ def _unshifted(message: str, source: str, inserts: Mapping[tuple[int, int], str]
             continue
         lines = typed.split("\n")[: int(found[1]) - 1]
         at = _original(sum(len(line) + 1 for line in lines) + int(found[2]) - 1, inserts)
-        shown.append(_pointed(source, at, _worded(head[found.end() + 2 :], source[:at])))
+        shown.append(_format_error(source, at, _reword(head[found.end() + 2 :], source[:at])))
     return "\n".join(shown)
 
 
-def _worded(text: str, before: str) -> str:
-    """The complaint as kube-apiserver's engine words it; methods are shown as `target.(arguments)`."""
+def _reword(text: str, before: str) -> str:
+    """Reword an error like kube-apiserver, which shows methods as `target.(arguments)`."""
     for engine, shown in _TYPE_NAMES:
         text = text.replace(engine, shown)
     text = _SIMPLE.sub("argument must be a simple name", text)
@@ -318,7 +310,7 @@ def _worded(text: str, before: str) -> str:
 
 
 def _original(at: int, inserts: Mapping[tuple[int, int], str]) -> int:
-    """The place in the source as written of a place in the converted source."""
+    """Map an offset in the converted source to the original source."""
     marks = [(start, len(call) + 1) for (start, _), call in inserts.items()] + [(end, 1) for _, end in inserts]
     shift = 0
     for place, size in sorted(marks):

@@ -1,8 +1,4 @@
-"""Objects as CEL rules see them: escaped names, numbers of the declared type, only the metadata that rules may read.
-
-Enters: a Node and a value. Leaves: a JSON-like value for the engine; the value itself where nothing has to change.
-Source: Kubernetes documentation, "Validation rules" (escaping, types).
-"""
+"""Convert objects for CEL: escape property names, coerce numbers and hide metadata that rules may not read."""
 
 from __future__ import annotations
 
@@ -21,12 +17,12 @@ _NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _PARTS: Final = {".": "__dot__", "-": "__dash__", "/": "__slash__"}
 _META: Final = ("name", "generateName")
 RUNTIME: Final = {"date-time": "timestamp", "date": "timestamp", "duration": "duration", "byte": "__bytes"}
-"""Formats of text that rules see as another type -> the conversion."""
+"""The conversion function for each string format that CEL treats as another type."""
 
 
 @lru_cache(maxsize=4096)
 def escape(name: str) -> str | None:
-    """The property name as a rule writes it; None when no rule can name it."""
+    """Escape a property name for CEL. Returns None if rules cannot refer to it."""
     if name in _RESERVED:
         return f"__{name}__"
     text = name.replace("__", "__underscores__")
@@ -35,8 +31,9 @@ def escape(name: str) -> str | None:
 
 
 def spellings(name: str) -> tuple[str, ...]:
-    """All ways in which a rule may write a property name. Reserved words that CEL takes after a dot stand for themselves, too:
-    kube-apiserver 1.36.3 knows `self.namespace` beside `self.__namespace__`.
+    """Return every spelling of a property name in CEL.
+
+    kube-apiserver 1.36 accepts reserved words unescaped too: `self.namespace` as well as `self.__namespace__`.
     """
     escaped = escape(name)
     if escaped is None:
@@ -45,7 +42,7 @@ def spellings(name: str) -> tuple[str, ...]:
 
 
 def is_plain(node: Node, seen: frozenset[int] = frozenset()) -> bool:
-    """Whether values of the node go to the engine as they are; remembered on the node."""
+    """Whether the node's values need no conversion. Cached on the node."""
     if id(node) in seen:
         return True
     if "raw" not in node.cache:
@@ -57,7 +54,7 @@ def is_plain(node: Node, seen: frozenset[int] = frozenset()) -> bool:
 
 
 def has_converted(node: Node, seen: frozenset[int] = frozenset()) -> bool:
-    """Whether a time, duration or bytes field stands anywhere below; remembered on the node."""
+    """Whether the node contains a timestamp, duration or bytes field. Cached on the node."""
     if id(node) in seen:
         return False
     if "converted" not in node.cache:
@@ -68,7 +65,7 @@ def has_converted(node: Node, seen: frozenset[int] = frozenset()) -> bool:
 
 
 def view(node: Node, value: Any, *, resource: bool = False) -> Any:
-    """The value as a rule at this node sees it."""
+    """Convert a value for a rule at this node."""
     if not resource and is_plain(node):
         return value
     kind = type(value)
@@ -86,23 +83,23 @@ def view(node: Node, value: Any, *, resource: bool = False) -> Any:
 
 
 def _object_view(node: Node, value: dict[str, Any], resource: bool) -> dict[str, Any]:
-    made: dict[str, Any] = {}
+    result: dict[str, Any] = {}
     for key, item in value.items():
         if resource and key == "metadata":
-            made[key] = {name: item[name] for name in _META if name in item} if type(item) is dict else {}
+            result[key] = {name: item[name] for name in _META if name in item} if type(item) is dict else {}
             continue
         child = node.properties.get(key)
         if child is not None:
-            made |= dict.fromkeys(spellings(key), view(child, item))
+            result |= dict.fromkeys(spellings(key), view(child, item))
         elif node.additional is not None:
-            made[key] = view(node.additional, item)
+            result[key] = view(node.additional, item)
         elif resource and key in ("apiVersion", "kind"):
-            made[key] = item
-    return made
+            result[key] = item
+    return result
 
 
 def aligned(node: Node, old: Any, new: Any) -> Any:
-    """The stored value with sets and list maps in the order of the new one: order does not count when comparing them."""
+    """Reorder the old value's sets and list maps like the new one's, because comparisons ignore their order."""
     if not has_lists(node):
         return old
     if type(old) is dict and type(new) is dict:

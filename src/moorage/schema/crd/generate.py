@@ -1,7 +1,4 @@
-"""From typed declarations to CustomResourceDefinitions.
-
-Enters: a Resource class. Leaves: plain dicts in the order of the declaration, the same on each run. It knows no kind.
-"""
+"""Generate OpenAPI schemas from models, with properties in declaration order."""
 
 from __future__ import annotations
 
@@ -27,11 +24,7 @@ _VERSION_DOC: Final = "Group and version of this representation."
 
 
 def schema_of(model: type[Model]) -> JsonObject:
-    """The structural schema of one declared structure.
-
-    Raises:
-        TypeError: an annotation has no OpenAPI form.
-    """
+    """Build a model's structural schema. Raises TypeError for an annotation that OpenAPI cannot express."""
     properties: JsonObject = {}
     required: list[str] = []
     for name, info in model.model_fields.items():
@@ -42,7 +35,7 @@ def schema_of(model: type[Model]) -> JsonObject:
 
 
 def resource_schema(model: type[Resource]) -> JsonObject:
-    """The schema of a whole kind: apiVersion, kind and metadata as Kubernetes wants them, spec and status as declared."""
+    """Build the schema of a whole resource, including apiVersion, kind and metadata."""
     properties: JsonObject = {
         "apiVersion": {"type": "string", "description": _VERSION_DOC},
         "kind": {"type": "string", "description": _KIND_DOC},
@@ -137,7 +130,7 @@ def _annotation_schema(annotation: Any) -> JsonObject:
 
 
 def _item_schema(annotation: Any, *marks: Any) -> JsonObject:
-    """An item of a list or map with bounds of its own: `tuple[Annotated[str, field(doc=..., pattern=...)], ...]`."""
+    """Build the schema of a constrained item, as in `tuple[Annotated[str, field(doc=..., pattern=...)], ...]`."""
     schema = _annotation_schema(annotation)
     for info in marks:
         if isinstance(info, FieldInfo):
@@ -152,7 +145,7 @@ def _map_schema(values: Any) -> JsonObject:
 
 
 def _unwrap(annotation: Any) -> Any:
-    """The annotation without Optional, Annotated and type aliases; int | str becomes the marker of int-or-string."""
+    """Strip Optional and Annotated from an annotation."""
     origin = get_origin(annotation)
     if origin is typing.Annotated:
         return _unwrap(get_args(annotation)[0])

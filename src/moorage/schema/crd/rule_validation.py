@@ -1,7 +1,6 @@
-"""CEL rules and defaults of a CRD's schema, checked when the CRD is created.
+"""Validate a CRD's CEL rules and default values when it is created.
 
-Enters: a schema that is structural. Leaves: complaints about rules that cannot run and defaults that break their own
-schema, worded as kube-apiserver's. Kubernetes' static cost estimate is not made (spec/embedded.md, Points 5).
+Messages match kube-apiserver's. Kubernetes' static cost estimate is not implemented.
 """
 
 from __future__ import annotations
@@ -28,8 +27,8 @@ _NO_TYPE: Final = (
 
 
 @dataclass(frozen=True, slots=True)
-class _Place:
-    """Where the walk stands. `uncorrelated` is the path of the list below which `oldSelf` has no meaning."""
+class _Location:
+    """A position in the schema. `uncorrelated` is the path of the list below which `oldSelf` is unavailable."""
 
     path: str
     uncorrelated: str = ""
@@ -37,12 +36,11 @@ class _Place:
 
 
 def rule_errors(schema: JsonObject, base: str) -> list[FieldError]:
-    """Complaints about the rules and defaults of a structural schema."""
     node = Compiler({}).compile(schema)
-    return [*_walk(node, _Place(base, resource=True))]
+    return [*_walk(node, _Location(base, resource=True))]
 
 
-def _walk(node: Node, place: _Place) -> Iterator[FieldError]:
+def _walk(node: Node, place: _Location) -> Iterator[FieldError]:
     if node.rules and not node.type:
         yield internal(f"{place.path}.x-kubernetes-validations", _NO_TYPE)
         return
@@ -72,7 +70,7 @@ def _default(node: Node, path: str) -> Iterator[FieldError]:
         yield error._replace(path=where)
 
 
-def _shown(rule: JsonObject) -> Verbatim:
+def _display_value(rule: JsonObject) -> Verbatim:
     """The rule as kube-apiserver prints it in its messages."""
     fields = {
         "Rule": rule.get("rule", ""),
@@ -85,7 +83,7 @@ def _shown(rule: JsonObject) -> Verbatim:
     return Verbatim(go_json(fields))
 
 
-def _rule(node: Node, rule: JsonObject, place: _Place) -> Iterator[FieldError]:
+def _rule(node: Node, rule: JsonObject, place: _Location) -> Iterator[FieldError]:
     text = str(rule.get("rule") or "")
     if not text.strip():
         yield required(f"{place.path}.rule", "rule is not specified")
@@ -93,7 +91,7 @@ def _rule(node: Node, rule: JsonObject, place: _Place) -> Iterator[FieldError]:
     yield from _message_errors(rule, text, place.path)
     if (reason := rule.get("reason")) and reason not in _REASONS:
         yield not_supported(f"{place.path}.reason", reason, _REASONS)
-    if (target := rule.get("fieldPath")) and not _leads_somewhere(node, str(target)):
+    if (target := rule.get("fieldPath")) and not _is_valid_path(node, str(target)):
         yield invalid(f"{place.path}.fieldPath", target, "must be a valid path")
     broken = [*_expression_errors(node, rule, text, place)]
     compiles = not any(error.path == f"{place.path}.rule" for error in broken)
@@ -113,7 +111,7 @@ def _message_errors(rule: JsonObject, text: str, path: str) -> Iterator[FieldErr
         yield required(f"{path}.messageExpression", "messageExpression must be non-empty if specified")
 
 
-def _old_errors(rule: JsonObject, text: str, place: _Place, *, uses_old: bool) -> Iterator[FieldError]:
+def _old_errors(rule: JsonObject, text: str, place: _Location, *, uses_old: bool) -> Iterator[FieldError]:
     if rule.get("optionalOldSelf") is not None and not uses_old:
         reason = "may not be set if oldSelf is not used in rule"
         yield invalid(f"{place.path}.optionalOldSelf", rule["optionalOldSelf"], reason)
@@ -122,15 +120,15 @@ def _old_errors(rule: JsonObject, text: str, place: _Place, *, uses_old: bool) -
         yield invalid(f"{place.path}.rule", text, reason)
 
 
-def _expression_errors(node: Node, rule: JsonObject, text: str, place: _Place) -> Iterator[FieldError]:
+def _expression_errors(node: Node, rule: JsonObject, text: str, place: _Location) -> Iterator[FieldError]:
     optional = bool(rule.get("optionalOldSelf"))
     try:
         result = check_source(node, text, resource=place.resource, optional_old=optional)
     except CelError as error:
-        yield invalid(f"{place.path}.rule", _shown(rule), f"compilation failed: {error}")
+        yield invalid(f"{place.path}.rule", _display_value(rule), f"compilation failed: {error}")
     else:
         if result not in ("bool", "dyn"):
-            yield invalid(f"{place.path}.rule", _shown(rule), "cel expression must evaluate to a bool")
+            yield invalid(f"{place.path}.rule", _display_value(rule), "cel expression must evaluate to a bool")
     expression = str(rule.get("messageExpression") or "").strip()
     if not expression:
         return
@@ -138,13 +136,13 @@ def _expression_errors(node: Node, rule: JsonObject, text: str, place: _Place) -
     try:
         result = check_source(node, expression, resource=place.resource, optional_old=optional)
     except CelError as error:
-        yield invalid(at, _shown(rule), f"messageExpression compilation failed: {error}")
+        yield invalid(at, _display_value(rule), f"messageExpression compilation failed: {error}")
     else:
         if result not in ("string", "dyn"):
-            yield invalid(at, _shown(rule), "messageExpression must evaluate to a string")
+            yield invalid(at, _display_value(rule), "messageExpression must evaluate to a string")
 
 
-def _leads_somewhere(node: Node | None, target: str) -> bool:
+def _is_valid_path(node: Node | None, target: str) -> bool:
     at = 0
     while at < len(target):
         found = FIELD_STEP.match(target, at)

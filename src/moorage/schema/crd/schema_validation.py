@@ -1,8 +1,4 @@
-"""Structural-schema rules: what a schema must be so that objects can be pruned, defaulted and applied by it.
-
-Enters: an OpenAPI v3 schema. Leaves: complaints, worded and placed as kube-apiserver's. It reads no objects.
-Source: Kubernetes documentation, "Specifying a structural schema"; recorded from kube-apiserver 1.36.3.
-"""
+"""Check that a CRD's schema is structural, with kube-apiserver 1.36's messages and field paths."""
 
 from __future__ import annotations
 
@@ -32,7 +28,7 @@ _META_FIELDS: Final = frozenset({"name", "generateName"})
 
 
 class _At(NamedTuple):
-    """A schema and where it stands."""
+    """A schema and its path."""
 
     schema: JsonObject
     path: str
@@ -42,7 +38,6 @@ class _At(NamedTuple):
 
 
 def structural_errors(schema: JsonObject, base: str) -> list[FieldError]:
-    """All complaints about the structure of a schema."""
     root = _At(schema, base)
     return [*_root_errors(root), *_schema_errors(root, "root")]
 
@@ -61,7 +56,7 @@ def _root_errors(root: _At) -> Iterator[FieldError]:
 
 
 def _resource_errors(at: _At) -> Iterator[FieldError]:
-    """What a schema may say of apiVersion, kind and metadata."""
+    """Check the schemas of apiVersion, kind and metadata."""
     properties = at.schema.get("properties") or {}
     for name, wanted in (("apiVersion", "string"), ("kind", "string"), ("metadata", "object")):
         part = properties.get(name)
@@ -79,7 +74,7 @@ def _is_open_metadata(metadata: JsonObject) -> bool:
 
 
 def _schema_errors(at: _At, role: str) -> Iterator[FieldError]:
-    """Complaints about a schema and all below. `role`: root, field, item or value."""
+    """Check a schema recursively. `role` is root, field, item or value."""
     schema = at.schema
     yield from _type_errors(at, role)
     for name in _UNSUPPORTED:
@@ -249,7 +244,7 @@ def _junctor_errors(at: _At) -> Iterator[FieldError]:
 
 
 def _inside_errors(at: _At) -> Iterator[FieldError]:
-    """A schema inside allOf, anyOf, oneOf or not restricts values; it declares nothing."""
+    """A schema inside allOf, anyOf, oneOf or not may only constrain values."""
     for name, text in _NOT_IN_JUNCTOR:
         if at.schema.get(name):
             yield forbidden(f"{at.path}.{name}", text)

@@ -1,7 +1,6 @@
-"""CustomResourceDefinitions that users create: may they be served?
+"""Validate CustomResourceDefinitions for the embedded API server.
 
-Enters: a CRD as it came. Leaves: complaints, worded as kube-apiserver's where it has the same rule. One version only:
-conversion between versions is not part of one-machine mode (spec/embedded.md).
+Messages match kube-apiserver's. A CRD may have only one version, because conversion is not supported.
 """
 
 from __future__ import annotations
@@ -16,13 +15,13 @@ from moorage.schema.fielderror import FieldError, Verbatim, forbidden, go_json, 
 from .schema_validation import structural_errors
 
 _BASE: Final = "spec.validation.openAPIV3Schema"
-"""As kube-apiserver shows the path of the schema of a single version."""
+"""The path under which kube-apiserver reports a single version's schema."""
 _MIXED: Final = "may have mixed case, but should otherwise match: "
 _COLUMN_TYPES: Final = ("boolean", "date", "integer", "number", "string")
 
 
 def validate_crd_schema(schema: JsonObject) -> list[FieldError]:
-    """Complaints about the schema of a CRD; empty when it can be served."""
+    """Return the errors in a CRD's schema."""
     errors = structural_errors(schema, _BASE)
     if errors:
         return errors
@@ -32,19 +31,22 @@ def validate_crd_schema(schema: JsonObject) -> list[FieldError]:
 
 
 def validate_crd(crd: JsonObject) -> list[FieldError]:
-    """Complaints about a whole CustomResourceDefinition, of one version."""
+    """Return the errors in a CustomResourceDefinition."""
     spec = crd.get("spec") or {}
     names = spec.get("names") or {}
     errors = [*_group_errors(crd, spec, names), *_name_errors(names)]
     versions = spec.get("versions") or []
     if len({version.get("name") for version in versions}) < len(versions):
-        return [*errors, invalid("spec.versions", _shown(spec.get("versions")), "must contain unique version names")]
+        return [
+            *errors,
+            invalid("spec.versions", _display_value(spec.get("versions")), "must contain unique version names"),
+        ]
     if len(versions) > 1:
         text = "Moorage serves one version of each custom resource: several versions need conversion; declare one"
         return [*errors, forbidden("spec.versions", text)]
     if not any(version.get("storage") for version in versions):
         text = "must have exactly one version marked as storage version"
-        errors.append(invalid("spec.versions", _shown(spec.get("versions")), text))
+        errors.append(invalid("spec.versions", _display_value(spec.get("versions")), text))
         errors.append(invalid("status.storedVersions", None, "must have at least one stored version"))
     for version in versions:
         errors += _version_errors(version)
@@ -56,8 +58,8 @@ _VERSION_FIELDS: Final = (
 )  # fmt: skip
 
 
-def _shown(versions: Any) -> Any:
-    """Versions as kube-apiserver prints them: what all of them share stands elsewhere."""
+def _display_value(versions: Any) -> Any:
+    """Format versions like kube-apiserver, which moves their shared fields to the top level."""
     if not versions:
         return versions
     rows = []
@@ -74,8 +76,8 @@ def _group_errors(crd: JsonObject, spec: JsonObject, names: JsonObject) -> Itera
         yield invalid("metadata.name", name, 'must be spec.names.plural+"."+spec.group')
     if not group:
         yield required("spec.group")
-    elif complaints := dns1123_subdomain(group):
-        yield invalid("spec.group", group, ",".join(complaints))
+    elif problems := dns1123_subdomain(group):
+        yield invalid("spec.group", group, ",".join(problems))
     elif "." not in group:
         yield invalid("spec.group", group, "should be a domain with at least one dot")
     scope = spec.get("scope")
@@ -108,7 +110,7 @@ def _name_errors(names: JsonObject) -> Iterator[FieldError]:
 
 def _version_errors(version: JsonObject) -> list[FieldError]:
     name = version.get("name") or ""
-    places = ("spec.versions[0].name", "spec.version")  # the second is where a single version once stood
+    places = ("spec.versions[0].name", "spec.version")  # kube-apiserver also reports the legacy field
     errors = [invalid(place, name, text) for place in places for text in dns1035_label(name)]
     schema = (version.get("schema") or {}).get("openAPIV3Schema")
     if not isinstance(schema, dict):

@@ -1,9 +1,4 @@
-"""Strategic merge patch: lists that merge by key, and directives that say otherwise.
-
-Enters: an object, a patch, and the schema with `x-kubernetes-patch-strategy` and `-patch-merge-key`. Leaves: a new object.
-Must not change its inputs. Source: kubernetes.io, "Update API objects in place using kubectl patch"; the community's
-strategic-merge-patch notes; answers recorded from kube-apiserver 1.36.3.
-"""
+"""Kubernetes strategic merge patch, matching kube-apiserver 1.36. Inputs are never modified."""
 
 from __future__ import annotations
 
@@ -24,11 +19,10 @@ _DELETE_ITEMS, _ORDER = "$deleteFromPrimitiveList/", "$setElementOrder/"
 def strategic_merge(
     obj: JsonObject, patch: Any, schema: JsonObject, definitions: Mapping[str, JsonObject]
 ) -> JsonObject:
-    """The object with a strategic merge patch applied.
+    """Return a patched copy of `obj`.
 
-    Raises:
-        PatchError: 400, the patch is no object; 422, a list item lacks its merge key. Values that do not fit their place are kept,
-            for decoding to refuse.
+    Values of the wrong type are kept, so that decoding rejects them later. Raises PatchError if the patch is not an
+    object (400) or a list item lacks its merge key (422).
     """
     if not isinstance(patch, dict):
         text = f"json: cannot unmarshal {'array' if isinstance(patch, list) else 'string'} into Go value of type map[string]interface {{}}"
@@ -45,7 +39,7 @@ class _List:
 
     @cached_property
     def identity(self) -> Callable[[Any], Any]:
-        """What tells items apart."""
+        """A function that returns an item's identity."""
         return self._of_map if self.key else lambda value: value
 
     def _of_map(self, item: Any) -> Any:
@@ -67,47 +61,47 @@ def _merge_map(node: TypeNode, old: JsonObject, patch: JsonObject) -> JsonObject
     if directive not in (None, "replace"):
         shown = " ".join(f"{name}:{value}" for name, value in sorted(patch.items()))
         raise PatchError(422, "Invalid", f"unknown patch type: {directive} in map: map[{shown}]")
-    made = {} if directive == "replace" else dict(old)
+    result = {} if directive == "replace" else dict(old)
     if _RETAIN in patch:
-        made = {name: value for name, value in made.items() if name in patch[_RETAIN]}
+        result = {name: value for name, value in result.items() if name in patch[_RETAIN]}
     for name, value in patch.items():
         if not name.startswith("$"):
-            _merge_field(node, made, name, value, patch)
+            _merge_field(node, result, name, value, patch)
     for name in patch:
         if (
             name.startswith((_ORDER, _DELETE_ITEMS))
             and (field := name.partition("/")[2]) not in patch
-            and field in made
+            and field in result
         ):
-            _merge_field(node, made, field, [], patch)
-    return made
+            _merge_field(node, result, field, [], patch)
+    return result
 
 
-def _merge_field(node: TypeNode, made: JsonObject, name: str, value: Any, patch: JsonObject) -> None:
+def _merge_field(node: TypeNode, result: JsonObject, name: str, value: Any, patch: JsonObject) -> None:
     child = node.child(name) if node.shape == "map" else ANY
     if value is None:
-        made.pop(name, None)
+        result.pop(name, None)
     elif isinstance(value, dict):
-        _merge_object(child, made, name, value)
+        _merge_object(child, result, name, value)
     elif isinstance(value, list):
-        made[name] = _merge_list(
-            child, made.get(name), value, patch.get(_ORDER + name), patch.get(_DELETE_ITEMS + name)
+        result[name] = _merge_list(
+            child, result.get(name), value, patch.get(_ORDER + name), patch.get(_DELETE_ITEMS + name)
         )
     else:
-        made[name] = value
+        result[name] = value
 
 
-def _merge_object(child: TypeNode, made: JsonObject, name: str, value: JsonObject) -> None:
-    before = made.get(name)
+def _merge_object(child: TypeNode, result: JsonObject, name: str, value: JsonObject) -> None:
+    before = result.get(name)
     if value.get(_DIRECTIVE) == "delete":
-        made.pop(name, None)
+        result.pop(name, None)
     elif child.shape not in ("map", "any"):
-        made[name] = copied(value)  # which cannot be decoded
+        result[name] = copied(value)  # wrong type: decoding will reject it
     else:
-        made[name] = _merge_map(child, before if isinstance(before, dict) else {}, value)
+        result[name] = _merge_map(child, before if isinstance(before, dict) else {}, value)
 
 
-def _merge_list(node: TypeNode, old: Any, patch: list[Any], order: Any, doomed: Any) -> list[Any]:
+def _merge_list(node: TypeNode, old: Any, patch: list[Any], order: Any, deleted: Any) -> list[Any]:
     before = old if isinstance(old, list) else []
     if "merge" not in _strategies(node):
         return copied(patch)
@@ -115,24 +109,24 @@ def _merge_list(node: TypeNode, old: Any, patch: list[Any], order: Any, doomed: 
     if any(isinstance(item, dict) and item.get(_DIRECTIVE) == "replace" for item in patch):
         return [copied(item) for item in patch if _DIRECTIVE not in item]
     merged = _merge_items(shape, before, patch)
-    if doomed:
-        merged = [item for item in merged if item not in doomed]
+    if deleted:
+        merged = [item for item in merged if item not in deleted]
     wanted = patch if order is None else order
     return _ordered(shape, merged, [shape.identity(item) for item in wanted], [shape.identity(item) for item in before])
 
 
 def _merge_items(shape: _List, before: list[Any], patch: list[Any]) -> list[Any]:
-    """Items of both, each once; later ones win."""
-    made = {_hashable(shape.identity(item)): item for item in before}
+    """Merge both lists by identity. Later items win."""
+    result = {_hashable(shape.identity(item)): item for item in before}
     for item in patch:
         key = _hashable(shape.identity(item))
         if not shape.key:
-            made[key] = item
+            result[key] = item
         elif item.get(_DIRECTIVE) == "delete":
-            made.pop(key, None)
+            result.pop(key, None)
         else:
-            made[key] = _merge_map(shape.item, made.get(key, {}), item)
-    return list(made.values())
+            result[key] = _merge_map(shape.item, result.get(key, {}), item)
+    return list(result.values())
 
 
 def _hashable(value: Any) -> Any:
@@ -140,19 +134,19 @@ def _hashable(value: Any) -> Any:
 
 
 def _ordered(shape: _List, items: list[Any], wanted: list[Any], before: list[Any]) -> list[Any]:
-    """Items that the patch names come in its order; the others keep their old place relative to them."""
+    """Order patched items as in the patch. Other items keep their relative positions."""
     named = sorted((i for i in items if shape.identity(i) in wanted), key=lambda i: wanted.index(shape.identity(i)))
     others = [item for item in items if shape.identity(item) not in wanted]
-    made: list[Any] = []
+    result: list[Any] = []
     for item in named:
         place = _place(before, shape.identity(item))
-        made += _take_while(others, lambda other, place=place: _place(before, shape.identity(other)) < place)  # type: ignore[misc]
-        made.append(item)
-    return made + others
+        result += _take_while(others, lambda other, place=place: _place(before, shape.identity(other)) < place)  # type: ignore[misc]
+        result.append(item)
+    return result + others
 
 
 def _place(order: Sequence[Any], key: Any) -> int:
-    """Position in the old list; what was not there comes first."""
+    """Return the index in the old list. New items sort first."""
     return order.index(key) if key in order else -1
 
 

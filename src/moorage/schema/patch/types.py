@@ -1,8 +1,4 @@
-"""What merging needs to know of a type: which maps and lists are one value, and by what list items are told apart.
-
-Enters: OpenAPI v3 schemas as they stand in records or CRDs. Leaves: `TypeNode`s, resolved lazily. Must not look at objects, except
-to guess the shape of what a schema does not describe. Source: API concepts, "Merge strategy" markers (`x-kubernetes-*`).
-"""
+"""Merge semantics derived from a schema: which maps and lists are atomic, and how list items are keyed."""
 
 from __future__ import annotations
 
@@ -49,12 +45,9 @@ _ROOT_FIELDS: JsonObject = {"apiVersion": {"type": "string"}, "kind": {"type": "
 
 
 def resolve(schema: Mapping[str, Any], definitions: Mapping[str, JsonObject]) -> JsonObject:
-    """The schema with its reference followed; what stands beside the reference wins.
+    """Follow a `$ref`, or a single-element `allOf`. Sibling keywords override the target's.
 
-    A reference is `$ref`, or the one-element `allOf` that built-in schemas use.
-
-    Raises:
-        KeyError: the reference leads nowhere.
+    Raises KeyError for an unresolved reference.
     """
     rest = dict(schema)
     parts: list[JsonObject] = rest.get("allOf") or []
@@ -68,7 +61,7 @@ def resolve(schema: Mapping[str, Any], definitions: Mapping[str, JsonObject]) ->
 
 
 class TypeNode:
-    """The type at one place of an object. Nodes are made on demand and kept, because schemas may be recursive."""
+    """The type of one field. Children are created lazily, because schemas may be recursive."""
 
     def __init__(self, schema: Mapping[str, Any], definitions: Mapping[str, JsonObject]) -> None:
         self._definitions = definitions
@@ -84,7 +77,7 @@ class TypeNode:
 
     @cached_property
     def atomic(self) -> bool:
-        """Whether the value is owned and replaced as one."""
+        """Whether the value is owned and replaced as a whole."""
         if self.shape == "list":
             return self.schema.get("x-kubernetes-list-type", "atomic") not in ("set", "map")
         return self.shape == "scalar" or self.schema.get("x-kubernetes-map-type") == "atomic"
@@ -140,11 +133,11 @@ def _shape(schema: Mapping[str, Any]) -> Shape:
 
 
 ANY = TypeNode({}, {})
-"""The type of what no schema describes: maps are granular, lists are one value."""
+"""The type of schemaless values: maps are granular and lists are atomic."""
 
 
 def shape_of(node: TypeNode, value: Any) -> Shape:
-    """The shape in which a value of this type is walked; a value that does not fit is walked by its own shape."""
+    """Return the value's own shape, or the declared shape for null."""
     own: Shape = "map" if isinstance(value, dict) else "list" if isinstance(value, list) else "scalar"
     if value is None:
         return node.shape if node.shape != "any" else "scalar"
@@ -152,7 +145,7 @@ def shape_of(node: TypeNode, value: Any) -> Shape:
 
 
 def is_one_value(node: TypeNode, shape: Shape) -> bool:
-    """Whether a value walked in this shape is owned as one."""
+    """Whether a value of this shape is atomic."""
     if shape == "scalar":
         return True
     if node.shape == shape:
@@ -162,12 +155,12 @@ def is_one_value(node: TypeNode, shape: Shape) -> bool:
 
 @dataclass(frozen=True, eq=False)
 class TypeMap:
-    """The type of one kind of object.
+    """Type information for one kind.
 
     Attributes:
         root: the type of the whole object.
-        builtin: whether objects of this type are Go structs on Kubernetes, so that even a new object has its plain struct fields.
-        status: whether `status` is written through the status subresource only.
+        builtin: whether Kubernetes stores the kind as a Go struct, whose non-pointer fields always exist.
+        status: whether `status` is written only through its subresource.
     """
 
     root: TypeNode
@@ -176,15 +169,9 @@ class TypeMap:
 
     @classmethod
     def of(cls, schema: JsonObject, definitions: Mapping[str, JsonObject], *, status: bool | None = None) -> TypeMap:
-        """The types of a kind, from its OpenAPI v3 schema.
+        """Build from a kind's OpenAPI v3 schema. Raises KeyError for an unresolved reference.
 
-        Args:
-            schema: the schema of the whole object, of a built-in kind or of a CRD version.
-            definitions: components that the schema refers to.
-            status: whether the kind has a status subresource; None: it has one if the schema is of a built-in and declares `status`.
-
-        Raises:
-            KeyError: a reference leads nowhere.
+        By default, a kind has a status subresource if its schema declares `status`.
         """
         builtin = _is_builtin(schema)
         if not builtin:
@@ -201,7 +188,7 @@ class TypeMap:
 
     @cached_property
     def blank(self) -> JsonObject:
-        """A new object before anything was written to it: empty, or a built-in's struct with its zero values."""
+        """An empty object. For built-in kinds it contains the Go zero values."""
         return _zero(self.root) if self.builtin else {"metadata": {}}
 
 
@@ -212,15 +199,15 @@ def _is_builtin(schema: Mapping[str, Any]) -> bool:
 
 
 def _zero(node: TypeNode) -> JsonObject:
-    made: JsonObject = {}
+    result: JsonObject = {}
     required = node.schema.get("required") or ()
     for name in node.fields:
         child = node.child(name)
         if child.schema.get("default") == {}:
-            made[name] = _zero(child)
+            result[name] = _zero(child)
         elif name in required or "default" in child.schema:
-            made[name] = child.schema.get("default")
-    return made
+            result[name] = child.schema.get("default")
+    return result
 
 
 def builtin_definitions() -> dict[str, JsonObject]:

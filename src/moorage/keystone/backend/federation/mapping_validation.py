@@ -9,8 +9,8 @@ from typing import Any, Final
 
 from moorage.keystone.backend.finding import Finding, control_characters
 from moorage.keystone.mapping.matching import NotAPattern, compiled
-from moorage.keystone.mapping.regex_exponential import endless
-from moorage.keystone.mapping.regex_polynomial import SLOW, power
+from moorage.keystone.mapping.regex_exponential import is_exponential
+from moorage.keystone.mapping.regex_polynomial import SLOW_DEGREE, degree
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import (
     FederationGroup,
@@ -25,11 +25,11 @@ from moorage.schema.error_limit import MAX_SIMILAR
 from moorage.schema.fielderror import FieldError, duplicate, invalid, required
 from moorage.schema.model import Model
 
-from .mapping_warnings import doubts
+from .mapping_warnings import find_warnings
 
 _REMOTE_TYPE: Final = re.compile(r"[A-Za-z0-9_-]+")
 _PLACEHOLDER: Final = re.compile(r"\{\{|\}\}|\{([^{}]*)\}|[{}]")
-_ENDLESS: Final = (
+_EXPONENTIAL: Final = (
     "can take for ever: a text of a few dozen characters fits its repetitions in more and more ways, and Keystone tries them all when the rest does"
     " not match; repeat what is repeated once only, such as ^a+$ for ^(a+)+$"
 )
@@ -42,7 +42,7 @@ _ANCHORED: Final = re.compile(r"(\(\?[aimsux]+\))?(\^|\\A).*(\$|\\Z)", re.DOTALL
 
 
 @dataclass
-class _Judge:
+class _RegexChecker:
     """Check regexes until enough are rejected to refuse the object, then only count the rest.
 
     Args:
@@ -63,9 +63,9 @@ class _Judge:
         except NotAPattern as error:
             yield self._refusal(where, pattern, f"is not a regular expression: {error}")
             return
-        if endless(pattern):
-            yield self._refusal(where, pattern, _ENDLESS)
-        elif self.slow < MAX_SIMILAR and (grows := power(pattern)) >= SLOW:
+        if is_exponential(pattern):
+            yield self._refusal(where, pattern, _EXPONENTIAL)
+        elif self.slow < MAX_SIMILAR and (grows := degree(pattern)) >= SLOW_DEGREE:
             self.slow += 1
             yield f"{where}: {_SLOW.format(power=_ORDINAL.get(grows, f'{grows}th'))}"
         if not _is_anchored(pattern):
@@ -83,7 +83,7 @@ def patterns(spec: Spec) -> frozenset[str]:
 
 def check(spec: Spec, stored: Collection[str] = ()) -> Iterator[Finding]:
     """Validate spec.mappings and spec.groups. `stored` lists the regexes of the stored object."""
-    judge = _Judge(stored)
+    judge = _RegexChecker(stored)
     for index, rule in enumerate(spec.mappings or ()):
         yield from _check_rule(f"spec.mappings[{index}]", index, rule, judge)
     if judge.passed_over:
@@ -95,10 +95,10 @@ def check(spec: Spec, stored: Collection[str] = ()) -> Iterator[Finding]:
         if group.name in names[:index]:
             yield duplicate(f"spec.groups[{index}].name", group.name)
         yield from _check_group(f"spec.groups[{index}]", group)
-    yield from doubts(spec)
+    yield from find_warnings(spec)
 
 
-def _check_rule(path: str, number: int, rule: MappingRule, judge: _Judge) -> Iterator[Finding]:
+def _check_rule(path: str, number: int, rule: MappingRule, judge: _RegexChecker) -> Iterator[Finding]:
     if not rule.local:
         yield required(f"{path}.local", "a mapping rule needs at least one local entry")
     if not rule.remote:
@@ -115,7 +115,7 @@ def _check_rule(path: str, number: int, rule: MappingRule, judge: _Judge) -> Ite
             yield from _check_placeholders(place, text, number, len(rule.remote) - len(silent), silent)
 
 
-def _check_remote(path: str, remote: MappingRemote, judge: _Judge) -> Iterator[Finding]:
+def _check_remote(path: str, remote: MappingRemote, judge: _RegexChecker) -> Iterator[Finding]:
     if not remote.type:
         yield required(f"{path}.type", "a remote entry needs the WSGI key of a claim")
     elif not _REMOTE_TYPE.fullmatch(remote.type):
@@ -131,7 +131,7 @@ def _check_remote(path: str, remote: MappingRemote, judge: _Judge) -> Iterator[F
         yield from _check_regex(path, remote, judge)
 
 
-def _check_regex(path: str, remote: MappingRemote, judge: _Judge) -> Iterator[Finding]:
+def _check_regex(path: str, remote: MappingRemote, judge: _RegexChecker) -> Iterator[Finding]:
     name, found = ("anyOneOf", remote.any_one_of) if remote.any_one_of else ("notAnyOf", remote.not_any_of)
     if not found:
         yield invalid(f"{path}.regex", True, "regex needs anyOneOf or notAnyOf")
@@ -141,10 +141,12 @@ def _check_regex(path: str, remote: MappingRemote, judge: _Judge) -> Iterator[Fi
 
 def _is_anchored(pattern: str) -> bool:
     """Whether the pattern appears to match only whole values."""
-    return bool(_ANCHORED.fullmatch(pattern)) and not pattern.endswith("\\$") and not _has_open_choice(pattern)
+    return (
+        bool(_ANCHORED.fullmatch(pattern)) and not pattern.endswith("\\$") and not _has_top_level_alternation(pattern)
+    )
 
 
-def _has_open_choice(pattern: str) -> bool:
+def _has_top_level_alternation(pattern: str) -> bool:
     """Whether a top-level `|` limits each anchor to one alternative."""
     depth, plain = 0, re.sub(r"\\.|\[\^?\]?[^\]]*\]", "", pattern, flags=re.DOTALL)
     for char in plain:
@@ -155,7 +157,7 @@ def _has_open_choice(pattern: str) -> bool:
 
 
 def _check_local(path: str, local: MappingLocal) -> Iterator[FieldError]:
-    if local.group and not _is_one(local.group):
+    if local.group and not _identifies_group(local.group):
         yield invalid(f"{path}.group", local.group.name or "", "exactly one of id, or name with domain, must be set")
     if local.groups is not None and not _names(local.domain):
         yield required(f"{path}.domain", "groups needs the id or the name of the groups' domain")
@@ -172,7 +174,7 @@ def _names(domain: MappingDomain | None) -> bool:
     return domain is not None and bool(domain.id or domain.name)
 
 
-def _is_one(group: MappingGroup) -> bool:
+def _identifies_group(group: MappingGroup) -> bool:
     by_name = bool(group.name) and _names(group.domain)
     return bool(group.id) != by_name and not (group.id and (group.name is not None or group.domain is not None))
 
