@@ -1,7 +1,6 @@
-"""Pocket-ID: OIDC clients, their secrets, and what belongs to them.
+"""Controllers for Pocket-ID instances, OIDC clients, users, groups and APIs.
 
-`KINDS`, `ADMISSIONS` and `RULES` are light; `CONTROLLERS` brings the HTTP stack. Each is made when first asked for, so that `moorage lint`
-stays quick.
+Exports load on first use, so that `moorage lint` does not import the HTTP stack.
 """
 
 from __future__ import annotations

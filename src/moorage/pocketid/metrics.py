@@ -1,8 +1,4 @@
-"""Metrics that all kinds of Pocket-ID share: requests to servers, operations on objects, readiness.
-
-Enters: what was asked and what came of it. Leaves: numbers in the process's registry. Labels hold names of objects, never content.
-Source: spec/pocketid.md 6.1.
-"""
+"""Metrics shared by all Pocket-ID controllers. Labels contain object names, never their contents."""
 
 from __future__ import annotations
 
@@ -52,7 +48,6 @@ Operation = Literal["created", "adopted", "updated", "deleted"]
 
 
 def record_request(operation: str, result: str, seconds: float) -> None:
-    """One request to a Pocket-ID."""
     count, duration = _of(operation, result)
     count.inc()
     duration.observe(seconds)
@@ -60,39 +55,34 @@ def record_request(operation: str, result: str, seconds: float) -> None:
 
 @lru_cache
 def _of(operation: str, result: str) -> tuple[Counter, Histogram]:
-    """The two series of a request: to find them by their labels costs more than to change them."""
+    """Cache the labeled series, because looking them up costs more than updating them."""
     return REQUESTS.labels(operation, result), SECONDS.labels(operation)
 
 
 def record_operation(kind: str, operation: Operation) -> None:
-    """An object was created, adopted, updated or deleted."""
     OPERATIONS.labels(kind, operation).inc()
 
 
 def ready(kind: str, key: Key, is_ready: bool) -> None:
-    """What the status says now."""
     READY.set((kind, key.namespace, key.name), 1 if is_ready else 0)
 
 
 def instance(key: Key, version: str, deployment_type: str, app_url: str) -> None:
-    """What an instance said of itself last."""
     of = (key.namespace, key.name)
     INSTANCES.drop(of)
     INSTANCES.set(of, 1, version, deployment_type, app_url)
 
 
 def members(key: Key, count: int) -> None:
-    """How many members a group has."""
     MEMBERS.set((key.namespace, key.name), count)
 
 
 def record_key_operation(namespace: str, name: str, operation: Literal["created", "deleted"]) -> None:
-    """An API key of a user was created or deleted at the server of that instance."""
     API_KEYS.labels(namespace, name, operation).inc()
 
 
 def forget(kind: str, key: Key) -> None:
-    """The resource is gone; its numbers go with it."""
+    """Drop the series of a deleted resource."""
     READY.drop((kind, key.namespace, key.name))
     numbers = {"PocketIDInstance": INSTANCES, "PocketIDUserGroup": MEMBERS}.get(kind)
     if numbers is not None:

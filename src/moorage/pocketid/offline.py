@@ -1,8 +1,6 @@
-"""What the controllers would deploy from files, without a server: for `moorage render`.
+"""Render a deployed instance for `moorage render` by simulating the controller's rules.
 
-Enters: an admitted PocketIDInstance to deploy, the Secrets beside it, the operator's image. Leaves: volume, Service, workload and route, and the Secrets
-that hold nothing random; or why nothing is made. The rules are those of the controller: its plans are taken as done, and the pod as running.
-Digests of keys, which are random, are left out. Pure. Contract: spec/cli.md, `moorage render`.
+Generated keys and their digests are random, so they are omitted.
 """
 
 from __future__ import annotations
@@ -37,30 +35,24 @@ from .lifecycle.client_factory import data_text
 from .types.instance import KEY_HASH, KIND, SETTINGS_HASH, PocketIDInstance
 
 PLACEHOLDER: Final = "made-by-the-operator"
-"""Stands for a key that the operator would make; no child that holds it leaves."""
+"""Replaces a generated key. Secrets that contain it are not printed."""
 _UID: Final = "00000000-0000-0000-0000-000000000000"
 
 
 @dataclass(frozen=True, slots=True)
 class Rendered:
-    """Children as manifests; `why` nothing more is made, "" when all is."""
+    """The rendered manifests. `why` is set if rendering stopped early."""
 
     children: tuple[JsonObject, ...] = field(repr=False)
     why: str = ""
 
 
 def deployed(obj: JsonObject) -> bool:
-    """Whether an admitted object is an instance that is deployed."""
     return bool(obj["kind"] == KIND.kind) and obj["spec"].get("external") is None
 
 
 def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: datetime) -> Rendered:
-    """The children of one instance.
-
-    Args:
-        secrets: of any namespace; those that the instance names are read.
-        image: of the operator, for an instance that names none.
-    """
+    """Render one instance. `image` is the default for an instance that sets none."""
     instance = KIND.parse({**obj, "metadata": {**obj["metadata"], "uid": _UID}})
     named = {Key(instance.metadata.namespace, name) for name in referenced_secrets(instance)}
     sources = {item["metadata"]["name"]: _as_stored(item) for item in secrets if key_of(item) in named}
@@ -78,13 +70,12 @@ def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: da
 
 
 def _as_stored(secret: JsonObject) -> JsonObject:
-    """A Secret as a server stores it: `stringData` moved into `data`."""
+    """Merge `stringData` into `data`, as the API server does."""
     plain = {name: base64.b64encode(text.encode()).decode() for name, text in (secret.get("stringData") or {}).items()}
     return {**secret, "data": {**(secret.get("data") or {}), **plain}}
 
 
 def _is_progress(outcome: Outcome) -> bool:
-    """Whether it is only the pod that is waited for."""
     return getattr(outcome, "reason", "") == "Progressing"
 
 
@@ -95,7 +86,6 @@ def _message(outcome: Outcome) -> str:
 def _simulate(
     instance: PocketIDInstance, deployed: WorkloadState, plan: Plan, manifests: list[JsonObject]
 ) -> WorkloadState:
-    """The world after a plan; what leaves is put into `made`."""
     match plan:
         case Ensure(step, manifest):
             if PLACEHOLDER not in _texts(manifest):
@@ -112,7 +102,6 @@ def _simulate(
 
 
 def _with_secret(deployed: WorkloadState, step: Step, secret: JsonObject) -> WorkloadState:
-    """With a Secret whose step is not over."""
     found = deployed.after(step, "Secret", secret["metadata"]["name"], secret)
     return WorkloadState(deployed.image, found.live, deployed.sources, "", deployed.done)
 
@@ -124,7 +113,6 @@ def _texts(manifest: JsonObject) -> set[str]:
 
 
 def _without_digests(manifest: JsonObject) -> JsonObject:
-    """Without digests that are keyed with random keys."""
     shown = copy.deepcopy(manifest)
     pod = ((shown.get("spec") or {}).get("template") or {}).get("metadata") or {}
     for name in (KEY_HASH, SETTINGS_HASH):

@@ -1,8 +1,7 @@
-"""What the Pocket-ID rooms may do with other people's resources: the RBAC rules of the operator.
+"""RBAC rules for the Pocket-ID controllers.
 
-Source: spec/pocketid.md 6.4. Secrets are read where a resource names them and written as our children. The rest is for servers that are deployed:
-no kind of theirs is deleted but a route, since everything else goes with its owner, or stays. StatefulSets and routes are asked for by name, never
-listed.
+Only Secrets and routes are deleted directly; other children are garbage collected or retained. StatefulSets and routes
+are fetched by name, never listed.
 """
 
 from __future__ import annotations
@@ -12,7 +11,7 @@ from typing import Final
 from moorage.runtime.install import Access
 
 _APPLIED: Final = ("get", "list", "watch", "create", "patch")
-"""Server-side apply of an object that is not there needs `create`, too."""
+"""Server-side apply needs `create` for new objects."""
 
 ACCESS: Final = (
     Access("", ("secrets",), ("get", "list", "watch", "create", "patch", "update", "delete")),

@@ -1,8 +1,4 @@
-"""How the operator was started, as far as Pocket-ID's kinds care: from the environment, with the defaults of seed 004.
-
-Enters: a mapping of variables. Leaves: Settings. A value that cannot be read counts as absent: a typo must not stop every client.
-Source: spec/pocketid.md 6.2.
-"""
+"""Read the Pocket-ID settings from the environment. Invalid values use defaults, so a typo cannot stop all clients."""
 
 from __future__ import annotations
 
@@ -16,13 +12,11 @@ from zoneinfo import ZoneInfo
 from moorage.core.durations import parse_duration
 
 RESYNC: Final = 120.0
-"""Seconds between two looks at an object; Pocket-ID tells of no change."""
+"""Seconds between polls. Pocket-ID has no change notifications."""
 
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """Seconds between looks, what logos are without a word of the resource, the time zone of rotation windows, and the image of servers."""
-
     resync: float = RESYNC
     autogenerate_logos: bool = True
     light_logo: str = ""
@@ -32,7 +26,6 @@ class Settings:
 
 
 def settings(env: Mapping[str, str] | None = None) -> Settings:
-    """The settings of this process."""
     found = os.environ if env is None else env
     return Settings(
         resync=_resync(found.get("RESYNC_INTERVAL", "")),

@@ -1,8 +1,6 @@
-"""How every kind of Pocket-ID is judged: the declaration's own bounds and CEL rules first, then the rules that no CEL can say.
+"""Admission helpers shared by the Pocket-ID kinds.
 
-Enters: a review and the kind's rules. Leaves: a verdict with all complaints, worded as kube-apiserver words them. The table of rules in
-`types.py` is thereby the only one: a server whose CRD is old, or absent, answers the same. Pure. What blocks no update is said by
-`Admission.judge`.
+The schema and CEL rules run here too, so that results are the same with an outdated or missing CRD.
 """
 
 from __future__ import annotations
@@ -26,7 +24,7 @@ from .tenancy.selection import same_instance, selector_errors
 from .types.references import REPLACING, Claim
 
 Finding: TypeAlias = FieldError | str
-"""A FieldError refuses the object; a str is a warning beside its admission."""
+"""A `FieldError` rejects the object; a string is a warning."""
 Check = Callable[[R, Review], Iterable[Finding]]
 
 RESERVED_CLAIMS: Final = frozenset({
@@ -38,12 +36,12 @@ RESERVED_CLAIMS: Final = frozenset({
 def admission(
     kind: Kind[R], checks: Sequence[Check[R]], conflict_keys: Callable[[JsonObject], Iterable[str]]
 ) -> Admission:
-    """The ADMISSION of a kind: the CRD's defaults, its rules in their order, and what two objects share when a rule may speak of both."""
+    """Build a kind's admission. Objects that share a conflict key are checked against each other."""
     return Admission(kind, partial(with_defaults, kind), partial(validate, kind, checks), meets=conflict_keys)
 
 
 def boolean_annotations(*annotations: str) -> Check[Any]:
-    """The rule that these annotations say "true", or nothing: whoever writes another word waits for what nobody was asked for."""
+    """Build a check that warns about values other than "true" and "false", which would be silently ignored."""
 
     def words(obj: Any, _review: Review) -> Iterator[Finding]:
         for name in annotations:
@@ -55,7 +53,7 @@ def boolean_annotations(*annotations: str) -> Check[Any]:
 
 
 def with_defaults(kind: Kind[Any], obj: JsonObject) -> JsonObject:
-    """A copy with the CRD's defaults; names that default to metadata.name stay absent. It takes what no schema has seen yet."""
+    """Return a copy with the CRD's defaults. The input may be unvalidated."""
     done = copy.deepcopy(obj)
     if isinstance(done.get("spec"), dict):
         kind.structural.default(done)
@@ -63,7 +61,7 @@ def with_defaults(kind: Kind[Any], obj: JsonObject) -> JsonObject:
 
 
 def validate(kind: Kind[R], checks: Sequence[Check[R]], review: Review) -> Verdict:
-    """All complaints about an object, as declared and beyond; what its stored form earns as well is `Admission.judge`'s to forgive."""
+    """Return all findings. `Admission.judge` later drops errors that the stored object already had."""
     declared = check(kind.structural, review.object, review.old)
     if declared.errors:
         return declared
@@ -79,29 +77,26 @@ def validate(kind: Kind[R], checks: Sequence[Check[R]], review: Review) -> Verdi
 
 
 def selector(obj: Any, _review: Review) -> Iterator[Finding]:
-    """The instance selector is one."""
     yield from selector_errors(obj.spec.instance_selector)
 
 
 def same_instance_siblings(review: Review) -> Iterator[JsonObject]:
-    """The siblings that stay and certainly belong to the same instance."""
     return (item for item in review.siblings if not is_terminating(item) and same_instance(review.object, item))
 
 
 def one_line(path: str, value: str | None) -> Iterator[FieldError]:
-    """A complaint about a name that people would not see as it is."""
     if value is not None and has_unseen(value):
         yield invalid(path, value, "must not contain control characters or line breaks; remove them")
 
 
 def lines(path: str, value: str | None) -> Iterator[FieldError]:
-    """A complaint about a text of several lines that cannot be stored everywhere: a NUL is in no text of PostgreSQL."""
+    """Reject control characters in multiline text. PostgreSQL cannot store NUL."""
     if value is not None and has_controls(value):
         yield invalid(path, value, "must not contain control characters other than tabs and line breaks; remove them")
 
 
 def claims(declared: Iterable[Claim] | None) -> Iterator[Finding]:
-    """Names of claims are seen as they are; a warning at each that Pocket-ID sets by itself, where the pass would fail (decisions, Admission 4)."""
+    """Reject hidden characters in claim names, and warn about reserved ones."""
     for index, item in enumerate(declared or ()):
         yield from one_line(f"spec.customClaims[{index}].key", item.key)
         if item.key in RESERVED_CLAIMS:
@@ -112,13 +107,13 @@ def claims(declared: Iterable[Claim] | None) -> Iterator[Finding]:
 
 
 def limit(path: str, value: str | None, most: int) -> Iterator[str]:
-    """A warning when a value is longer than Pocket-ID admits; the server's word, so the pass would fail (decisions, Admission 4)."""
+    """Warn about a value that exceeds Pocket-ID's length limit."""
     if value is not None and len(value) > most:
         yield f"{path}: Pocket-ID allows at most {most} characters, this has {len(value)}: the server will refuse it"
 
 
 def duplicates(path: str, values: Iterable[tuple[str, Any]], what: str) -> Iterator[FieldError]:
-    """A complaint at each value that stands a second time; `values` are (path below `path`, value)."""
+    """Report repeated values, given as (relative path, value) pairs."""
     first_paths: dict[Any, str] = {}
     for below, value in values:
         if value in first_paths:

@@ -1,8 +1,4 @@
-"""Defaulting and validation of PocketIDAPI: what bounds and CEL of `types.py` cannot say.
-
-Enters: an object, its stored form and its siblings. Leaves: the completed object, or a verdict. Pure.
-Source: spec/pocketid.md 2.3, 4.8; decisions, Admission 1, 4, 5.
-"""
+"""Admission checks for PocketIDAPI that the CRD schema cannot express."""
 
 from __future__ import annotations
 
@@ -21,17 +17,15 @@ NAME_LIMIT: Final = 50
 KEY_LIMIT: Final = 128
 PERMISSION_NAME_LIMIT: Final = 50
 DESCRIPTION_LIMIT: Final = 200
-"""Characters that Pocket-ID admits of an API's name and of a permission's key, name and description."""
 _URI: Final = re.compile(r"(?i)(?!(javascript|data):)[a-z][a-z0-9+.-]*:[^#]")
 
 
 def normalized(resource: str) -> str:
-    """The audience as Pocket-ID keeps it: without slashes at its end."""
+    """Strip trailing slashes, as Pocket-ID does."""
     return resource.rstrip("/")
 
 
 def audience(api: PocketIDAPI, _review: Review) -> Iterator[Finding]:
-    """The audience is one word, and is what tokens will carry."""
     resource = api.spec.resource
     if has_unseen(resource) or any(char.isspace() for char in resource):
         yield invalid("spec.resource", resource, "must not contain whitespace or control characters")
@@ -47,7 +41,7 @@ def audience(api: PocketIDAPI, _review: Review) -> Iterator[Finding]:
 
 
 def server_limits(api: PocketIDAPI, _review: Review) -> Iterator[Finding]:
-    """What only the server refuses is told at once and fails in the pass (decisions, Admission 4)."""
+    """Warn about values that Pocket-ID will refuse."""
     yield from limits(api)
     yield from one_line("spec.name", api.spec.name)
     for index, item in enumerate(api.spec.permissions or ()):
@@ -57,7 +51,7 @@ def server_limits(api: PocketIDAPI, _review: Review) -> Iterator[Finding]:
 
 
 def limits(api: PocketIDAPI) -> Iterator[str]:
-    """What Pocket-ID will refuse of names, keys and descriptions, a sentence each; of a pass it is the error."""
+    """Report values that Pocket-ID will refuse. They are warnings at admission and errors during reconciliation."""
     spec = api.spec
     name = spec.name or api.metadata.name
     path = "spec.name" if spec.name else "metadata.name"
@@ -71,7 +65,7 @@ def limits(api: PocketIDAPI) -> Iterator[str]:
 
 
 def siblings(api: PocketIDAPI, review: Review) -> Iterator[Finding]:
-    """Two resources never claim one audience; the later one is told."""
+    """Reject a second resource with the same audience."""
     for other in same_instance_siblings(review):
         if normalized(other["spec"]["resource"]) == normalized(api.spec.resource):
             detail = f"is already claimed by PocketIDAPI {other['metadata']['name']}"
@@ -79,7 +73,6 @@ def siblings(api: PocketIDAPI, review: Review) -> Iterator[Finding]:
 
 
 def conflict_keys(obj: JsonObject) -> Iterator[str]:
-    """The audience."""
     yield normalized(obj["spec"]["resource"])
 
 

@@ -1,7 +1,4 @@
-"""Performs one plan of an API and returns the snapshot with the answer in it.
-
-Enters: a snapshot with a REST client, and a plan. Leaves: the snapshot. It decides nothing and of what clients hold it only takes back.
-"""
+"""Apply the planned changes to an API."""
 
 from __future__ import annotations
 
@@ -20,7 +17,6 @@ from .state import ApiState, Create, Plan, Rename, Revoke, SetCimdAccess, SetPer
 
 
 async def apply(ctx: ReconcileContext, state: ApiState, plan: Plan) -> ApiState:
-    """Perform one plan; a refusal becomes a trouble of it."""
     return await perform(ctx, EXTERNAL_KIND, state, plan, _apply_plan)
 
 
@@ -57,7 +53,6 @@ async def _apply_plan(ctx: ReconcileContext, state: ApiState, plan: Plan) -> Api
 
 
 async def _revoke(state: ApiState, client: PocketID, plan: Revoke) -> ApiState:
-    """A client that is gone holds nothing, either."""
     left = tuple(item for item in state.disallowed if item.id != plan.client_id)
     try:
         await client.remove_api_client_grant(plan.id, plan.client_id)
@@ -73,7 +68,7 @@ async def _revoke(state: ApiState, client: PocketID, plan: Revoke) -> ApiState:
 
 
 async def _create(client: PocketID, plan: Create) -> tuple[Api, bool]:
-    """An audience that is taken belongs to an API that may be adopted, a lost answer's own included."""
+    """Create the API, or return the one with this audience, which a create with a lost response may have left."""
     try:
         return await client.create_api(plan.name, plan.resource), True
     except AlreadyExists:

@@ -1,7 +1,4 @@
-"""The controller of PocketIDAPI: its doors and what wakes it.
-
-Enters: nothing. Leaves: ROOM. It performs nothing itself. Source: spec/pocketid.md 2.3, 3.1.
-"""
+"""The PocketIDAPI controller and its watches."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""The policy of an API, read from top to bottom: each rule answers with a plan, an outcome, or None for "go on".
+"""Decision rules for an API.
 
-Enters: a snapshot. Leaves: the next plan, or what the pass came to. Pure. Permissions have one owner, the resource; which client holds
-which of them is written by the client's room. Source: spec/pocketid.md 2.3, 4.8.
+This controller owns the permissions; the client controller grants them. Untrusted namespaces cannot adopt an API,
+because they could then remove permissions that others use, open it to metadata-document clients or delete it.
 """
 
 from __future__ import annotations
@@ -38,14 +38,13 @@ OWNERSHIP: Final = OwnershipProof("API", "apiID", attrgetter("name"))
 
 
 def decide(state: ApiState) -> Plan | Outcome | Finalized:
-    """The next plan, or what the pass came to."""
     rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
     result: Plan | Outcome | Finalized = next_decision(rules, state)
     return result
 
 
 def revoke_disallowed_grants(state: ApiState) -> Decision:
-    """Taken back here, since the pass of a client that is barred may never come: whoever has it can delete it, or select no instance."""
+    """Revoke here, because a client's owner could evade the client controller by deleting or unbinding the resource."""
     if state.owned is None:
         return None
     plans = [Revoke(state.owned.id, item.id) for item in state.disallowed]
@@ -54,24 +53,21 @@ def revoke_disallowed_grants(state: ApiState) -> Decision:
 
 
 def api_exists(state: ApiState) -> Decision:
-    """Created when no API has its audience; the one that has it is adopted."""
     return Create(initial_name(state, state.name), state.audience) if state.found is None else None
 
 
 def name_is_current(state: ApiState) -> Decision:
-    """The name that people see."""
     return None if state.found is None or state.found.name == state.name else Rename(state.found.id, state.name)
 
 
 def permissions_are_exact(state: ApiState) -> Decision:
-    """Exactly the declared permissions; their order means nothing."""
     if state.found is None or _comparable(state.found.permissions) == state.permissions:
         return None
     return SetPermissions(state.found.id, state.permissions)
 
 
 def cimd_access_is_current(state: ApiState) -> Decision:
-    """Clients with a metadata document have what is declared, once the permissions are there; an absent word leaves it as it is."""
+    """Set access for metadata-document clients once the permissions exist. An unset field is left alone."""
     api, desired = state.found, state.resource.spec.cimd_access
     if api is None or desired is None or _comparable(api.permissions) != state.permissions:
         return None
@@ -84,7 +80,6 @@ def cimd_access_is_current(state: ApiState) -> Decision:
 
 
 def _comparable(permissions: tuple[Permission, ...]) -> tuple[Permission, ...]:
-    """Permissions as they are sent, in the order of their keys."""
     return tuple(
         sorted((replace(item, id="", allowed_for_cimd=False) for item in permissions), key=lambda item: item.key)
     )
@@ -94,9 +89,6 @@ RULES: Final[tuple[Rule, ...]] = (
     *PRECONDITIONS, authorized(OWNERSHIP.denial_reason), revoke_disallowed_grants, within_limits(limits), record_binding("apiID"), sync_finalizer(CLIENT_FINALIZER),
     api_exists, record_ownership, name_is_current, permissions_are_exact, cimd_access_is_current,
 )  # fmt: skip
-
-
-# --- deletion
 
 
 DELETION: Final[tuple[Rule, ...]] = (*before_deletion(CLIENT_FINALIZER), delete_external)

@@ -1,7 +1,4 @@
-"""Which client may hold nothing on an API that names its namespaces.
-
-Enters: the API as it stands on the wire, who holds something on it, who claims clients. Leaves: yes or no. Pure.
-"""
+"""Find clients whose grants violate an API's namespace allowlist."""
 
 from __future__ import annotations
 
@@ -16,7 +13,7 @@ from moorage.pocketid.tenancy.selection import admits, applies_to
 
 @dataclass(frozen=True, slots=True)
 class ClientClaims:
-    """Who claims clients at the server of an instance: `by` knows the PocketIDOIDCClients of a claim, `id:...` or `name:...`."""
+    """Client ownership on one instance. `by` returns the resources that claim an `id:...` or `name:...` key."""
 
     by: Callable[[str], Sequence[JsonObject]]
     here: JsonObject
@@ -24,9 +21,9 @@ class ClientClaims:
 
 
 def is_disallowed(api: JsonObject, holder: Holder, claimed: ClientClaims) -> bool:
-    """Whether no PocketIDOIDCClient of a namespace that the API admits has the client.
+    """Whether no resource in an allowed namespace owns the client.
 
-    One that may be about to tell that it has it counts, unless another has it: the pass that makes a client grants before its status says the id.
+    An unowned client counts as allowed if such a resource may be creating it: grants are written before the status.
     """
     known = [item for item in claimed.by(f"id:{holder.id}") if not is_terminating(item)]
     having = [item for item in known if has_client(item, claimed.here, claimed.instances, holder.id)]

@@ -1,9 +1,4 @@
-"""Reads everything that one pass over an API needs; writes nothing.
-
-Enters: the world and a key. Leaves: a snapshot. The shared list tells everything, so a steady API costs no request of its own; one that names its namespaces costs one,
-who holds something on it.
-Source: spec/pocketid.md 2.3.
-"""
+"""Observe an API. In steady state this uses the shared list, plus one request if it has a namespace allowlist."""
 
 from __future__ import annotations
 
@@ -46,7 +41,6 @@ EXTERNAL_KIND: Final = ExternalKind(KIND, "API", "API", "apiID", lambda lists: l
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> ApiState | None:
-    """The snapshot of one API, None when it is gone."""
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         metrics.forget(KIND.kind, key)
@@ -86,7 +80,7 @@ async def _observe_server(ctx: ReconcileContext, state: ApiState, client: Pocket
 
 
 async def _with_disallowed(ctx: ReconcileContext, state: ApiState, client: PocketID) -> ApiState:
-    """The snapshot with the clients that may hold nothing, while the API names its namespaces; an instance that leaves everything leaves that, too."""
+    """Find the grants to revoke, unless the instance is annotated to leave its objects alone."""
     if (
         state.found is None
         or state.conflict

@@ -1,7 +1,4 @@
-"""What a person reads about an API: Ready, what it is in Pocket-ID, events.
-
-Enters: a snapshot and what the pass came to. Leaves: a Report. Pure.
-"""
+"""Build the status and events of a PocketIDAPI."""
 
 from __future__ import annotations
 
@@ -21,7 +18,7 @@ from moorage.runtime.spec import Report
 from .state import ApiState
 
 REASONS: Final = {READY: (*SHARED_REASONS, "NotPermitted")}
-"""Every reason by condition type, for the reference."""
+"""Condition reasons, for the generated reference."""
 EVENTS: Final = (
     "APICreated",
     "APIAdopted",
@@ -32,11 +29,10 @@ EVENTS: Final = (
     "NotPermitted",
     *SHARED_EVENTS,
 )
-"""Every event reason, for the reference."""
+"""Event reasons, for the generated reference."""
 
 
 def report(state: ApiState, outcome: Outcome) -> Report:
-    """The condition, status fields and events of one pass."""
     return build_report(state, outcome, successor_status(state) | ({} if state.owned is None else _status(state)))
 
 

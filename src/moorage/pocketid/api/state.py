@@ -1,7 +1,4 @@
-"""The snapshot of one pass over an API, and the plans that change the world.
-
-Enters: what `observe.py` read. Leaves: frozen values that decide and report look at.
-"""
+"""Observed state and plans for an API."""
 
 from __future__ import annotations
 
@@ -16,7 +13,7 @@ from moorage.pocketid.types.api import PocketIDAPI
 
 @dataclass(frozen=True, slots=True)
 class Create:
-    """Create the API, or adopt the one that has its audience."""
+    """Create the API, or adopt the one with the same audience."""
 
     name: str
     resource: str
@@ -25,15 +22,13 @@ class Create:
 
 @dataclass(frozen=True, slots=True)
 class Rename:
-    """Give it this name; its audience never changes."""
-
     id: str
     name: str
 
 
 @dataclass(frozen=True, slots=True)
 class SetPermissions:
-    """Exactly these permissions; grants of those that go, go with them."""
+    """Replace all permissions. Removing one also removes its grants."""
 
     id: str
     permissions: tuple[Permission, ...]
@@ -41,7 +36,7 @@ class SetPermissions:
 
 @dataclass(frozen=True, slots=True)
 class SetCimdAccess:
-    """Open or close it for clients with a metadata document, with the permissions of these keys."""
+    """Set access for clients defined by a client ID metadata document (CIMD)."""
 
     id: str
     enabled: bool
@@ -50,8 +45,6 @@ class SetCimdAccess:
 
 @dataclass(frozen=True, slots=True)
 class Revoke:
-    """Take back what a client holds on it."""
-
     id: str
     client_id: str
 
@@ -61,32 +54,25 @@ Plan: TypeAlias = SharedPlan | Create | Rename | SetPermissions | SetCimdAccess 
 
 @dataclass(frozen=True)
 class ApiState(ExternalResourceState[PocketIDAPI, Api]):
-    """One pass.
-
-    Args:
-        barred: clients that hold something on the API, of which no resource of a namespace that it names has one; empty as long as it names none.
-    """
+    """State of one reconcile. `disallowed` lists clients whose grants violate `allowedNamespaces`."""
 
     disallowed: tuple[Holder, ...] = ()
 
     @cached_property
     def name(self) -> str:
-        """The name, as the server keeps it."""
         return nfc(self.resource.spec.name or self.resource.metadata.name)
 
     @cached_property
     def audience(self) -> str:
-        """The audience, as the server keeps it."""
         return audience(self.resource.spec.resource)
 
     @cached_property
     def permissions(self) -> tuple[Permission, ...]:
-        """The declared permissions, in the order of their keys, as they are sent."""
         declared = self.resource.spec.permissions or ()
         result = (Permission(item.key, nfc(item.name), nfc(item.description or "")) for item in declared)
         return tuple(sorted(result, key=lambda item: item.key))
 
     @cached_property
     def open_keys(self) -> tuple[str, ...]:
-        """Keys of the permissions that clients with a metadata document may have."""
+        """Keys of the permissions available to metadata-document clients."""
         return tuple(sorted(item.key for item in self.resource.spec.permissions or () if item.cimd_access))

@@ -1,9 +1,7 @@
-"""The spec of a client, in such words that adopting the client writes nothing.
+"""Build a client spec whose adoption changes nothing on the server.
 
-Enters: the client as the server has it, what it holds, references to exported groups and APIs. Leaves: a Draft, or the reason why there is none. Pure.
-Its secret is left to whoever has it now (`storeClientSecret: false`), its logos to whoever uploaded them. The token of a SCIM service is not
-exported: the manifest names a Secret, and until that is there the provider stays as it is.
-Source: seed 004; spec/pocketid.md 1.1 to 1.6, 3.4 to 3.10.
+Secrets and logos stay unmanaged. SCIM tokens are not exported: the manifest names a Secret, and the provider is left
+alone until that Secret exists.
 """
 
 from __future__ import annotations
@@ -25,7 +23,6 @@ _SWITCHES: Final = ("requiresReauthentication", "requiresPushedAuthorizationRequ
 
 
 def client_draft(client: Client, name: str, inventory: Inventory, refs: Refs) -> Draft | Undeclarable:
-    """A client with groups, API access and SCIM."""
     if client.is_group_restricted and not client.groups:
         return Undeclarable(
             "it is restricted but has no groups, which a manifest cannot express; give it a group first"
@@ -52,7 +49,7 @@ def client_draft(client: Client, name: str, inventory: Inventory, refs: Refs) ->
 
 
 def _settings(client: Client) -> JsonObject:
-    """What is declared of every client, also of one that a metadata document describes."""
+    """Return the settings that also apply to metadata-document clients."""
     raw = client.raw
     lives = {key: raw.get(key) for key, default in _DURATIONS.items() if raw.get(key) not in (None, default)}
     switches = {key: bool(raw.get(key)) for key in _SWITCHES}
@@ -61,7 +58,7 @@ def _settings(client: Client) -> JsonObject:
 
 
 def _own(client: Client, name: str) -> JsonObject:
-    """What no document defines. A public client has no secret, and PKCE without being asked."""
+    """Return the settings of a standard client. Public clients have no secret and always use PKCE."""
     raw, public = client.raw, client.is_public
     return omit_empty(
         name=None if client.name == name else client.name,
@@ -76,7 +73,7 @@ def _own(client: Client, name: str) -> JsonObject:
 
 
 def _identity(identity: JsonObject) -> JsonObject:
-    """A federated identity; an issuer is said even where it is empty, so that the refusal names it."""
+    """Keep an empty issuer, so that the validation error names it."""
     keys = [{"value": key} for key in identity.get("publicKeys") or ()]
     texts = {member: identity.get(member) for member in ("subject", "audience", "jwks")}
     replay = bool(identity.get("replayProtection"))
@@ -94,7 +91,7 @@ def _accesses(grants: Iterable[Grant], refs: Refs) -> list[JsonObject]:
 
 
 def _access(grant: Grant) -> JsonObject:
-    """Permissions by key; a flow without any is said by its switch."""
+    """List permissions by key. A flow without permissions needs its explicit flag."""
     access: Access = grant.access
     keys = {item.id: item.key for item in grant.api.permissions}
     delegated, own = (
@@ -109,7 +106,6 @@ def _access(grant: Grant) -> JsonObject:
 
 
 def _token(provider: ScimProvider | None, name: str) -> RequiredSecret | None:
-    """The Secret that is to hold the bearer token; None when the service has none."""
     if provider is None or not provider.token:
         return None
     return RequiredSecret(f"{name}-scim", TOKEN, f"the bearer token of {provider.endpoint}")

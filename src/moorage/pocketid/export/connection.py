@@ -1,7 +1,6 @@
-"""Which Pocket-ID a command talks to, and as whom.
+"""Connect read-only to a Pocket-ID, by URL or through a PocketIDInstance.
 
-Enters: an address with a file that holds the API key, or a PocketIDInstance of a cluster. Leaves: a REST client that can only read: a request that
-would write is refused before it is sent. The key never stands in arguments, and in no message.
+The API key never appears in arguments or messages.
 """
 
 from __future__ import annotations
@@ -34,18 +33,14 @@ _SERVICE: Final = re.compile(r"([a-z0-9-]+)\.([a-z0-9-]+)\.svc(?:\.cluster\.loca
 
 @dataclass(frozen=True, slots=True)
 class Connection:
-    """A server, the key to it, and the address of the Service that it stands behind ("" when it has a name of its own)."""
+    """A server and its key. `service_ip` is set if the URL names a Kubernetes Service."""
 
     server: Server
     service_ip: str = ""
 
 
 def connection_from_url(url: str, key_file: str | None) -> Connection:
-    """The server at an address, with the key in a file (`-`: standard input).
-
-    Raises:
-        InputError: address or file cannot be used.
-    """
+    """Validate the URL and read the API key from a file, or from standard input for `-`."""
     if key_file is None:
         raise InputError(
             "--url", "needs an API key", "Name the file that holds it with --api-key-file; - is standard input"
@@ -69,11 +64,7 @@ def connection_from_url(url: str, key_file: str | None) -> Connection:
 
 
 async def choose_instance(client: Client, name: str | None, namespace: str) -> JsonObject:
-    """The instance of that name, or the only one that there is. `namespace` "": of all namespaces.
-
-    Raises:
-        InputError: there is none, or more than one.
-    """
+    """Return the named instance, or the only one. An empty `namespace` searches all namespaces."""
     everything = await instances_of(client, namespace)
     found = [item for item in everything if name in (None, key_of(item).name)]
     if len(found) == 1:
@@ -89,11 +80,6 @@ async def choose_instance(client: Client, name: str | None, namespace: str) -> J
 
 
 async def connection_from_instance(client: Client, instance: JsonObject) -> Connection:
-    """The server of an instance, with the key that its Secret holds.
-
-    Raises:
-        EnvironmentError_: its address is not known yet, or the key is not there.
-    """
     info, (source, name) = instance_info(instance), key_source(instance)
     what = f"PocketIDInstance {info.key}"
     if not info.url:
@@ -109,7 +95,7 @@ async def connection_from_instance(client: Client, instance: JsonObject) -> Conn
 
 
 async def _service_ip(client: Client, url: str) -> str:
-    """The address behind a Service's name, which only the cluster resolves."""
+    """Resolve a Service hostname, which DNS outside the cluster cannot."""
     found = _SERVICE.fullmatch(urlsplit(url).hostname or "")
     if found is None:
         return ""
@@ -122,11 +108,7 @@ async def _service_ip(client: Client, url: str) -> str:
 
 @asynccontextmanager
 async def read_only_client(connection: Connection) -> AsyncIterator[PocketID]:
-    """A REST client that reads.
-
-    Raises:
-        EnvironmentError_: the server refused, or did not answer; what to do is said.
-    """
+    """Yield a client that refuses writes, and turn its failures into `EnvironmentError_` with a remedy."""
     resolver = ServiceResolver(lambda _namespace, _name: connection.service_ip or None)
     try:
         async with Sessions(resolver=resolver, fence=_refuse) as http:

@@ -1,7 +1,6 @@
-"""The words of an export, and the specs of users, groups and APIs: what is there, in the words of a manifest.
+"""Build specs for exported users, groups and APIs.
 
-Enters: frozen values of the REST client. Leaves: a Draft, or the reason why there is none. Pure. Defaults are left out. Users and groups of a directory are
-not drafted: whatever changes there would be a difference here.
+Defaults are omitted. LDAP entries are skipped, because every directory change would show up as drift.
 """
 
 from __future__ import annotations
@@ -17,12 +16,12 @@ from moorage.pocketid.types.user import KIND as USER
 from moorage.pocketid.types.user import UUID
 
 Refs: TypeAlias = Mapping[tuple[str, str], JsonObject]
-"""(kind, id at the server) -> the reference to its resource, exported or there already."""
+"""Resource references by kind and Pocket-ID ID."""
 
 
 @dataclass(frozen=True, slots=True)
 class RequiredSecret:
-    """A key of a Secret that a manifest names and that a person makes."""
+    """A Secret key that the user must create before applying the export."""
 
     secret: str
     key: str
@@ -34,22 +33,20 @@ class RequiredSecret:
 
 @dataclass(frozen=True, slots=True)
 class Draft:
-    """A spec, and Secrets that it names."""
-
     spec: JsonObject
     needed: tuple[RequiredSecret, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class Undeclarable:
-    """Why no manifest can say what is there, and what to do about it."""
+    """An object that no manifest can express, with the reason and remedy."""
 
     why: str
 
 
 @dataclass(frozen=True, slots=True)
 class Owned:
-    """Somebody declares it already: a resource, or the directory."""
+    """An object already managed by a resource or LDAP."""
 
     owner: str
 
@@ -59,12 +56,11 @@ DIRECTORY: Final = Owned("the directory (LDAP)")
 
 
 def omit_empty(**members: Any) -> JsonObject:
-    """The members that say something: no default, nothing empty."""
     return {name: value for name, value in members.items() if value not in (None, "", [], {}, False)}
 
 
 def user_draft(user: User, name: str) -> Drafted:
-    """A user with everything but API keys, which only their owners see."""
+    """API keys are omitted because only their owner can list them."""
     if user.ldap_id:
         return DIRECTORY
     joined = " ".join(filter(None, (user.first_name, user.last_name)))
@@ -92,7 +88,7 @@ def _value(text: str | None, default: str = "") -> JsonObject | None:
 
 
 def group_draft(group: Group, name: str, users: Mapping[str, User], refs: Refs) -> Drafted:
-    """A group with its members: by their resources where there are any, else by name."""
+    """Reference members by resource where possible, otherwise by username."""
     if group.ldap_id:
         return DIRECTORY
     members = sorted(group.users or ())
@@ -109,7 +105,7 @@ def group_draft(group: Group, name: str, users: Mapping[str, User], refs: Refs) 
 
 
 def api_draft(api: Api, name: str) -> Draft:
-    """An API with its permissions; the switch for metadata-document clients is said even where it is off."""
+    """`cimdAccess` is written even when false, because unset means unmanaged."""
     spec = omit_empty(
         resource=api.resource,
         name=None if api.name == name else api.name,

@@ -1,8 +1,4 @@
-"""An export as text: YAML that every reader of YAML takes for the same, with notes above it.
-
-Enters: an Export. Leaves: lines. Pure. Names come from a server: none of them ends a comment, turns a line around on a terminal, or is read as
-anything but text.
-"""
+"""Format an export as YAML. Server-supplied names are escaped so they cannot alter comments or the terminal."""
 
 from __future__ import annotations
 
@@ -18,7 +14,7 @@ from moorage.core.printable import printable
 from .manifests import NOUNS, Export
 
 _AMBIGUOUS: Final = re.compile(r"[yYnN]|[-+]?(\d[\d_]*(\.\d*)?([eE][-+]?\d+)?|0[oO][0-7_]+|0[xX][0-9a-fA-F_]+)")
-"""Texts that some reader of YAML takes for a number or a truth value: kubectl reads a member `n`, as RSA keys have one, as `false`."""
+"""Strings that some YAML parsers read as numbers or booleans. kubectl reads an RSA key's `n` as `false`."""
 
 
 class _Dumper(yaml.SafeDumper):
@@ -34,13 +30,12 @@ _Dumper.add_representer(str, _represent)
 
 
 def manifests_text(found: Export) -> str:
-    """Notes as comments, then one document a manifest."""
     head = "".join(f"# {printable(note)}\n" for note in notes(found))
     return head + "---\n".join(_document(item) for item in found.items)
 
 
 def _document(item: JsonObject) -> str:
-    """Letters as they are, unless one of them would not be seen, or would move others."""
+    """Keep Unicode readable unless the document contains invisible or bidirectional characters."""
     text: str = yaml.dump(item, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=120)
     if all(printable(line) == line for line in text.splitlines()):
         return text
@@ -48,7 +43,6 @@ def _document(item: JsonObject) -> str:
 
 
 def notes(found: Export) -> Iterator[str]:
-    """What a person should know before applying it."""
     yield f"exported: {_counted(found)}"
     for needed in found.needed:
         yield f"make first: {needed}"

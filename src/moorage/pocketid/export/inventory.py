@@ -1,9 +1,4 @@
-"""Everything that a Pocket-ID holds, read once.
-
-Enters: a REST client. Leaves: Holdings. It only reads. Lists tell most; groups of a restricted client, members of a group, grants and SCIM
-providers are asked for one by one, a few at a time, and a server that asks to slow down is obeyed.
-Source: spec/pocketid.md 4.1, 4.2, 4.6, 4.8, 4.9.
-"""
+"""Read all objects from a Pocket-ID, and find those that no resource owns."""
 
 from __future__ import annotations
 
@@ -29,9 +24,7 @@ from moorage.pocketid.rest.client import (
 from .owners import API, CLIENT, GROUP, USER, Owners
 
 CONCURRENCY: Final = 8
-"""Requests under way at a time."""
 RATE_LIMIT_RETRIES: Final = 5
-"""How often a request is sent again when the server asks to slow down."""
 MIN_WAIT: Final = 1.0
 MAX_WAIT: Final = 60.0
 T = TypeVar("T")
@@ -40,10 +33,9 @@ S = TypeVar("S")
 
 @dataclass(frozen=True, slots=True)
 class Inventory:
-    """What is there, without the user that owns the static API key.
+    """The server's objects, excluding the static API key's user.
 
-    Args:
-        grants, providers: by client ID; clients without any are absent. Only `everything` asks for them.
+    `grants` and `providers` are keyed by client ID, and only `full_inventory` fills them.
     """
 
     clients: tuple[Client, ...] = ()
@@ -55,11 +47,7 @@ class Inventory:
 
 
 async def list_inventory(remote: PocketID) -> Inventory:
-    """What the four lists tell: a request a page.
-
-    Raises:
-        PocketIDError: the server refused or did not answer.
-    """
+    """Read only the four list endpoints."""
     users = await _with_retries(remote.list_users)
     return Inventory(
         clients=await _with_retries(remote.list_oidc_clients),
@@ -70,11 +58,7 @@ async def list_inventory(remote: PocketID) -> Inventory:
 
 
 async def full_inventory(remote: PocketID) -> Inventory:
-    """The lists, and what only a look at each object tells. What goes away meanwhile counts as never seen.
-
-    Raises:
-        PocketIDError: the server refused or did not answer.
-    """
+    """Also fetch the details that lists omit. Objects deleted in the meantime are skipped."""
     first = await list_inventory(remote)
     restricted = [item.id for item in first.clients if item.is_group_restricted]
     fresh = await _fetch_each(restricted, remote.get_oidc_client)
@@ -94,7 +78,6 @@ async def full_inventory(remote: PocketID) -> Inventory:
 
 
 async def _fetch_each(ids: Iterable[str], ask: Callable[[str], Awaitable[S]]) -> dict[str, S]:
-    """Answers by id, in the order of the ids; ids that are gone are left out."""
     semaphore = asyncio.Semaphore(CONCURRENCY)
 
     async def one(id: str) -> tuple[str, S] | None:
@@ -119,21 +102,18 @@ async def _with_retries(ask: Callable[[], Awaitable[T]]) -> T:
 
 @dataclass(frozen=True, slots=True)
 class Orphan:
-    """One object of a server that nobody declares."""
-
     kind: str
     id: str
     name: str
     instance: Key
 
     def to_wire(self) -> JsonObject:
-        """The JSON form."""
         instance = {"namespace": self.instance.namespace, "name": self.instance.name}
         return {"kind": self.kind, "id": self.id, "name": self.name, "instance": instance}
 
 
 def orphans(inventory: Inventory, owners: Owners, instance: Key, kinds: frozenset[str]) -> tuple[Orphan, ...]:
-    """What none of the owners has, of these kinds."""
+    """Return unowned objects of the given kinds. LDAP entries count as owned."""
     found = (item for item in _candidates(inventory, instance) if item.kind in kinds)
     return tuple(sorted((item for item in found if (item.kind, item.id) not in owners.by_id), key=_order))
 

@@ -1,8 +1,6 @@
-"""From what a Pocket-ID holds to manifests that adopt it: applied, they change nothing at the server.
+"""Turn an inventory into manifests that adopt its objects without changing them.
 
-Enters: Holdings, who owns what already, where the manifests go. Leaves: an Export: manifests, what could not be declared and why, Secrets that are to be
-made by hand. Pure, and without a secret. What a resource owns is not exported again; what admission would refuse is left out with its words.
-Source: spec/pocketid.md 8, gap 11.
+Objects that already have an owner, or that admission would reject, are omitted. No secrets are exported.
 """
 
 from __future__ import annotations
@@ -32,7 +30,6 @@ from .names import names_of
 from .owners import API, CLIENT, GROUP, USER, Owners
 
 NOUNS: Final[Mapping[str, str]] = {CLIENT.kind: "client", GROUP.kind: "group", API.kind: "api", USER.kind: "user"}
-"""Kind -> what one of it is called."""
 
 
 class _Identified(Protocol):
@@ -45,12 +42,12 @@ T = TypeVar("T", bound=_Identified)
 
 @dataclass(frozen=True, slots=True)
 class Destination:
-    """Where the manifests go.
+    """Where the manifests will be applied.
 
     Args:
-        namespace: "" leaves it to whoever applies them.
-        selector: labels that select the instance; empty when it is the only one.
-        instance: manifest of the instance, when it is exported, too, and the Secret that it needs.
+        namespace: empty to omit it from the manifests.
+        selector: instance labels; empty if there is only one instance.
+        instance: the instance's manifest and required Secret, if it is exported too.
     """
 
     namespace: str = ""
@@ -60,8 +57,6 @@ class Destination:
 
 @dataclass(frozen=True, slots=True)
 class Omitted:
-    """Something that is not exported. `why`: what no manifest can say, or who declares it already."""
-
     kind: str
     id: str
     name: str
@@ -73,7 +68,7 @@ class Omitted:
 
 @dataclass
 class Export:
-    """What came of it. `left_out` could not be declared; `skipped` need not be."""
+    """The result. `left_out` objects cannot be declared; `skipped` objects already have an owner."""
 
     items: list[JsonObject] = field(default_factory=list)
     left_out: list[Omitted] = field(default_factory=list)
@@ -82,12 +77,10 @@ class Export:
 
 
 def display_name(obj: Any) -> str:
-    """The name that people see."""
     return str(getattr(obj, "username", None) or obj.name)
 
 
 def export(inventory: Inventory, owners: Owners, destination: Destination, *, users: bool = True) -> Export:
-    """Manifests of everything that no resource owns: users (if they are wanted), groups, APIs, clients, in this order."""
     writer = _Writer(owners, destination)
     refs, users_by_id = writer.refs, {user.id: user for user in inventory.users}
     if users:
@@ -99,7 +92,7 @@ def export(inventory: Inventory, owners: Owners, destination: Destination, *, us
 
 
 class _Writer:
-    """One export. `refs` grows with each kind, so that what comes later names only what can be declared."""
+    """Collects manifests kind by kind. `refs` holds only accepted ones, so later references always resolve."""
 
     def __init__(self, owners: Owners, destination: Destination) -> None:
         self._owners, self._place = owners, destination
@@ -110,7 +103,6 @@ class _Writer:
             self.result.needed.append(destination.instance[1])
 
     def write(self, kind: Kind[Any], objects: Iterable[T], draft: Callable[[T, str], Drafted]) -> None:
-        """The manifests of one kind."""
         fresh = [item for item in objects if not self._is_owned(kind, item)]
         taken = self._owners.names(kind.kind, self._place.namespace)
         names = names_of({item.id: display_name(item) for item in fresh}, taken, NOUNS[kind.kind])
@@ -153,7 +145,7 @@ class _Writer:
         }
 
     def _refused(self, kind: Kind[Any], manifests: list[JsonObject]) -> dict[str, str]:
-        """What admission says of each manifest that it would refuse, by name."""
+        """Return admission errors by manifest name."""
         siblings = [item for item in self._owners.resources if item["kind"] == kind.kind]
         result = lint([("", 0, item) for item in manifests], siblings, SYSTEM.admissions_of([kind.kind]))
         found: dict[str, list[str]] = {}

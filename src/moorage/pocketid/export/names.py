@@ -1,7 +1,6 @@
-"""Names for manifests of things that have names of another kind: valid for Kubernetes, no two alike, the same at every export.
+"""Derive unique, stable Kubernetes names from display names.
 
-Enters: ids and the names that people gave. Leaves: a name for each id. Pure. Whoever shares a name with another one, or with a resource that is
-there already, gets a part of a digest of its id appended, so that an object that comes or goes renames nobody who was alone.
+Colliding names get a digest of the object's ID appended, so they do not depend on export order.
 """
 
 from __future__ import annotations
@@ -14,25 +13,19 @@ from collections.abc import Collection, Mapping
 from typing import Final
 
 MAX_LENGTH: Final = 50
-"""Characters: with what is appended to them (`-oidc-credentials`, a digest) names stay labels of 63 or names of Secrets."""
+"""Leaves room for a digest within a 63-character label."""
 _MIN_DIGEST_LENGTH: Final = 6
 _GAPS: Final = re.compile(r"[^a-z0-9]+")
 
 
 def slugify(text: str, otherwise: str) -> str:
-    """A text as part of a DNS name: letters without their marks, the rest as dashes; `otherwise` when nothing is left."""
+    """Convert text to a DNS label, or return `otherwise` if nothing remains."""
     bare = unicodedata.normalize("NFKD", text).encode("ascii", "ignore").decode().lower()
     return _GAPS.sub("-", bare)[:MAX_LENGTH].strip("-") or otherwise
 
 
 def names_of(called: Mapping[str, str], taken: Collection[str], otherwise: str) -> dict[str, str]:
-    """A name for each id.
-
-    Args:
-        called: id -> the name that people see.
-        taken: names of resources that are there already.
-        otherwise: for names that hold nothing that a DNS name may.
-    """
+    """Map each ID in `called` (ID to display name) to a name that is not in `taken`."""
     desired = {id: slugify(text, otherwise) for id, text in called.items()}
     shared = Counter(desired.values())
     found = {id: name for id, name in desired.items() if shared[name] == 1 and name not in taken}

@@ -1,7 +1,4 @@
-"""`moorage pocketid`, wired: server, holdings, owners, manifests.
-
-Enters: what a person named. Leaves: an Export, or orphans. It writes nothing anywhere.
-"""
+"""The read-only operations behind `moorage pocketid`."""
 
 from __future__ import annotations
 
@@ -33,19 +30,14 @@ if TYPE_CHECKING:
     from moorage.kube.client import Client
 
 BY_DEFAULT: Final = frozenset((CLIENT.kind, GROUP.kind, API.kind))
-"""Kinds whose orphans are looked for; people come and go by themselves."""
+"""Kinds checked for orphans by default. Users are excluded because they often sign up themselves."""
 NAME: Final = "main"
 KEY_SECRET: Final = "pocket-id-api-key"  # noqa: S105 - name of a Secret
 KEY_NAME: Final = "token"
 
 
 def export_of_server(url: str, key_file: str | None, namespace: str, *, users: bool) -> Export:
-    """A server that nothing stands for yet, with a manifest of the instance that will.
-
-    Raises:
-        InputError: address or key file cannot be used.
-        EnvironmentError_: the server refused, or did not answer.
-    """
+    """Export a server that has no PocketIDInstance yet, including a manifest for one."""
     connection = connection_from_url(url, key_file)
     destination = Destination(namespace, instance=_instance(connection.server.url, namespace))
 
@@ -71,12 +63,7 @@ def _instance(url: str, namespace: str) -> tuple[JsonObject, RequiredSecret]:
 
 
 async def export_of_instance(client: Client, name: str | None, namespace: str, *, users: bool) -> Export:
-    """What the server of an instance holds and no resource owns.
-
-    Raises:
-        InputError: the instance does not exist, or nothing selects it alone.
-        EnvironmentError_: its server refused, or did not answer.
-    """
+    """Export the unowned objects of an existing instance."""
     instance = await choose_instance(client, name, namespace)
     connection = await connection_from_instance(client, instance)
     key, all_instances = key_of(instance), await instances_of(client, "")
@@ -87,11 +74,7 @@ async def export_of_instance(client: Client, name: str | None, namespace: str, *
 
 
 def _selector(instance: JsonObject, everything: tuple[JsonObject, ...]) -> Mapping[str, str]:
-    """Labels that select this instance alone from its own namespace; none when it is the only one there.
-
-    Raises:
-        InputError: its labels are also those of another one.
-    """
+    """Return labels that select only this instance from its namespace, or raise `InputError`."""
     key, labels = key_of(instance), instance["metadata"].get("labels") or {}
     for selector in ({}, labels):
         desired = LabelSelector(match_labels=dict(selector)) if selector else None
@@ -107,12 +90,7 @@ def _same_server(instance: JsonObject, everything: tuple[JsonObject, ...]) -> fr
 
 
 async def orphans_of(client: Client, name: str | None, namespace: str, kinds: frozenset[str]) -> tuple[Orphan, ...]:
-    """Orphans of one instance, or of all; a server that several stand for is looked at once.
-
-    Raises:
-        InputError: the instance does not exist.
-        EnvironmentError_: a server refused, or did not answer.
-    """
+    """Find the orphans of one or all instances, reading each server once."""
     all_instances = await instances_of(client, "")
     desired = (await choose_instance(client, name, namespace),) if name else await instances_of(client, namespace)
     if not desired:

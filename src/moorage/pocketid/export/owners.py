@@ -1,8 +1,4 @@
-"""Which resource owns what at a server.
-
-Enters: the resources of a cluster, a server's address. Leaves: owners by kind and id. A resource owns what its status names, as long as it is bound to
-an instance of that server; a declared id that nothing was made of yet owns nothing.
-"""
+"""Map objects in Pocket-ID to their resources. Only an ID in the status counts, not one in the spec."""
 
 from __future__ import annotations
 
@@ -42,19 +38,14 @@ IDS: Final[Mapping[str, str]] = {
     API.kind: "apiID",
     USER.kind: "userID",
 }
-"""Kind -> the field of its status that names its counterpart."""
+"""The status field that holds each kind's ID."""
 OWNING: Final[tuple[Kind[Any], ...]] = (USER, GROUP, API, CLIENT)
-"""The kinds that have a counterpart, each after those that it refers to."""
+"""Kinds that own an object, in dependency order."""
 
 
 @dataclass(frozen=True, slots=True)
 class Owners:
-    """Who owns what.
-
-    Args:
-        by_id: (kind, id at the server) -> the resource.
-        resources: all resources of these kinds, of every server.
-    """
+    """`by_id` maps (kind, ID) to its owner on one server. `resources` covers all servers."""
 
     by_id: Mapping[tuple[str, str], Key] = field(default_factory=dict)
     resources: tuple[JsonObject, ...] = ()
@@ -66,7 +57,7 @@ class Owners:
 
 
 def owners_among(resources: tuple[JsonObject, ...], instances: frozenset[Key]) -> Owners:
-    """The owners at one server. `instances`: all PocketIDInstances that stand for it."""
+    """Find the owners on one server, given all instances that point to it."""
     found: dict[tuple[str, str], Key] = {}
     for item in resources:
         status = item.get("status") or {}
@@ -79,23 +70,12 @@ def owners_among(resources: tuple[JsonObject, ...], instances: frozenset[Key]) -
 
 
 async def resources_of(client: Client) -> tuple[JsonObject, ...]:
-    """All resources of these kinds in all namespaces.
-
-    Raises:
-        EnvironmentError_: the server does not know the kinds.
-        ApiError: the server refuses.
-    """
     found = [await _all(client, kind, "") for kind in OWNING]
     return tuple(item for items in found for item in items)
 
 
 async def instances_of(client: Client, namespace: str) -> tuple[JsonObject, ...]:
-    """All PocketIDInstances of a namespace; "" for all.
-
-    Raises:
-        EnvironmentError_: the server does not know the kind.
-        ApiError: the server refuses.
-    """
+    """List the instances in a namespace, or in all if it is empty."""
     return await _all(client, INSTANCE, namespace)
 
 

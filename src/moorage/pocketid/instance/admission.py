@@ -1,8 +1,4 @@
-"""Defaulting and validation of PocketIDInstance: what bounds and CEL of `types.py` cannot say.
-
-Enters: an object, its stored form and its siblings. Leaves: the completed object, or a verdict. Pure.
-Source: spec/pocketid.md 2.1; decisions, Admission 4, 5.
-"""
+"""Admission checks for PocketIDInstance that the CRD schema cannot express."""
 
 from __future__ import annotations
 
@@ -33,7 +29,6 @@ _INLINE_WARNING: Final = "is visible to anyone who can read the resource; use a 
 
 
 def addresses(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
-    """Addresses have a host and nothing that a request must not carry."""
     spec = instance.spec
     given = {"spec.appUrl": spec.app_url, "spec.internalAppUrl": spec.internal_app_url}
     given["spec.external.url"] = spec.external.url if spec.external else None
@@ -88,7 +83,6 @@ def _is_cleartext(url: str) -> bool:
 
 
 def deployment(instance: PocketIDInstance, _review: Review) -> Iterator[Finding]:
-    """What is deployed can be: a Service of that name, a volume of that size, a known time zone, variables with names."""
     spec = instance.spec
     if spec.external is not None:
         yield from _unused(spec)
@@ -114,7 +108,7 @@ def _unused(spec: Spec) -> Iterator[str]:
 
 
 def _inline(path: str, node: Any) -> Iterator[str]:
-    """Paths of values that should be secret and stand in the resource."""
+    """Yield the paths of sensitive values given inline."""
     if isinstance(node, Sensitive | EncryptionKey):
         if node.value is not None:
             yield path
@@ -139,7 +133,7 @@ def _is_zone(name: str) -> bool:
 
 
 def siblings(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
-    """Two instances of one server would each be owner of what is there."""
+    """Warn about two instances for one server, which would compete for its objects."""
     external = instance.spec.external
     for other in review.siblings:
         if external is not None and external.url.rstrip("/") in conflict_keys(other):
@@ -147,7 +141,6 @@ def siblings(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
 
 
 def conflict_keys(obj: JsonObject) -> Iterator[str]:
-    """The address of the server."""
     if external := obj["spec"].get("external"):
         yield external["url"].rstrip("/")
 

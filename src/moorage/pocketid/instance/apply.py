@@ -1,8 +1,4 @@
-"""Everything a pass over a deployed instance writes: one plan at a time, and the answer into the snapshot.
-
-Enters: the world, a snapshot, a plan. Leaves: the snapshot with the answer. It decides nothing: what the server refuses becomes a Refusal that
-the next decision sees. Fresh keys are made here and nowhere else.
-"""
+"""Apply the planned changes to an instance's Kubernetes objects, and generate its keys."""
 
 from __future__ import annotations
 
@@ -51,16 +47,11 @@ _UNSERVED: Final = {
         " or set spec.route.enabled to false",
     ),
 }
-"""What an instance may want and an API server may lack."""
+"""Reason and message for kinds that the API server may not serve."""
 
 
 async def apply(ctx: ReconcileContext, state: InstanceState, plan: Plan) -> InstanceState:
-    """Perform a plan.
-
-    Raises:
-        Conflict: a child was changed meanwhile; the pass is run again.
-        MoorageError: a wire broke.
-    """
+    """Apply one plan. A refused write is recorded in the state; conflicts and transport errors propagate."""
     if isinstance(plan, SetKeyFinalizer):
         return await _set_key_finalizer(ctx, state, plan)
     deployed = state.deployed
@@ -91,7 +82,7 @@ async def _retain(ctx: ReconcileContext, deployed: WorkloadState, claim: JsonObj
 
 
 async def _set_key_finalizer(ctx: ReconcileContext, state: InstanceState, plan: SetKeyFinalizer) -> InstanceState:
-    """The list is guarded by the resourceVersion, so that finalizers of others are neither lost nor brought back."""
+    """Patch with a resourceVersion, so that other finalizers are neither lost nor restored."""
     meta, key, keys = plan.secret["metadata"], key_of(plan.secret), state.keys
     others = [item for item in meta.get("finalizers") or () if item != KEY_FINALIZER]
     desired = {
@@ -147,7 +138,7 @@ def _generate_key() -> SecretText:
 async def _create_encryption_key(
     ctx: ReconcileContext, state: InstanceState, deployed: WorkloadState, key: SecretText | None
 ) -> WorkloadState:
-    """Create; one that a pass before made, whose answer was lost, is taken as it is. It has no owner yet: `Ensure` sees to that."""
+    """Create the Secret, or keep an existing one. A later `Ensure` sets its owner."""
     manifest = render.encryption_key(state.instance, key or _generate_key())
     manifest["metadata"].pop("ownerReferences", None)
     name = manifest["metadata"]["name"]
@@ -160,7 +151,7 @@ async def _create_encryption_key(
 
 
 def _with_secret(deployed: WorkloadState, secret: JsonObject) -> WorkloadState:
-    """With a Secret in the snapshot whose step is not over."""
+    """Record a Secret without marking its step as done."""
     name = secret["metadata"]["name"]
     return replace(deployed, live={**deployed.live, ("Secret", name): {**secret, "kind": "Secret"}})
 
@@ -182,7 +173,7 @@ async def _create_api_key(
 async def _ensure(
     ctx: ReconcileContext, state: InstanceState, deployed: WorkloadState, step: Step, manifest: JsonObject
 ) -> WorkloadState:
-    """Applied. What no owner controls is looked for at the server before it is made: nobody's object is taken for ours."""
+    """Apply a child. A retained child has no controller, so first check that no foreign object has its name."""
     kind, name, rt = manifest["kind"], manifest["metadata"]["name"], KINDS[manifest["kind"]]
     if deployed.child(kind, name) is None and not _is_owned(manifest):
         found = await ctx.refresh(rt, key_of(manifest))

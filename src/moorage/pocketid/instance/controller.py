@@ -1,8 +1,7 @@
-"""The controller of PocketIDInstance: its doors and what wakes it.
+"""The PocketIDInstance controller and its watches.
 
-Enters: nothing. Leaves: ROOM. It performs nothing itself. A watch on Secrets, so that a new API key is tried at once and a changed secret reaches
-the server at once. The finalizer keeps the instance until what is deleted beside it is deleted at the server (ADR 0018); children go by garbage
-collection, and what outlives the instance has no owner.
+Secrets are watched so that new keys and settings take effect immediately. Children are garbage collected; those that
+outlive the instance have no owner.
 """
 
 from __future__ import annotations
@@ -40,7 +39,6 @@ BY_CLAIM: Final = "pocketid-instance-by-claim"
 
 
 def _secrets_of(instance: JsonObject) -> Iterable[str]:
-    """The API key, and of a deployed server all Secrets, ours and those that it names."""
     if (instance["spec"].get("external")) is not None:
         yield str(key_source(instance)[0])
         return
@@ -60,7 +58,6 @@ def _own_name(obj: JsonObject) -> str:
 
 
 def _report_with_metrics(state: InstanceState, outcome: Outcome) -> Report:
-    """The report, and the same in numbers."""
     result, spec = report(state, outcome), state.instance.spec
     metrics.ready(KIND.kind, state.instance.key, all(item.is_true for item in result.conditions))
     if "version" in result.status:

@@ -1,8 +1,4 @@
-"""The policy of an instance, read from top to bottom: each rule answers with a plan, an outcome, or None for "go on".
-
-Enters: a snapshot. Leaves: a plan, or what the pass came to. Pure. The server of an instance with `external` is used and never changed; what a
-deployed one needs stands in `decide_deployed.py`, how an instance goes in `decide_deletion.py`. Source: spec/pocketid.md 2.1; seed 004.
-"""
+"""Decision rules for all instances. Rules for deployed servers are in `workload/decide.py`."""
 
 from __future__ import annotations
 
@@ -20,18 +16,17 @@ from .workload.decide import POST_START_RULES, STARTUP_RULES
 from .workload.takeover import claims_are_retained
 
 REFUSED_POLL: Final = 60.0
-"""Seconds until another look after an answer that only a person can change; a changed Secret wakes us at once."""
+"""Seconds between retries of errors that need user action. A Secret change triggers a retry immediately."""
 UNREACHABLE_POLL: Final = 5.0
 Decision: TypeAlias = Plan | Outcome | Finalized | None
 
 
 def decide(state: InstanceState) -> Plan | Outcome | Finalized:
-    """The next plan of this pass, or what it came to."""
     return next((result for result in _decisions(state) if result is not None), Done(after=requeue_after(state)))
 
 
 def _decisions(state: InstanceState) -> Iterator[Decision]:
-    """A deployed server runs before it is asked, and is asked before anything is put in front of it."""
+    """Start the workload, then probe the server, then expose it."""
     deployed = state.deployed
     if deployed is not None:
         yield claims_are_retained(state, deployed)
@@ -45,17 +40,16 @@ def _decisions(state: InstanceState) -> Iterator[Decision]:
 
 
 def api_key_exists(state: InstanceState) -> Decision:
-    """A watch on Secrets wakes us when it appears."""
     return Waiting("APIClientError", state.fault, after=REFUSED_POLL) if state.fault else None
 
 
 def server_responds(state: InstanceState) -> Decision:
-    """A broken wire is tried again within seconds, however long it was broken: one asks for all clients. A refusal within a minute."""
+    """Poll without backoff, because the instance probes on behalf of all its clients."""
     match state.probe:
         case ProbeFailure(FailureKind.UNREACHABLE, message, 0.0):
             return Waiting("Unreachable", message, after=UNREACHABLE_POLL)
         case ProbeFailure(FailureKind.UNREACHABLE, message, after):
-            return Waiting("Unreachable", message, after=after, keep=True)  # busy, which is not down
+            return Waiting("Unreachable", message, after=after, keep=True)  # rate limited, not down
         case ProbeFailure(FailureKind.FORBIDDEN, message, _):
             return Waiting("NotAdministrator", _not_administrator(state, message), after=REFUSED_POLL)
         case ProbeFailure(_, message, _):
@@ -64,7 +58,6 @@ def server_responds(state: InstanceState) -> Decision:
 
 
 def _not_administrator(state: InstanceState, message: str) -> str:
-    """What is wrong with the key, and where another one goes."""
     external = state.instance.spec.external
     name = (
         external.api_key_secret_ref.name if external is not None else state.instance.status.static_api_key_secret_name
@@ -78,7 +71,6 @@ def _not_administrator(state: InstanceState, message: str) -> str:
 
 
 def version_is_supported(state: InstanceState) -> Decision:
-    """One bad instance never harms the others: it is told on the instance, and looked at again at the resync."""
     lookup = state.probe
     if lookup is None or isinstance(lookup, ProbeFailure) or lookup.is_supported:
         return None

@@ -1,8 +1,7 @@
-"""The policy of an instance on its way out: what is deleted beside it is deleted at the server first, then the API key and the instance go.
+"""Keep an instance and its API key until its dependents are deleted (ADR 0018).
 
-A namespace, or a folder of files, is deleted all at once. An instance and a key that went first would leave clients at the server whose secrets
-work, and nobody to take them away. So both stay until that is done; they stay a bounded time, whatever happens to the server.
-Enters: a snapshot. Leaves: a plan, what it waits for, or Released. Pure. Source: ADR 0018; spec/pocketid.md 3.13.
+Deleting a namespace removes everything at once. If the instance went first, clients with valid secrets would stay on
+the server. Every wait is bounded.
 """
 
 from __future__ import annotations
@@ -21,16 +20,15 @@ from moorage.runtime.spec import Event, Finalized
 from .state import InstanceState, Plan, SetKeyFinalizer
 
 MAX_WAIT: Final = 600.0
-"""Seconds that a deletion waits for objects that are being deleted, too; then the instance goes, and they are let go by their own rooms."""
+"""Seconds to wait for terminating dependents."""
 GRACE: Final = 30.0
-"""Seconds in which the deletion of what belongs together reaches all of it: kubectl and the namespace controller go from kind to kind."""
+"""Seconds for a bulk deletion to reach every kind; kubectl and the namespace controller delete one kind at a time."""
 _POLL: Final = 5.0
 _SHOWN: Final = 6
 Decision: TypeAlias = Plan | Outcome | Finalized | None
 
 
 def wait_for_dependents(state: InstanceState) -> Decision:
-    """Those that are being deleted. For those that are not it waits a moment: their deletion may be on its way."""
     if state.server_is_gone or state.instance.metadata.annotations.get(LEAVE) == "true":
         return None
     passed, bound = _since(state.instance.metadata.deletion_timestamp, state.now), state.bound
@@ -47,7 +45,7 @@ def wait_for_dependents(state: InstanceState) -> Decision:
 
 
 def release_key_secrets(state: InstanceState) -> Decision:
-    """Before the instance: once it is gone, nobody would know that the Secret is held."""
+    """Release them before the instance, since nothing would remove their finalizer afterwards."""
     own = state.keys.own
     if own is not None and _has_finalizer(own) and not state.keys.shared:
         return SetKeyFinalizer(own, held=False)
@@ -55,7 +53,6 @@ def release_key_secrets(state: InstanceState) -> Decision:
 
 
 def finalize(state: InstanceState) -> Decision:
-    """What is left at the server is told. After that it may still be held by others."""
     if FINALIZER not in state.instance.metadata.finalizers:
         return Done()
     left = (*state.bound.deleting, *state.bound.active)
@@ -68,14 +65,8 @@ def finalize(state: InstanceState) -> Decision:
 DELETION: Final[tuple[Callable[[InstanceState], Decision], ...]] = (wait_for_dependents, release_key_secrets, finalize)
 
 
-# --- while the instance stays
-
-
 def protect_key_secret(state: InstanceState) -> Decision:
-    """Of a server that runs already: the Secret outlives the moment in which it and all that needs it are deleted together.
-
-    One that a person deletes alone goes after that moment: nothing is held for ever.
-    """
+    """Keep a finalizer on an external server's key Secret until `GRACE` seconds after its deletion."""
     own = state.keys.own
     if own is None or state.keys.refused:
         return None
@@ -86,12 +77,10 @@ def protect_key_secret(state: InstanceState) -> Decision:
 
 
 def release_unused_key_secrets(state: InstanceState) -> Decision:
-    """Secrets that were named before."""
     return SetKeyFinalizer(state.keys.unused[0], held=False) if state.keys.unused else None
 
 
 def requeue_after(state: InstanceState) -> float:
-    """Seconds: the resync, or sooner when the Secret is to be let go."""
     own = state.keys.own
     if own is None or not is_terminating(own):
         return state.resync
@@ -104,7 +93,7 @@ def _has_finalizer(secret: JsonObject) -> bool:
 
 
 def _since(time: str | None, now: datetime) -> float:
-    """Seconds since a time that the API server wrote; clocks may differ, so never less than none."""
+    """Return seconds since an API server timestamp, clamped to zero because of clock skew."""
     return max(0.0, (now - datetime.fromisoformat(time)).total_seconds()) if time else 0.0
 
 

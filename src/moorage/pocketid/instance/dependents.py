@@ -1,7 +1,4 @@
-"""Reads who belongs to an instance, and which Secrets hold API keys for instances.
-
-Enters: the world and an instance. Leaves: parts of a snapshot, from the shared cache alone.
-"""
+"""Find an instance's dependents and API key Secrets in the cache."""
 
 from __future__ import annotations
 
@@ -22,26 +19,24 @@ from moorage.runtime.spec import Caches
 from .state import Dependents, KeySecrets
 
 DEPENDENT_KINDS: Final = (CLIENT, USER_GROUP, API, USER)
-"""Kinds that belong to an instance."""
 BY_INSTANCE: Final = "pocketid-by-instance"
 HELD_KEYS: Final = "pocketid-held-keys"
 
 
 def instance_of(obj: JsonObject) -> Iterable[str]:
-    """The instances where an object has a counterpart, for an index: that which it is bound to, and those on the way of a client that moves."""
+    """Index a resource by its bound instance and by any instances involved in a move."""
     status = obj.get("status") or {}
     bound = [status.get("instance"), *(item["instance"] for item in status.get("moving") or ())]
     yield from dict.fromkeys(f"{item['namespace']}/{item['name']}" for item in bound if item)
 
 
 def held_in(secret: JsonObject) -> Iterable[str]:
-    """The namespace of a Secret that has our finalizer, for an index."""
+    """Index Secrets with the API key finalizer by namespace."""
     if KEY_FINALIZER in (secret["metadata"].get("finalizers") or ()):
         yield secret["metadata"]["namespace"]
 
 
 def dependents_of(ctx: ReconcileContext, key: Key) -> Dependents:
-    """All objects of all namespaces that are bound to the instance."""
     found = [
         (f"{kind.kind} {key_of(obj)}", is_terminating(obj))
         for kind in DEPENDENT_KINDS
@@ -52,7 +47,6 @@ def dependents_of(ctx: ReconcileContext, key: Key) -> Dependents:
 
 
 def keys_for(ctx: ReconcileContext, instance: JsonObject) -> KeySecrets:
-    """The Secret with the API key, when a person brings it, and those that are held for nobody."""
     key = key_of(instance)
     others = {
         key_source(item)[0]
@@ -66,12 +60,11 @@ def keys_for(ctx: ReconcileContext, instance: JsonObject) -> KeySecrets:
 
 
 def binding_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
-    """Whether an object belongs to its instance no more."""
     return new is None or (old is not None and [*instance_of(old)] != [*instance_of(new)])
 
 
 def unblocked_instances(obj: JsonObject, caches: Caches) -> Iterable[Key]:
-    """The instance of an object that left, once nothing is left that its deletion waits for."""
+    """Enqueue a terminating instance once its last dependent is gone."""
     for name in instance_of(obj):
         key = Key(*name.split("/", 1))
         instance = caches.get(KIND.resource, key)

@@ -1,9 +1,4 @@
-"""Reads everything that one pass over an instance needs; writes nothing.
-
-Enters: the world and a key. Leaves: a snapshot. One request to the server: the version, which only the owner of a valid key is told; and the list of
-clients, which only an administrator's key is shown, as the clients of the instance share it. A server that is deployed is asked once its pod runs.
-Source: spec/pocketid.md 2.1.
-"""
+"""Observe an instance. Reading the version validates its API key; listing clients proves it is an administrator's."""
 
 from __future__ import annotations
 
@@ -36,7 +31,6 @@ from .workload.render import address
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
-    """The snapshot of one instance, None when it is gone."""
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         metrics.forget(KIND.kind, key)
@@ -69,7 +63,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
 
 
 async def _observe_server(ctx: ReconcileContext, obj: JsonObject) -> tuple[str, ProbeResult | None]:
-    """Why nobody could be asked, and what the server said."""
+    """Return the reason that no client could be built, or the probe result."""
     client = build_client(ctx, obj)
     if isinstance(client, ClientUnavailable):
         return client.why, None
@@ -89,22 +83,21 @@ async def _probe(client: PocketID, cache: ServerCache, now: datetime) -> ProbeRe
 
 
 async def _check_admin_access(client: PocketID, cache: ServerCache, now: datetime) -> ProbeFailure | None:
-    """Why the key may not what every object of the instance needs; None when it may. With the key of a plain user anybody could name any server, and be Ready.
-
-    Raises:
-        PocketIDError: nobody answered.
-    """
+    """Require an administrator's key. Otherwise any user of a server could create a Ready instance for it."""
     try:
         await cache.clients.get(client.reader, client.outline_oidc_clients, now, settings().resync)
     except Forbidden as error:
         return ProbeFailure(FailureKind.FORBIDDEN, str(error))
     except InvalidResponse:
-        return None  # its first page was shown; that the whole is too much is told where it is needed
+        return None  # access was granted; the clients report an oversized list
     return None
 
 
 def oversized_clients_warning(ctx: ReconcileContext, instance: JsonObject) -> str:
-    """How many clients are looked at one by one, and which namespace has the most of them; "" while the list holds them all."""
+    """Count truncated cache entries and name the namespace with the most.
+
+    Only the instance reports this, so that tenants learn nothing about each other.
+    """
     url = instance_info(instance).url
     sketched = server_cache(ctx, url).clients.matching(lambda client: not client.whole) if url else ()
     if not sketched:
@@ -122,7 +115,6 @@ def oversized_clients_warning(ctx: ReconcileContext, instance: JsonObject) -> st
 
 
 def _namespaces(ctx: ReconcileContext, instance: JsonObject, ids: set[str]) -> list[str]:
-    """The namespace of each resource that has one of them at this server."""
     instances = ctx.cache.list(KIND.resource)
     return [
         key_of(item).namespace

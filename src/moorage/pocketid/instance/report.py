@@ -1,7 +1,4 @@
-"""What a person reads about an instance: Ready, its address and version, events.
-
-Enters: a snapshot and what the pass came to. Leaves: a Report. Pure.
-"""
+"""Build the status and events of a PocketIDInstance."""
 
 from __future__ import annotations
 
@@ -29,18 +26,17 @@ REASONS: Final = {
         "TakeoverBlocked", "LDAPIdentifierMissing",
     )
 }  # fmt: skip
-"""Every reason by condition type, for the reference."""
+"""Condition reasons, for the generated reference."""
 _QUIET: Final = frozenset({"Progressing"})
-"""Reasons that make no event: the state passes by itself."""
+"""Transient reasons that emit no event."""
 EVENTS: Final = (
     "ServerAttached", "ServerDeployed", "ServerUpgraded", "EncryptionKeyHeld", "APIKeyReplaced", "TooManySteps", "ObjectsLeft",
     *(reason for reason in REASONS[READY] if reason not in (*_QUIET, "Ready", "Deleting")),
 )  # fmt: skip
-"""Every event reason, for the reference."""
+"""Event reasons, for the generated reference."""
 
 
 def report(state: InstanceState, outcome: Outcome) -> Report:
-    """The condition, status fields and events of one pass."""
     status = {"url": state.url or None}
     if isinstance(state.probe, Version):
         status["version"] = state.probe.text
@@ -63,7 +59,7 @@ def report(state: InstanceState, outcome: Outcome) -> Report:
 
 
 def _ready_before(state: InstanceState) -> conditions.Condition | None:
-    """Ready, if it is True, and of this very declaration."""
+    """Return the stored Ready condition if it is True for the current generation."""
     status = state.instance.status
     ready = conditions.find(conditions.from_wire(item.to_wire() for item in status.conditions), READY)
     current = status.observed_generation == state.instance.metadata.generation
@@ -71,7 +67,7 @@ def _ready_before(state: InstanceState) -> conditions.Condition | None:
 
 
 def _deletion_report(state: InstanceState, outcome: Waiting, status: JsonObject) -> Report:
-    """The server is as well as it was while deletion waits: others delete what they have there."""
+    """Keep a healthy server Ready, so that its dependents can finish deleting."""
     emitted = (Event("Normal", BLOCKED, outcome.message),)
     reason = state.probe.message if isinstance(state.probe, ProbeFailure) else state.fault
     if reason:
@@ -81,7 +77,6 @@ def _deletion_report(state: InstanceState, outcome: Waiting, status: JsonObject)
 
 
 def _deployed(state: InstanceState, deployed: WorkloadState, outcome: Outcome, status: JsonObject) -> Report:
-    """A deployed server. What of it is there stands in the status even while it does not run."""
     status |= _children(state, deployed)
     if inherited := inherited_settings(state, deployed):
         status["inheritedSettings"] = list(inherited)
@@ -109,7 +104,7 @@ def _retention_note(state: InstanceState) -> str:
 
 
 def _children(state: InstanceState, deployed: WorkloadState) -> JsonObject:
-    """Names of what other rooms and people look for. That a key was held once is remembered when its Secret is gone."""
+    """Report child names. The encryption key's name is never cleared, so that a lost Secret is detected."""
     found: JsonObject = {}
     for field, suffix in (("staticApiKeySecretName", KEY_SUFFIX), ("encryptionKeySecretName", ENCRYPTION_KEY)):
         name = name_of(state.instance, suffix)

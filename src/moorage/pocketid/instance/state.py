@@ -1,7 +1,4 @@
-"""The snapshot of one pass over an instance.
-
-Enters: what `observe.py` read. Leaves: frozen values that decide and report look at. It prints no key.
-"""
+"""Observed state and plans for an instance. Fields that may contain keys are excluded from `repr`."""
 
 from __future__ import annotations
 
@@ -19,34 +16,26 @@ from moorage.runtime.children import Refusal
 from moorage.runtime.spec import Event
 
 Step = Literal["EncryptionKey", "APIKey", "Settings", "Volume", "Service", "Workload", "Route"]
-"""Parts of a deployed server, in the order in which they are made."""
+"""The parts of a deployed server, in creation order."""
 
 
 @dataclass(frozen=True, slots=True)
 class MakeEncryptionKey:
-    """Create the Secret that holds the encryption key, never over one that exists.
-
-    Args:
-        key: the key that a person gave; None: a fresh one.
-    """
+    """Create the encryption key Secret without overwriting one. A key is generated if `key` is None."""
 
     key: SecretText | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class MakeApiKey:
-    """Put a fresh API key into its Secret.
-
-    Args:
-        live: our Secret that holds no usable key; None when there is none.
-    """
+    """Generate an API key. `live` is the existing Secret, if its key is unusable."""
 
     live: JsonObject | None = field(default=None, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
 class Ensure:
-    """Apply a child; no request that writes when it is as wanted."""
+    """Apply the child that belongs to a step."""
 
     step: Step
     manifest: JsonObject = field(repr=False)
@@ -54,19 +43,13 @@ class Ensure:
 
 @dataclass(frozen=True, slots=True)
 class Remove:
-    """Delete exactly this live child of ours."""
-
     step: Step
     live: JsonObject = field(repr=False)
 
 
 @dataclass(frozen=True, slots=True)
 class SetKeyFinalizer:
-    """Put our finalizer onto the Secret that a person brings, or take it off.
-
-    Args:
-        secret: as it lives.
-    """
+    """Add or remove the finalizer on a user-supplied API key Secret."""
 
     secret: JsonObject = field(repr=False)
     held: bool
@@ -83,19 +66,17 @@ Plan: TypeAlias = MakeEncryptionKey | MakeApiKey | Ensure | Remove | SetKeyFinal
 
 
 class FailureKind(Enum):
-    """What kind of failure a look ended with."""
-
     UNREACHABLE = "Unreachable"
-    """No answer, or the server failed: it may pass by itself."""
+    """No response, or a server error. It may be transient."""
     REFUSED = "APIClientError"
-    """An answer that says no: a person must change something."""
+    """The request was rejected and needs user action."""
     FORBIDDEN = "NotAdministrator"
-    """The key is a valid one, of a user who is no administrator."""
+    """The key is valid but is not an administrator's."""
 
 
 @dataclass(frozen=True, slots=True)
 class ProbeFailure:
-    """A look that failed. `after`: seconds that the server asks us to wait, 0 when it does not say."""
+    """`after` is the server's requested delay in seconds, or 0."""
 
     failure: FailureKind
     message: str
@@ -105,22 +86,20 @@ class ProbeFailure:
 ProbeResult: TypeAlias = Version | ProbeFailure
 
 Live: TypeAlias = Mapping[tuple[str, str], JsonObject]
-"""Wire objects by kind and name."""
+"""Objects by kind and name."""
 
 
 @dataclass(frozen=True, slots=True)
 class WorkloadState:
-    """What there is of a deployed server.
+    """The Kubernetes objects of a deployed server.
 
     Args:
-        image: that is wanted; "" when nobody names one.
-        live: objects that carry the name of a child, ours and others.
-        sources: Secrets that the declaration names, by name; absent ones are left out.
-        trouble: what a pod that does not work says; "" when none does.
-        done: steps of this pass whose writes have been made; they are not asked for again.
-        refusal: a write of this pass that was refused; the pass ends.
-        namespace_ends: the namespace is being deleted, nothing new may be made.
-        notes: what this pass did and a person should read.
+        image: the desired image, or empty if none is configured.
+        live: objects with a child's name, including foreign ones.
+        sources: referenced Secrets that exist, by name.
+        failure: the message of a failing pod.
+        done: steps already applied in this reconcile.
+        namespace_ends: whether the namespace is terminating.
         controlled_claims: volume claims that garbage collection would delete with the instance.
     """
 
@@ -135,13 +114,12 @@ class WorkloadState:
     controlled_claims: tuple[JsonObject, ...] = field(default=(), repr=False)
 
     def child(self, kind: str, name: str) -> JsonObject | None:
-        """The live object of that kind and name, or None."""
         return self.live.get((kind, name))
 
     def after(
         self, step: Step, kind: str, name: str, result: JsonObject | None, note: Event | None = None
     ) -> WorkloadState:
-        """With the answer of a step's write; None for what was deleted."""
+        """Mark a step as done and record the resulting object, or None if it was deleted."""
         live = {key: obj for key, obj in self.live.items() if key != (kind, name)}
         if result is not None:
             live[kind, name] = result
@@ -151,7 +129,7 @@ class WorkloadState:
 
 @dataclass(frozen=True, slots=True)
 class Dependents:
-    """Objects that belong to an instance on its way out, as `Kind namespace/name`: those that are being deleted, too, and those that are not."""
+    """Resources bound to a terminating instance, as `Kind namespace/name`."""
 
     deleting: tuple[str, ...] = ()
     active: tuple[str, ...] = ()
@@ -159,13 +137,13 @@ class Dependents:
 
 @dataclass(frozen=True, slots=True)
 class KeySecrets:
-    """Secrets of API keys that people bring.
+    """User-supplied API key Secrets.
 
     Args:
-        own: that which the instance names; None when it is not there, or the server is deployed.
-        shared: another instance names it, too.
-        spare: those with our finalizer that no instance names.
-        refused: our finalizer may not be put onto it; the instance works without.
+        own: the Secret that this external instance references.
+        shared: whether another instance also references it.
+        unused: Secrets that have the finalizer but are no longer referenced.
+        refused: whether adding the finalizer was forbidden. The instance works without it.
     """
 
     own: JsonObject | None = field(default=None, repr=False)
@@ -176,16 +154,12 @@ class KeySecrets:
 
 @dataclass(frozen=True, slots=True)
 class InstanceState:
-    """One pass.
+    """State of one reconcile.
 
     Args:
-        now: the time, in UTC.
-        fault: why there is no API client; "" when there is one.
-        look: what the server said; None when it was not asked.
-        url: where it was asked.
-        resync: seconds until the next look at a server that is well.
-        deployed: what there is of a deployed server; None for one that runs already.
-        crowd: what is too much for the list that all clients share, and which namespace has the most of it; "" when nothing is.
+        fault: why no REST client could be built.
+        probe: None if the server was not contacted.
+        deployed: None for an external server.
     """
 
     instance: PocketIDInstance
@@ -201,12 +175,10 @@ class InstanceState:
 
     @property
     def server_is_gone(self) -> bool:
-        """Whether the server that was deployed does not run any more, so that nothing can be done at it."""
         if self.deployed is None:
             return False
         live = self.deployed.child(self.instance.spec.deployment_type, self.instance.metadata.name)
         return live is None or is_terminating(live)
 
     def owns(self, live: JsonObject) -> bool:
-        """Whether this instance controls a live object."""
         return controlled_by(live, self.instance.metadata.uid)

@@ -1,8 +1,6 @@
-"""Performs the plans that groups, APIs and users have in common, and notes what became of a kind's own.
+"""Apply the plans shared by users, groups and APIs.
 
-Enters: the world, a snapshot, a plan. Leaves: the snapshot with the answer. It decides nothing: an error becomes a Trouble, an answer a fact.
-Who has a counterpart changes in turns: creating, taking and deleting ask once more, when their turn has come, what other passes did meanwhile.
-Source: ADR 0019; spec/pocketid.md 3.14; contracts of issue 5.
+Creating, adopting and deleting take a lock and recheck ownership, since reconciles run concurrently (ADR 0019).
 """
 
 from __future__ import annotations
@@ -36,7 +34,7 @@ async def perform(
     plan: Any,
     act: Callable[[ReconcileContext, Any, Any], Awaitable[Any]],
 ) -> StateT:
-    """Perform a shared plan, or the kind's own by `act`; a refusal becomes a trouble of that plan."""
+    """Apply a shared plan, or delegate to `act`. Pocket-ID errors are recorded against the plan."""
     match plan:
         case TakeOwnership(id):
             async with _ownership_lock(ctx, external, state, id):
@@ -58,10 +56,10 @@ async def perform(
 async def create_object(
     ctx: ReconcileContext, external: ExternalKind, state: StateT, create: Callable[[], Awaitable[tuple[T, bool]]]
 ) -> StateT:
-    """The snapshot after a create. The turn is kept for the Take that follows, so that who made a counterpart gets it.
+    """Create the object and keep the lock until `TakeOwnership`, so that its creator gets it.
 
     Args:
-        create: answers with the counterpart, and whether it is of our making.
+        create: returns the object and whether this resource created it.
     """
     await ctx.turns.take((external.kind.resource, _url(state)))
     item, created = await create()
@@ -71,7 +69,7 @@ async def create_object(
 
 
 async def _claim(ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str) -> StateT:
-    """Since it was found, another pass may have deleted it, or taken it."""
+    """Record ownership, unless another reconcile deleted or claimed the object since it was found."""
     if not state.created and not _listing(ctx, external, state).matching(lambda item: item.id == id):
         return replace(state, found=None)
     if conflict := conflict_message(ctx, state, external):
@@ -82,7 +80,7 @@ async def _claim(ctx: ReconcileContext, external: ExternalKind, state: StateT, i
 
 
 async def _with_id(ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str) -> StateT:
-    """A resource that was edited or deleted while its counterpart was made gets the id all the same: nothing else may tell whose it is."""
+    """Write the ID to the status. After a create, retry on conflict, because it may be the only proof of ownership."""
     patch = {"status": {external.field: id}}
     try:
         return await _patch(ctx, external.kind, state, patch, "status")
@@ -95,7 +93,6 @@ async def _with_id(ctx: ReconcileContext, external: ExternalKind, state: StateT,
 
 
 def record_update(external: ExternalKind, state: StateT, listing: Listing[T], item: T, what: str) -> StateT:
-    """The snapshot after a change; `what` says what was done."""
     listing.note(item)
     metrics.record_operation(external.kind.kind, "updated")
     return state.with_found(item, Event("Normal", f"{external.reason}Updated", f"{what} (id {item.id})"))
@@ -104,7 +101,7 @@ def record_update(external: ExternalKind, state: StateT, listing: Listing[T], it
 async def delete_object(
     ctx: ReconcileContext, external: ExternalKind, state: StateT, id: str, delete: Callable[[str], Awaitable[None]]
 ) -> StateT:
-    """Delete the counterpart, unless another resource has it by now; one that is gone already is as good."""
+    """Delete the object, unless another resource now owns it."""
     async with _ownership_lock(ctx, external, state, id):
         if successors := other_owners(ctx, state, external, id):
             message = (
@@ -126,7 +123,7 @@ async def delete_object(
 async def _ownership_lock(
     ctx: ReconcileContext, external: ExternalKind, state: ExternalResourceState[Any, Any], id: str
 ) -> AsyncIterator[None]:
-    """That of the server, then that of the id, since a server may have two addresses. The rest of the pass holds nobody up."""
+    """Lock the server and then the ID, because one server may have two addresses."""
     try:
         await ctx.turns.take((external.kind.resource, _url(state)))
         await ctx.turns.take((external.kind.resource, "id", id))
@@ -145,7 +142,7 @@ def _listing(ctx: ReconcileContext, external: ExternalKind, state: ExternalResou
 
 
 async def _patch(ctx: ReconcileContext, kind: Kind[Any], state: StateT, patch: JsonObject, subresource: str) -> StateT:
-    """The snapshot with the resource as it is now; guarded, so that the pass is run again when somebody else wrote."""
+    """Patch with a resourceVersion, so that a concurrent write restarts the reconcile."""
     meta = {"resourceVersion": state.resource.metadata.resource_version, **patch.get("metadata", {})}
     stored = await ctx.patch(kind.resource, state.resource.key, {**patch, "metadata": meta}, subresource=subresource)
     return replace(state, resource=kind.parse(stored))

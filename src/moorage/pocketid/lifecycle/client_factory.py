@@ -1,9 +1,4 @@
-"""From a PocketIDInstance to its server: what the status says of it, and a client with its API key.
-
-Enters: the world and an instance as it stands on the wire. Leaves: Facts, a REST client, or one sentence why there is none. It asks the
-server nothing. Shared memory (lists of a moment ago) belongs to a world and is empty after a restart.
-Source: spec/pocketid.md 1.6, 2.1, 3.3; contracts of issue 5.
-"""
+"""Build the REST client for a PocketIDInstance, and keep the in-memory cache for each server."""
 
 from __future__ import annotations
 
@@ -38,15 +33,14 @@ _END: Final = "-----END CERTIFICATE-----"
 
 @dataclass(frozen=True, slots=True)
 class InstanceInfo:
-    """What other rooms need to know of an instance.
+    """The parts of an instance that other controllers need.
 
     Args:
-        url: where we reach it; "" while that is not known.
-        issuer: what its tokens name; without a trailing slash.
-        ready: Ready is True, and of this address; `why` is the condition's message otherwise.
-        version: as it last said; None before the first look.
-        least_spacing, last_rotated: of scheduled rotations, as spec and status hold them.
-        leaves: what belongs to it stays at the server, whatever is deleted.
+        url: the address that the operator uses; empty until known.
+        ready: whether Ready is True for the current address. `why` is the condition's message.
+        version: None before the first probe.
+        min_spacing, last_rotated: the spacing and time of scheduled rotations.
+        retains_objects: whether objects stay on the server when their resources are deleted.
     """
 
     key: Key
@@ -63,14 +57,12 @@ class InstanceInfo:
 
 @dataclass(frozen=True, slots=True)
 class ClientUnavailable:
-    """There is no API client, and why."""
-
     why: str
 
 
 @dataclass(frozen=True, slots=True)
 class NarrowedGrant:
-    """What the server made of a grant on an API for a client that was public or not, and until when it is not sent again."""
+    """A grant that the server reduced. It is not sent again before `until`."""
 
     public: bool
     sent: Access
@@ -80,13 +72,17 @@ class NarrowedGrant:
 
 @dataclass
 class ServerCache:
-    """What all passes share of one server.
+    """Data about one server, shared by all reconciles and lost on restart.
 
-    `skew`: how far its clock is ahead of ours. `lacks`: features that the server of `version` turned out not to have, and when. `refused`: logo URLs that it refused, and until
-    when they are not tried again. `narrowed`: grants by client and API. `takers`: uid and key of the resource whose pass
-    makes or adopts a client, by its id or name, from then until its status tells: of two passes at once the second one must not take it, too. `pushed`: by
-    uid the mark of the declared secret that was pushed last; a digest of what a person chose is nowhere but here. `restricted`: by uid the clients that
-    had groups, and since when they have none.
+    Args:
+        skew: how far the server's clock is ahead.
+        unsupported: features that the server ignored, and when.
+        refused: rejected logo URLs, and when to retry them.
+        narrowed: reduced grants, by client and API.
+        pending_owners: UID and key of the resource that is creating or adopting a client, by client ID or name. This
+            excludes concurrent reconciles until the status is written.
+        pushed: digest of the last pushed secret, by UID. Digests of user-chosen values are never persisted.
+        restricted: clients that had groups, by UID, and since when they have had none.
     """
 
     clients: Listing[Client] = field(default_factory=lambda: Listing(lambda client: nfc(client.name), keep_truncated))
@@ -104,11 +100,9 @@ class ServerCache:
     scale: ServerUsage = field(default_factory=lambda: MemoryBudget().of(""), repr=False)
 
     def unsupported_features(self, version: Version | None, now: datetime) -> dict[Feature, datetime]:
-        """What a server of this version turned out not to have, and when: forgotten with the version; against the version's word it counts for an hour.
+        """Return the ignored features. A new version resets them; entries that contradict the version expire.
 
-        Args:
-            version: of an instance that is Ready; another one, which was never let in, knows nothing of the server. None: it does not tell, and
-                nothing is forgotten.
+        Pass only the version of a Ready instance, since other instances know nothing about the server.
         """
         if version not in (None, self.version):
             self.version = version
@@ -120,28 +114,23 @@ class ServerCache:
         }
 
     def evict(self) -> None:
-        """Keep no list."""
         for listing in (self.clients, self.groups, self.apis, self.users):
             listing.evict()
 
     def release(self, uid: str) -> None:
-        """The resource takes nothing: it is held back, or its status tells by now what it has."""
+        """Drop a resource's pending ownership claims."""
         for claim in [claim for claim, (pending_owner, _) in self.pending_owners.items() if pending_owner == uid]:
             del self.pending_owners[claim]
 
     def clock(self, remote: PocketID, now: datetime) -> datetime:
-        """The server's time by its latest answer, else by what was known of its clock; no clock is a day wrong."""
+        """Estimate the server's time from its latest response. A skew of a day or more is ignored."""
         if remote.date is not None and abs(remote.date - now) < _A_DAY:
             self.skew = remote.date - now
         return now + self.skew
 
 
 class ServerCaches:
-    """What a process remembers of all servers that PocketIDInstances name.
-
-    Args:
-        instances: those of all namespaces, as they stand now.
-    """
+    """The caches of all servers, under one memory budget."""
 
     def __init__(self, instances: Callable[[], Iterable[JsonObject]]) -> None:
         self._instances = instances
@@ -149,7 +138,6 @@ class ServerCaches:
         self._weights = MemoryBudget(users=self._users)
 
     def of(self, url: str) -> ServerCache:
-        """What it remembers of one; with a new one goes what nobody names any more."""
         if url not in self._servers:
             self.prune()
             scale = self._weights.of(url)
@@ -158,7 +146,7 @@ class ServerCaches:
         return self._servers[url]
 
     def prune(self) -> None:
-        """Forget the servers that nobody names any more: deleted, or at another address."""
+        """Drop the caches of servers that no instance points to."""
         named = {instance_info(item).url for item in self._instances()}
         for url in self._servers.keys() - named:
             self._weights.forget(url)
@@ -176,7 +164,6 @@ _CACHES: Final[WeakKeyDictionary[Sessions, ServerCaches]] = WeakKeyDictionary()
 
 
 def instance_info(instance: JsonObject) -> InstanceInfo:
-    """What the wire object says."""
     spec, status = instance["spec"], instance.get("status") or {}
     ready = conditions.find(conditions.from_wire(status.get("conditions")), READY)
     url, recorded = (spec.get("external") or {}).get("url") or status.get("url") or "", status_is_current(instance)
@@ -195,7 +182,7 @@ def instance_info(instance: JsonObject) -> InstanceInfo:
 
 
 def key_source(instance: JsonObject) -> tuple[Key, str]:
-    """The Secret with the API key, and the key of its data."""
+    """Return the Secret and data key that hold the API key."""
     external, name = instance["spec"].get("external"), instance["metadata"]["name"]
     namespace = instance["metadata"]["namespace"]
     if external is not None:
@@ -206,9 +193,9 @@ def key_source(instance: JsonObject) -> tuple[Key, str]:
 
 
 def protected_secret_error(ctx: ReconcileContext, secret: JsonObject) -> str:
-    """Why a Secret is not read for clients and users: an instance keeps its keys in it; "" when none does.
+    """Return an error message if the Secret holds an instance's keys.
 
-    Else whoever may write clients, and not read Secrets, could have the administrator's key sent to a server of theirs.
+    Otherwise a user who can write clients but not read Secrets could send the admin key to their own server.
     """
     namespace, owner = secret["metadata"].get("namespace", ""), controller_of(secret)
     named = [item for item in ctx.cache.list(INSTANCE.resource, namespace) if key_source(item)[0] == key_of(secret)]
@@ -219,7 +206,6 @@ def protected_secret_error(ctx: ReconcileContext, secret: JsonObject) -> str:
 
 
 def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | ClientUnavailable:
-    """A client for one pass, with the API key as the Secret holds it now."""
     info = instance_info(instance)
     if not info.url:
         return ClientUnavailable("the address of the server is not known yet")
@@ -238,12 +224,11 @@ def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | Clie
 
 
 def _serves_tls(instance: JsonObject) -> bool:
-    """Whether a server that we deployed speaks TLS itself."""
     return instance["spec"].get("external") is None and instance["spec"].get("tls") is not None
 
 
 def _certificate(ctx: ReconcileContext, instance: JsonObject) -> bytes | None:
-    """The certificate that a server of ours shows: it alone is trusted, by whatever name, since nobody else has its key."""
+    """Return a deployed server's leaf certificate. It is pinned, so its hostname need not match."""
     if not _serves_tls(instance):
         return None
     named = Key(instance["metadata"]["namespace"], instance["spec"]["tls"]["secretRef"]["name"])
@@ -254,12 +239,10 @@ def _certificate(ctx: ReconcileContext, instance: JsonObject) -> bytes | None:
 
 
 def server_cache(ctx: ReconcileContext, url: str) -> ServerCache:
-    """The shared lists of a server."""
     return _caches(ctx).of(url)
 
 
 def prune_caches(ctx: ReconcileContext) -> None:
-    """An instance is gone: what is remembered of servers that no other names goes, too."""
     _caches(ctx).prune()
 
 
@@ -270,10 +253,9 @@ def _caches(ctx: ReconcileContext) -> ServerCaches:
 
 
 def data_text(secret: JsonObject, name: str, *, whole: bool = False) -> str:
-    """A value of a Secret; "" when it is absent or no base64.
+    """Decode a Secret value without trailing newlines. A missing or undecodable value is empty.
 
-    Args:
-        whole: the value as it is, with what is no UTF-8 replaced; else without trailing line ends, and "" when it is no UTF-8.
+    With `whole`, keep newlines and replace invalid UTF-8.
     """
     try:
         raw = secret_bytes(secret, name)

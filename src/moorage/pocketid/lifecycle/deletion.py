@@ -1,7 +1,4 @@
-"""The rules of deletion that groups, APIs and users have in common.
-
-Enters: a snapshot of a terminating resource. Leaves: what it waits for, Released, or None for "go on". Pure. Source: spec/pocketid.md 3.13; ADR 0019.
-"""
+"""Deletion rules shared by users, groups and APIs (ADR 0019)."""
 
 from __future__ import annotations
 
@@ -15,7 +12,6 @@ from .state import BLOCKED, BLOCKED_POLL, Delete, ExternalResourceState
 
 
 def wait_for_clients(state: ExternalResourceState[Any, Any]) -> Decision:
-    """The object stays whole until the last client lets go."""
     if not state.referring:
         return None
     message = f"deletion waits until these PocketIDOIDCClients no longer reference it: {', '.join(state.referring)}"
@@ -23,25 +19,24 @@ def wait_for_clients(state: ExternalResourceState[Any, Any]) -> Decision:
 
 
 def may_be_unfinished(state: ExternalResourceState[Any, Any]) -> bool:
-    """Whether a counterpart may be there although the status has no id: the instance is written down before anything is made."""
+    """Whether an object may exist without an ID in the status. The binding is always recorded before a create."""
     bound = state.resource.status.instance is not None and state.binding.instance is not None
     return bound and state.known_id is None and not (state.binding.retains_objects or state.gone or state.retains)
 
 
 def check_unrecorded_create(state: ExternalResourceState[Any, Any]) -> Decision:
-    """Before a deletion lets go the server is asked once."""
+    """Require a successful lookup before finalizing after a possibly interrupted create."""
     if not may_be_unfinished(state):
         return None
     return instance_is_ready(state) or client_is_available(state) or lookup_succeeded(state)
 
 
 def finalize_if_absent(state: ExternalResourceState[Any, Any]) -> Decision:
-    """No counterpart was made, or its instance is gone, or it is gone itself, or left to an heir."""
     return Finalized(state.events) if state.known_id is None or state.binding.instance is None or state.gone else None
 
 
 def wait_for_successor(state: ExternalResourceState[Any, Any]) -> Decision:
-    """Until the heir has taken the counterpart, or does not want it any more: then it is still ours to delete."""
+    """Wait until the successor adopts the object. If it gives up, this resource must still delete it."""
     if not state.conflict:
         return None
     return Waiting(BLOCKED, f"deletion waits until {state.conflict} has taken over", after=BLOCKED_POLL, keep=True)

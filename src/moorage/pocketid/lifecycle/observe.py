@@ -1,8 +1,4 @@
-"""Finds the instance and the counterpart of a group, an API or a user; writes nothing.
-
-Enters: the world, an object. Leaves: parts of a snapshot. It decides nothing: an error becomes a Trouble, an answer a fact.
-Source: spec/pocketid.md 3.3, 3.14; decisions, Pocket-ID 3; contracts of issue 5, one paged list an instance.
-"""
+"""Find the Pocket-ID object of a user, group or API, and check who owns it."""
 
 from __future__ import annotations
 
@@ -42,7 +38,7 @@ StateT = TypeVar("StateT", bound=ExternalResourceState[Any, Any])
 
 
 def failure_of(error: PocketIDError) -> RequestFailure:
-    """How long an error keeps us from trying again: seconds when it may pass by itself, minutes when a person must act."""
+    """Classify an error: transient ones retry soon, and those that need user action retry after minutes."""
     match error:
         case RateLimited():
             return RequestFailure("Pocket-ID is rate limiting requests (429)", after=error.wait, stops=True)
@@ -57,7 +53,7 @@ def failure_of(error: PocketIDError) -> RequestFailure:
 
 @dataclass(frozen=True)
 class Search(Generic[T]):
-    """How to find a counterpart: the shared list, who reads it and how to fill it, one by its id, the one that would be adopted."""
+    """How to find an object. `matches` selects the one to adopt."""
 
     listing: Listing[T]
     reader: str
@@ -67,9 +63,9 @@ class Search(Generic[T]):
 
 
 async def find(ctx: ReconcileContext, state: StateT, search: Search[T]) -> StateT:
-    """The snapshot with the counterpart: by the known id, else by what it would be adopted for.
+    """Find the object by its recorded ID, or else one to adopt.
 
-    What the shared list does not know is asked for by its id before it counts as deleted.
+    An ID missing from the shared list is fetched directly before it counts as deleted.
     """
     try:
         items = await search.listing.get(search.reader, search.list_all, ctx.now(), state.resync)
@@ -87,7 +83,7 @@ async def find(ctx: ReconcileContext, state: StateT, search: Search[T]) -> State
 
 
 async def refetch(state: StateT, search: Search[T]) -> StateT:
-    """The counterpart as the server has it now; the shared list is a moment old, and a write needs more."""
+    """Fetch the object before a write, because the shared list may be stale."""
     if state.found is None or state.fresh:
         return state
     try:
@@ -106,7 +102,13 @@ def _cached(search: Search[T], item: T) -> T:
 
 @dataclass(frozen=True, slots=True)
 class ExternalKind:
-    """How a kind's counterpart is called: in sentences, in event reasons; where the status keeps its id; which shared list has it; what it is shown by, and for what."""
+    """Describes one type of Pocket-ID object.
+
+    Args:
+        noun, reason: its name in messages, and the prefix of its event reasons.
+        field: the status field that holds its ID.
+        name_attribute, purpose: attributes quoted in events.
+    """
 
     kind: Kind[Any]
     noun: str
@@ -118,7 +120,7 @@ class ExternalKind:
 
 
 def with_recorded_id(state: StateT, id: str | None, external: ExternalKind) -> StateT:
-    """The snapshot with the id that the status knows; after a move it is an id of the old instance, which is told."""
+    """Use the ID from the status. After a move it belongs to the old instance, so emit an event instead."""
     left = state.binding.previous
     if left is None:
         return replace(state, known_id=id)
@@ -129,7 +131,7 @@ def with_recorded_id(state: StateT, id: str | None, external: ExternalKind) -> S
 
 
 def check_ownership(ctx: ReconcileContext, state: StateT, external: ExternalKind) -> StateT:
-    """The snapshot with what there is to say of a counterpart that was found or lost: gone, or somebody else's."""
+    """Detect an externally deleted object, or a conflicting owner."""
     if state.lookup_failure is not None:
         return state
     if state.lost:
@@ -140,9 +142,10 @@ def check_ownership(ctx: ReconcileContext, state: StateT, external: ExternalKind
 async def observe_deletion(
     ctx: ReconcileContext, state: StateT, search: Search[Any], external: ExternalKind, is_ours: Callable[[StateT], bool]
 ) -> StateT:
-    """The snapshot of a resource on its way out, with the counterpart whose making was not answered: what can only be ours is known from now on.
+    """Find what a terminating resource must delete.
 
-    What may be ours or anybody's is told. Of one that is known, `rival` is who waits to inherit it.
+    With a recorded ID, `conflict` names a waiting successor. Without one, an object is deleted only if it provably
+    belongs to this resource; an uncertain match is reported.
     """
     if state.known_id is not None and not other_owners(ctx, state, external, state.known_id):
         waiting = other_owners(ctx, state, replace(external, field=AWAITED), state.known_id)
@@ -168,7 +171,6 @@ async def observe_deletion(
 
 
 def _lost_event(state: ExternalResourceState[Any, Any], external: ExternalKind) -> Event:
-    """Somebody deleted the counterpart, or the instance was pointed at another server."""
     here, bound = state.binding.instance, state.resource.status.instance
     if here is not None and bound is not None and bound.url not in ("", here.url):
         message = (
@@ -183,7 +185,7 @@ def _lost_event(state: ExternalResourceState[Any, Any], external: ExternalKind) 
 
 
 def ownership_event(external: ExternalKind, item: Any, what: Literal["created", "adopted"]) -> Event:
-    """The event of a counterpart that is ours from now on; it is counted."""
+    """Count a creation or adoption and return its event."""
     metrics.record_operation(external.kind.kind, what)
     purpose = f" for {getattr(item, external.purpose)}" if external.purpose else ""
     text = f"{what} {external.noun} {getattr(item, external.name_attribute)!r}{purpose} (id {item.id})"
@@ -191,7 +193,7 @@ def ownership_event(external: ExternalKind, item: Any, what: Literal["created", 
 
 
 def conflict_message(ctx: ReconcileContext, state: ExternalResourceState[Any, Any], external: ExternalKind) -> str:
-    """Why a counterpart is not ours: another resource of the kind has it in its status, and had it first; "" when none does."""
+    """Name the resource that owned the object first. Empty if there is none."""
     meta, id = state.resource.metadata, state.found.id if state.found else ""
     for other in other_owners(ctx, state, external, id):
         if state.known_id != id or age(other) < (meta.creation_timestamp or "", meta.uid):
@@ -205,7 +207,7 @@ def conflict_message(ctx: ReconcileContext, state: ExternalResourceState[Any, An
 def other_owners(
     ctx: ReconcileContext, state: ExternalResourceState[Any, Any], external: ExternalKind, id: str
 ) -> list[JsonObject]:
-    """Other resources of the kind that stay and have this counterpart in their status."""
+    """Return the other non-terminating resources whose status records this ID."""
     instances = ctx.cache.list(INSTANCE.resource)
     here = bound_instance(state.binding.instance, instances)
     if here is None:
@@ -219,7 +221,7 @@ def other_owners(
 
 
 def referring_clients(ctx: ReconcileContext, binding: InstanceBinding, index: str, key: Key) -> tuple[str, ...]:
-    """PocketIDOIDCClients of the same instance that stand in an index under a key; those on their way out hold nothing."""
+    """Return the non-terminating clients on the same instance that reference `key`."""
     found = ctx.cache.list(CLIENT.resource, index=index, value=str(key))
     return tuple(
         sorted(str(key_of(item)) for item in found if not is_terminating(item) and applies_to(item, binding.obj))

@@ -1,7 +1,4 @@
-"""What groups, APIs and users report alike: the same in numbers.
-
-Enters: a kind's report. Leaves: that report, counted.
-"""
+"""Status, events and metrics shared by users, groups and APIs."""
 
 from __future__ import annotations
 
@@ -32,7 +29,6 @@ SHARED_EVENTS: Final = (
 
 
 def ready_of(state: ExternalResourceState[Any, Any], outcome: Outcome) -> Condition:
-    """The one condition."""
     if isinstance(outcome, Done):
         return conditions.true(READY, "Reconciled", "Pocket-ID matches the spec")
     if outcome.reason == BLOCKED:
@@ -45,12 +41,10 @@ def ready_of(state: ExternalResourceState[Any, Any], outcome: Outcome) -> Condit
 
 
 def stored_conditions(resource: Any) -> tuple[Condition, ...]:
-    """Conditions as the status holds them."""
     return conditions.from_wire([item.to_wire() for item in resource.status.conditions])
 
 
 def build_report(state: ExternalResourceState[Any, Any], outcome: Outcome, status: Mapping[str, Any]) -> Report:
-    """The report of a pass with a kind's own status fields."""
     events = list(state.events)
     if not isinstance(outcome, Done):
         kind: Literal["Normal", "Warning"] = "Normal" if outcome.reason == BLOCKED else "Warning"
@@ -59,17 +53,15 @@ def build_report(state: ExternalResourceState[Any, Any], outcome: Outcome, statu
 
 
 def successor_status(state: ExternalResourceState[Any, Any]) -> dict[str, Any]:
-    """The status field by which a resource in Conflict inherits, where it may adopt. Not for users: nobody inherits a person's passkeys."""
+    """Register a trusted, conflicting resource as successor. Users have none, so that passkeys are never inherited."""
     return {AWAITED: state.found.id if state.conflict and state.found is not None and state.binding.trusted else None}
 
 
 def optional_timestamp(time: datetime | None) -> str | None:
-    """A time for a status: RFC 3339 in UTC, whole seconds, as the server gives it back later."""
     return None if time is None else format_timestamp(time)
 
 
 def with_ready_metric(kind: Kind[Any], report: Callable[[Any, Outcome], Report]) -> Callable[[Any, Outcome], Report]:
-    """The report, and the same in numbers."""
 
     def reported(state: ExternalResourceState[Any, Any], outcome: Outcome) -> Report:
         result = report(state, outcome)

@@ -13,15 +13,16 @@ from .state import REFUSED_POLL, ExternalResourceState, PatchStatus, RequestFail
 WRITE_NOT_APPLIED: Final = "Pocket-ID accepted the write but returns different values"
 
 Decision: TypeAlias = Any
-"""A plan of the kind, an Outcome, Released, or None for "go on"."""
+"""A plan, an `Outcome`, `Finalized`, or None to continue with the next rule."""
 
 Rule: TypeAlias = Callable[[Any], Decision]
 
 
 def next_decision(rules: Sequence[Rule], state: ExternalResourceState[Any, Any]) -> Any:
-    """The first plan that was not tried; else the first trouble; else Done until the resync.
+    """Return the first untried plan, otherwise the first failure, otherwise `Done`.
 
-    A plan that is wanted again although it was performed would be wanted for ever: it is told instead.
+    A failed write does not block unrelated ones. A plan that is still needed after succeeding is reported as an error
+    instead of repeated forever.
     """
     blocked: Outcome | None = None
     for rule in rules:
@@ -42,39 +43,32 @@ def next_decision(rules: Sequence[Rule], state: ExternalResourceState[Any, Any])
 
 
 def reason_of(plan: Any) -> str:
-    """A counterpart that cannot be made is told apart from one that cannot be changed."""
     return str(getattr(plan, "reason", "ReconcileError"))
 
 
 def outcome_of(reason: str, failure: RequestFailure, *, keep: bool = False) -> Failed | Waiting:
-    """What a trouble comes to: the queue's back-off, or a wait."""
     if failure.after is None:
         return Failed(reason, failure.message, keep=keep)
     return Waiting(reason, failure.message, after=failure.after, keep=keep)
 
 
 def instance_is_selected(state: ExternalResourceState[Any, Any]) -> Decision:
-    """Exactly one instance; a watch wakes us when that changes."""
     return state.binding.require_selected(state.resync)
 
 
 def instance_is_ready(state: ExternalResourceState[Any, Any]) -> Decision:
-    """A server that cannot be used now says nothing about the object."""
     return state.binding.require_ready(state.resync, keep_ready=True)
 
 
 def client_is_available(state: ExternalResourceState[Any, Any]) -> Decision:
-    """Address and key are there."""
     return state.binding.require_client(state.resync, keep_ready=True)
 
 
 def lookup_succeeded(state: ExternalResourceState[Any, Any]) -> Decision:
-    """A failed look is no fact."""
     return outcome_of("GetError", state.lookup_failure, keep=True) if state.lookup_failure else None
 
 
 def no_conflict(state: ExternalResourceState[Any, Any]) -> Decision:
-    """Two resources never write one counterpart; the one that has it keeps it."""
     return Waiting("Conflict", state.conflict, after=REFUSED_POLL) if state.conflict else None
 
 
@@ -84,7 +78,7 @@ PRECONDITIONS: Final[tuple[Rule, ...]] = (
 
 
 def within_limits(limits: Callable[[Any], Iterable[str]]) -> Rule:
-    """The rule that nothing is sent which only the server refuses; its limit is named (decisions, Admission 4)."""
+    """Build a rule that reports exceeded server limits instead of sending the request."""
 
     def it_fits(state: ExternalResourceState[Any, Any]) -> Decision:
         found = "; ".join(limits(state.resource))
@@ -94,7 +88,7 @@ def within_limits(limits: Callable[[Any], Iterable[str]]) -> Rule:
 
 
 def record_binding(*forget: str) -> Rule:
-    """The rule that the instance is written down before anything is made there; after a move these status fields are of the old one."""
+    """Build a rule that records the instance before any create. A move clears the `forget` status fields."""
 
     def it_is_bound(state: ExternalResourceState[Any, Any]) -> Decision:
         desired, stored = state.binding.instance, state.resource.status.instance
@@ -107,12 +101,12 @@ def record_binding(*forget: str) -> Rule:
 
 
 def record_ownership(state: ExternalResourceState[Any, Any]) -> Decision:
-    """Before anything is written to a counterpart, and before its birthmark goes: from then on the id says whose it is."""
+    """Record the ID before any update, since an update removes the ownership marker."""
     return TakeOwnership(state.found.id) if state.found is not None and state.owned is None else None
 
 
 def sync_finalizer(finalizer: str) -> Rule:
-    """The rule that the finalizer stands exactly while a client refers to the object."""
+    """Build a rule that keeps the finalizer while any client references the resource."""
 
     def it_is_marked(state: ExternalResourceState[Any, Any]) -> Decision:
         meta, on = state.resource.metadata, bool(state.referring)

@@ -1,9 +1,4 @@
-"""What groups, APIs and users have in common: the snapshot of a pass, the shared plans, and the rules that stand around a kind's own.
-
-Enters: what a kind's `observe.py` read. Leaves: the first plan of a list of rules, or what the pass came to, and the condition that says
-so. Pure. A write that failed holds up no other write, unless the server is not to be asked at all just now.
-Source: spec/pocketid.md 2.2 to 2.4, 3.3, 3.13 to 3.15; contracts of issue 5.
-"""
+"""Observed state and plans shared by users, groups and APIs."""
 
 from __future__ import annotations
 
@@ -18,21 +13,21 @@ if TYPE_CHECKING:
     from moorage.pocketid.rest.listings import Identified
 
 REFUSED_POLL: Final = 300.0
-"""Seconds until a write that was refused is tried again; a changed object is looked at at once."""
+"""Seconds before retrying a refused write, unless the resource changes."""
 BLOCKED_POLL: Final = 5.0
-"""Seconds until another look at what only another resource can release."""
+"""Seconds between checks while another resource blocks progress."""
 
 BLOCKED: Final = "DeletionBlocked"
 
 
 @dataclass(frozen=True, slots=True)
 class RequestFailure:
-    """Something that Pocket-ID refused or did not answer.
+    """A request that was refused or got no response.
 
     Args:
-        after: seconds until it makes sense again, None for the queue's own back-off.
-        stops: the server is not to be asked anything more in this pass.
-        refused_by_directory: LDAP manages the object.
+        after: seconds until a retry, or None for the queue's backoff.
+        stops: whether to skip all further requests in this reconcile.
+        refused_by_directory: whether LDAP manages the object.
     """
 
     message: str
@@ -43,7 +38,7 @@ class RequestFailure:
 
 @dataclass(frozen=True, slots=True)
 class PatchStatus:
-    """Write fields of the status now, before the server is touched: what we are about to do must outlive us. `why` is for people."""
+    """Write status fields before changing the server, so that the intent survives a crash."""
 
     fields: tuple[tuple[str, Any], ...]
     why: str
@@ -51,7 +46,7 @@ class PatchStatus:
 
 @dataclass(frozen=True, slots=True)
 class SetFinalizer:
-    """Put the finalizer that tells of referring clients onto the object, or take it off."""
+    """Add or remove the finalizer that marks a resource as referenced by clients."""
 
     finalizer: str
     on: bool
@@ -59,7 +54,7 @@ class SetFinalizer:
 
 @dataclass(frozen=True, slots=True)
 class TakeOwnership:
-    """Write the id of the counterpart into the status, unless another resource was quicker."""
+    """Write the object's ID to the status, unless another resource claimed it first."""
 
     id: str
 
@@ -78,19 +73,16 @@ S = TypeVar("S", bound="Identified")
 
 @dataclass(frozen=True)
 class ExternalResourceState(Generic[R, S]):
-    """One pass over a resource of type R whose counterpart at the server is an S.
+    """State of one reconcile of a resource `R` that manages a Pocket-ID object `S`.
 
     Args:
-        known: id at the server, as the status remembers it; None after a move to another instance.
-        found: the counterpart; None: there is none, or it was not asked for (`look` then says why).
-        fresh: `found` was read in this pass, not taken from the shared list.
-        born: this pass created it.
-        lost: the status knows an id that the server does not.
-        look: why the server could not be asked.
-        referring: PocketIDOIDCClients that name the resource and stay.
-        rival: another resource that has the counterpart already.
-        failed: plans that were refused or not answered in this pass.
-        tried: plans performed in this pass.
+        known_id: the ID in the status; None after a move.
+        found: the object, or None if it is absent or was not looked up.
+        fresh: whether `found` was fetched directly instead of from the shared list.
+        lost: whether the recorded ID no longer exists on the server.
+        referring: non-terminating clients that reference the resource.
+        conflict: describes another resource that owns the object.
+        failed, tried: plans that failed or succeeded in this reconcile.
     """
 
     resource: R
@@ -111,26 +103,16 @@ class ExternalResourceState(Generic[R, S]):
 
     @property
     def owned(self) -> S | None:
-        """The counterpart, once it is that of this resource and of no other."""
         return self.found if self.found is not None and self.found.id == self.known_id and not self.conflict else None
 
     @property
     def retains(self) -> bool:
-        """Whether the counterpart is to outlive the resource."""
         resource: Any = self.resource
         return bool(resource.spec.deletion_policy == "Retain")
 
     def with_found(self, found: S, *events: Event) -> Self:
-        """The snapshot with the counterpart as the server answered."""
         return replace(self, found=found, fresh=True, lost=False, events=(*self.events, *events))
 
 
-# --- rules before a kind's own
-
-
-# --- what a person reads
-
-
 def key_in(ref: Any, namespace: str) -> Key:
-    """The key that a reference names from within a namespace."""
     return Key(ref.namespace or namespace, ref.name)

@@ -1,8 +1,4 @@
-"""What wakes objects of a Pocket-ID: a change of their instance, and changes of what they name or are named by.
-
-Enters: objects as they stand on the wire. Leaves: watches, indices, keys, for the rooms of all kinds. Pure.
-Source: spec/pocketid.md 3.1; contracts of issue 5.
-"""
+"""Watches and indexes shared by the Pocket-ID controllers."""
 
 from __future__ import annotations
 
@@ -20,7 +16,7 @@ from .client_factory import InstanceInfo, instance_info
 
 
 def instance_watch(kind: Kind[Any]) -> Watch:
-    """Every object of the kind when an instance comes, goes, becomes ready, moves, or is declared anew: it may be the one that a selector meant."""
+    """Enqueue every resource of a kind when an instance changes, since any selector may now match differently."""
 
     def everything(_instance: JsonObject, caches: Caches) -> Iterable[Key]:
         return [key_of(item) for item in caches.list(kind.resource)]
@@ -29,7 +25,7 @@ def instance_watch(kind: Kind[Any]) -> Watch:
 
 
 def _instance_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
-    """A rotation that the instance remembers does not, which clients write themselves, nor what it says of a server that is down."""
+    """Ignore the rotation time, which clients write themselves, and the Ready message."""
     return _watched_fields(old) != _watched_fields(new)
 
 
@@ -41,7 +37,7 @@ def _watched_fields(instance: JsonObject | None) -> tuple[InstanceInfo, Any, Any
 
 
 def successor_watch(kind: Kind[Any]) -> Watch:
-    """Those that wait for the counterpart of another resource, when one of their kind begins to go."""
+    """Enqueue waiting successors when a resource of their kind is deleted."""
 
     def waiting(_leaving: JsonObject, caches: Caches) -> Iterable[Key]:
         return [key_of(item) for item in caches.list(kind.resource) if AWAITED in (item.get("status") or ())]
@@ -50,7 +46,7 @@ def successor_watch(kind: Kind[Any]) -> Watch:
 
 
 def reference_index(resource: ResourceType, name: str, refs: Callable[[JsonObject], Iterable[JsonObject]]) -> Index:
-    """An index of objects by the keys that references of their spec name; `refs` yields {name, namespace}."""
+    """Index resources by the `namespace/name` of their references."""
 
     def values(obj: JsonObject) -> Iterable[str]:
         namespace = obj["metadata"].get("namespace", "")
@@ -60,7 +56,6 @@ def reference_index(resource: ResourceType, name: str, refs: Callable[[JsonObjec
 
 
 def referenced_keys(index: Index) -> Callable[[JsonObject, Caches], Iterable[Key]]:
-    """The keys that an object names, by the same reading as an index of its kind."""
 
     def keys(obj: JsonObject, _caches: Caches) -> Iterable[Key]:
         return [Key(*value.split("/", 1)) for value in index.values(obj)]
@@ -69,7 +64,6 @@ def referenced_keys(index: Index) -> Callable[[JsonObject, Caches], Iterable[Key
 
 
 def own_key(obj: JsonObject) -> str:
-    """How an object stands in `names_index`."""
     return str(key_of(obj))
 
 

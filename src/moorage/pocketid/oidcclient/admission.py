@@ -1,8 +1,4 @@
-"""Defaulting and validation of PocketIDOIDCClient: what bounds and CEL of `types.py` cannot say.
-
-Enters: an object, its stored form and its siblings. Leaves: the completed object, or a verdict. Pure; no message prints key material.
-Source: spec/pocketid.md 1.1 to 1.8; decisions, Admission 1, 4, 5; cases B73, B74.
-"""
+"""Admission checks for PocketIDOIDCClient that the CRD schema cannot express. Messages never quote key material."""
 
 from __future__ import annotations
 
@@ -38,7 +34,6 @@ from .sizes import excess
 PRIVATE: Final = frozenset({"d", "p", "q", "dp", "dq", "qi", "oth", "k"})
 """Members of a JWK that hold private or symmetric key material."""
 NAME_LIMIT: Final = 50
-"""Characters of a client's name that Pocket-ID admits."""
 _MEMBERS: Final = {"EC": ("crv", "x", "y"), "RSA": ("n", "e"), "OKP": ("crv", "x")}
 """Members of a public JWK: RFC 7518 6.2, 6.3; RFC 8037 2."""
 _KEY_LIMIT: Final = 253
@@ -53,11 +48,11 @@ _PATTERN: Final = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*|\*):(?://([^/?#]*))?(.*)
 _ANY_PORT: Final = re.compile(r":[\d*]*$")
 
 _OWN_DOMAIN: Final = re.compile(r"\.[^.]+\..*[^.]")
-"""What stands behind the last wildcard of a host that nobody else can register: two labels at least."""
+"""At least two labels must follow the last wildcard, or anyone could register a matching host."""
 
 
 def addresses(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
-    """All addresses of a client."""
+    """Validate all URLs. Callbacks may use wildcards and custom schemes; overly broad wildcards get a warning."""
     spec = client.spec
     for field, urls in (("callbackUrls", spec.callback_urls), ("logoutCallbackUrls", spec.logout_callback_urls)):
         for index, url in enumerate(urls or ()):
@@ -83,7 +78,7 @@ def addresses(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
 
 
 def _fetched_urls(spec: Spec) -> dict[str, tuple[str | None, str]]:
-    """Addresses that Pocket-ID, the operator or a browser asks by itself, and what takes the place of a password in them."""
+    """Return the URLs that must not contain credentials, each with a hint for the error."""
     logo = spec.logo
     return {
         "spec.launchUrl": (spec.launch_url, ""),
@@ -117,7 +112,7 @@ def _callback(path: str, url: str) -> Iterator[Finding]:
 
 
 def _wildcard_warnings(path: str, url: str, scheme: str, authority: str) -> Iterator[str]:
-    """What a wildcard of scheme or host admits beside the application; in a host it spans labels."""
+    """Warn about wildcards that match foreign hosts or plain http. A host wildcard spans DNS labels."""
     host = _ANY_PORT.sub("", authority)
     before, star, behind = host.rpartition("*")
     if not host.strip("*.:"):
@@ -166,7 +161,7 @@ def _redacted(text: str) -> str:
 
 
 def server_limits(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
-    """What only the server refuses is told at once and fails in the pass (decisions, Admission 4)."""
+    """Warn about values that Pocket-ID will refuse."""
     spec = client.spec
     yield from lines("spec.description", spec.description)
     if not spec.is_document:
@@ -181,13 +176,12 @@ def server_limits(client: PocketIDOIDCClient, _review: Review) -> Iterator[Findi
 
 
 def size(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
-    """What is declared leaves room for the status, and for the clients of others in the list that they share."""
     if (found := excess(client.spec)) is not None:
         yield FieldError(found.path, ErrorType.TOO_LONG, found.why)
 
 
 def keys(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
-    """No two values share a key of the credentials Secret, and every key fits into one."""
+    """Check that the keys of the credentials Secret are valid and unique."""
     spec, chosen = client.spec, client.spec.credentials.key_names
     fields = [(info.alias, getattr(chosen, name)) for name, info in SecretKeys.model_fields.items()]
     taken = [(f".{field}", name) for field, name in fields]
@@ -207,7 +201,7 @@ def keys(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
 
 
 def apis(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
-    """One name in two namespaces would be one key of the Secret (seed 004, Requesting a Token)."""
+    """Reject same-named APIs from different namespaces, which would share a Secret key."""
     here = client.metadata.namespace
     found: dict[str, str] = {}
     for index, access in enumerate(client.spec.api_access or ()):
@@ -221,7 +215,6 @@ def apis(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
 
 
 def secret(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
-    """The credentials Secret can be written, and is not the source of what it holds."""
     spec, desired, name = client.spec, client.spec.credentials, client.secret_name
     if spec.client_secret_ref is not None and spec.client_secret_ref.name == name:
         detail = "is the credentials Secret of this client; the declared secret must come from another one"
@@ -240,7 +233,6 @@ def secret(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
 
 
 def rotation(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
-    """Cron and time zone can be read (decisions, Admission 4); settings that change nothing are told."""
     spec = client.spec
     schedule = spec.client_secret_rotation
     if schedule is not None and schedule.window is not None:
@@ -262,7 +254,7 @@ def rotation(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
 
 
 def identities(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
-    """Whose assertions are taken is plain to see; an inline key is one public JWK, and a complaint names its members and never shows it."""
+    """Reject hidden characters in identities, and inline keys that are not a single public JWK."""
     for index, identity in enumerate(client.spec.federated_identities or ()):
         for field in ("issuer", "subject", "audience", "jwks"):
             yield from one_line(f"spec.federatedIdentities[{index}].{field}", getattr(identity, field))
@@ -299,7 +291,7 @@ def _members(value: Any) -> set[str]:
 
 
 def siblings(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
-    """Two resources never claim one client or one Secret (B74); the later one is told."""
+    """Reject a second resource for the same client ID or credentials Secret."""
     for other in review.siblings:
         if is_terminating(other):
             continue
@@ -318,7 +310,6 @@ def siblings(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
 
 
 def conflict_keys(obj: JsonObject) -> Iterator[str]:
-    """The credentials Secret, and the declared id; the name of clients without one."""
     yield f"secret/{_secret_name(obj)}"
     yield f"id/{obj['spec']['clientID']}" if obj["spec"].get("clientID") else f"name/{_display_name(obj)}"
 

@@ -1,8 +1,4 @@
-"""Performs one plan and returns the snapshot with the answer in it.
-
-Enters: a snapshot with its REST client, and a plan. Leaves: the snapshot. It decides nothing: an error becomes a failure of the plan's part,
-an answer a fact. Source: contracts of issue 5; design.md, The house.
-"""
+"""Dispatch a client's plans, and record errors against the part that failed."""
 
 from __future__ import annotations
 
@@ -30,11 +26,10 @@ from .registration import apply as apply_client
 from .state import ClientState, Failure
 
 PERMANENT: Final = (Refused, Forbidden, Unauthorized, InvalidResponse)
-"""Answers that the same request gets again: the next try is at the resync."""
+"""Errors that an immediate retry would repeat. They wait for the resync."""
 
 
 async def apply(ctx: ReconcileContext, state: ClientState, plan: Plan) -> ClientState:
-    """Perform one plan. The session of the client is fenced by leadership."""
     if not isinstance(plan, FetchClient | FindAtInstance | LockRotation):
         ctx.wrote()
     state = state.after(done=(*state.done, plan))
@@ -55,12 +50,11 @@ async def apply(ctx: ReconcileContext, state: ClientState, plan: Plan) -> Client
 
 
 def failed(state: ClientState, plan: Plan, message: str, after: float | None) -> ClientState:
-    """The snapshot in which the plan's part has ended."""
     return state.after(failures={**state.failures, plan.part: Failure(message, after)})
 
 
 def _error_message(state: ClientState, plan: Plan, error: PocketIDError) -> str:
-    """The answer; where something is held up that is to go, also at which instance, and the way out."""
+    """Add the instance and a remedy if the error blocks a deletion."""
     match plan:
         case FindAtInstance(instance) | LeaveInstance(instance):
             at = instance
@@ -72,7 +66,7 @@ def _error_message(state: ClientState, plan: Plan, error: PocketIDError) -> str:
 
 
 def _retry_after(error: PocketIDError, state: ClientState) -> float | None:
-    """Seconds; None leaves it to the queue's back-off, which begins with less than a second."""
+    """Return seconds to wait, or None for the queue's backoff."""
     if isinstance(error, RateLimited):
         return error.wait
     return state.settings.resync if isinstance(error, PERMANENT) else None

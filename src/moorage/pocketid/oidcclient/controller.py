@@ -1,7 +1,6 @@
-"""The controller of PocketIDOIDCClient: its doors and what wakes it.
+"""The PocketIDOIDCClient controller and its watches.
 
-Enters: nothing. Leaves: ROOM. It performs nothing itself. Secrets that people refer to are not watched (decisions, Pocket-ID 4): a declared
-secret or a key set is read again on every pass. Source: spec/pocketid.md 3.1.
+Referenced Secrets and ConfigMaps are not watched; every reconcile reads them again.
 """
 
 from __future__ import annotations
@@ -56,7 +55,6 @@ def _by_group(group: JsonObject, caches: Caches) -> Iterable[Key]:
 
 
 def _reference_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
-    """What clients read of a group or an API: the declaration, the ids, whether it is Ready."""
     return old is None or new is None or _read(old) != _read(new)
 
 
@@ -68,7 +66,7 @@ def _read(obj: JsonObject) -> object:
 
 
 def _conflicting_clients(client: JsonObject, caches: Caches) -> Iterable[Key]:
-    """Others that claim the same client: one that goes frees it."""
+    """Enqueue the other resources that claim the same client."""
     yield from _HOLDER(client, caches)
     for claim in claims(client):
         for item in caches.list(KIND.resource, index=BY_CLAIM, value=claim):
@@ -81,19 +79,17 @@ def _claim_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
 
 
 def _claims(obj: JsonObject) -> object:
-    """What `claims` follows from, and whether it is given up."""
     meta, status = obj["metadata"], obj.get("status") or {}
     has = status.get("clientID"), status.get("moving"), status.get("heldBackBy")
     return meta.get("uid"), meta.get("generation"), has, bool(meta.get("deletionTimestamp"))
 
 
 def _by_secret(secret: JsonObject, caches: Caches) -> Iterable[Key]:
-    """The client whose Secret somebody changed; what it says of itself matters as much as what it holds."""
+    """Enqueue a Secret's owner, unless the change is the controller's own write."""
     return () if (SECRETS, key_of(secret)) in caches.writing else _OWNER(secret, caches)
 
 
 def _report_with_metrics(state: ClientState, outcome: Outcome) -> Report:
-    """The report, and the same in numbers."""
     result = report(state, outcome)
     metrics.observe(state, ready=all(item.is_true for item in result.conditions))
     return result

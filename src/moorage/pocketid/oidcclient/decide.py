@@ -1,7 +1,6 @@
-"""The policy of a client, read from top to bottom: each rule answers with a plan, an outcome, or None for "go on".
+"""Choose the next plan for a client.
 
-Enters: a snapshot. Leaves: the next plan, or what the pass came to. Pure. First the client itself; then its parts, each by itself, so that a
-SCIM service that is down never delays a secret; the first part that failed is told. Source: spec/pocketid.md 3.2; design.md.
+Registration comes first. The other parts fail independently, so that a SCIM outage never delays a secret.
 """
 
 from __future__ import annotations
@@ -26,23 +25,21 @@ from .rule import Decision, Rule, cached_result, stop_on_failure
 from .state import ClientState, Found
 
 MIN_REQUEUE: Final = 1.0
-"""Fewest seconds until a planned look: clocks differ a little."""
+"""Seconds; allows for clock skew."""
 REFRESH_RULES: Final[tuple[Rule, ...]] = (metadata_is_refreshed, stop_on_failure(Part.REFRESH))
 LOOK_RULES: Final[tuple[Rule, ...]] = (stop_on_failure(Part.LOOKUP),)
 PARTS: Final[tuple[tuple[Rule, ...], ...]] = (
     REFRESH_RULES, GROUP_RULES, CONFIG_RULES, LOGO_RULES, SCIM_RULES, ACCESS_RULES, SECRET_RULES, LOOK_RULES,
 )  # fmt: skip
-"""The parts of a client in the order in which they are done and told."""
+"""In order of execution and reporting."""
 REQUIRED_FOR_MOVE: Final = (GROUP_RULES, CONFIG_RULES, SECRET_RULES, LOOK_RULES)
-"""What must be right before the client goes at a former instance: who may log in, how, and the stored secret; not what hangs on it."""
+"""Parts that must succeed before the client is deleted from its previous instance."""
 _PART_INDEX: Final = {
     Part.GROUPS: 1, Part.CONFIG: 2, Part.LOGOS: 3, Part.SCIM: 4, Part.ACCESS: 5, Part.SECRET: 6, Part.DECLARED: 6,
 }  # fmt: skip
-"""Where among them the rules about a part stand."""
 
 
 def decide(state: ClientState) -> Plan | Outcome | Finalized:
-    """The next plan, or what the pass came to."""
     if state.terminating:
         gone = cached_result(DELETION_RULES, state) or Finalized(state.events)
         return Finalized((*gone.events, *orphaned(state))) if isinstance(gone, Finalized) else gone
@@ -63,12 +60,11 @@ def decide(state: ClientState) -> Plan | Outcome | Finalized:
 
 
 def _current_part(state: ClientState) -> int:
-    """Where to go on: a part that was begun is brought to its end before those in front of it are asked again, which is after the readback."""
+    """Resume at the part in progress. Earlier parts are checked again after the readback."""
     return _PART_INDEX.get(state.done[-1].part, 0) if state.done else 0
 
 
 def _next_plan(parts: Sequence[Sequence[Rule]], state: ClientState) -> Plan | Outcome | None:
-    """The first plan of these parts, or the look that it needs."""
     for rules in parts:
         result = cached_result(rules, state)
         if result is not None and not isinstance(result, Outcome | Finalized):
@@ -77,7 +73,6 @@ def _next_plan(parts: Sequence[Sequence[Rule]], state: ClientState) -> Plan | Ou
 
 
 def _fetch_before_write(plan: Plan, state: ClientState) -> Plan | Outcome:
-    """A write of the client is made from the client as it is now: it is read first, unless this pass did."""
     if not isinstance(plan, NEEDS_FRESH_CLIENT) or (isinstance(state.lookup, Found) and state.lookup.fresh):
         return plan
     failed = cached_result(LOOK_RULES, state)
@@ -85,7 +80,7 @@ def _fetch_before_write(plan: Plan, state: ClientState) -> Plan | Outcome:
 
 
 def first_fault(state: ClientState) -> Decision:
-    """The first part that is not as declared, for the condition."""
+    """Return the first unsatisfied rule's result, for the Ready condition."""
     result = cached_result(CLIENT_RULES, state)
     return result if result is not None else next(_faults(state), None)
 
@@ -95,7 +90,7 @@ def _faults(state: ClientState) -> Iterator[Decision]:
 
 
 def _combined_outcome(results: list[Decision], state: ClientState) -> Outcome:
-    """One outcome for all parts: a failure first, since the queue backs off by itself, else the first, at the soonest time."""
+    """Prefer a failure, which uses the queue's backoff. Otherwise return the first outcome with the shortest wait."""
     found = [item for item in results if isinstance(item, Done | Waiting | Stalled | Failed)]
     if not found:
         return Done(after=_requeue_after(state))
@@ -110,9 +105,9 @@ def _combined_outcome(results: list[Decision], state: ClientState) -> Outcome:
 
 
 def _requeue_after(state: ClientState) -> float:
-    """Seconds: the resync, or sooner when a secret retires or a rotation comes.
+    """Return seconds until the next resync, retirement or rotation.
 
-    The resync counts from the shared list, not from this pass: else a change at the server could wait for two.
+    The resync counts from the shared list's fetch time, or drift could go unnoticed for two intervals.
     """
     secrets, resync = state.secrets, state.settings.resync - int(state.list_age)
     if secrets is None:

@@ -1,8 +1,4 @@
-"""The policy of a client on its way out: what is ours at the server goes, then our finalizer.
-
-Enters: a snapshot of a terminating resource. Leaves: the next plan, what it waits for, or Released. Pure. It always ends: what cannot be
-reached because its instance is gone is let go. Source: spec/pocketid.md 3.13; cases B79, B80.
-"""
+"""Decision rules for deleting a client. If its instance is gone, the client is orphaned so that deletion finishes."""
 
 from __future__ import annotations
 
@@ -20,7 +16,6 @@ from .state import Ambiguous, ClientState
 
 
 def wait_for_groups(state: ClientState) -> Decision:
-    """A group that stays and lists the client keeps it; one that is being deleted, too, does not."""
     if not state.groups.listed_by:
         return None
     names = ", ".join(state.groups.listed_by)
@@ -31,10 +26,7 @@ def wait_for_groups(state: ClientState) -> Decision:
 
 
 def check_unrecorded_create(state: ClientState) -> Decision:
-    """A status without an id knows nothing of a client whose making was not answered, or cut short: one look tells, where there can be one.
-
-    So does it of an id that is not proven: what stands under it by now may be another client.
-    """
+    """Look up the client if the status has no ID, as after an interrupted create, or if the ID is unproven."""
     spec, instance = state.client.spec, state.instance
     known = state.client.status.client_id and not state.is_unproven
     if known or state.lookup is not None or spec.is_document or spec.deletion_policy == "Retain":
@@ -42,12 +34,12 @@ def check_unrecorded_create(state: ClientState) -> Decision:
     if instance is None or instance.retains_objects or state.held_back:
         return None
     if state.client.status.instance is None and (state.binding.client_error or not instance.ready):
-        return None  # nothing says that there was more of it than now
+        return None  # no evidence that a create was attempted
     return client_is_available(state) or FindAtInstance(instance.key)
 
 
 def finalize_without_deleting(state: ClientState) -> Decision:
-    """Without an id nothing was made; without an instance there is nobody to ask. One that is held back keeps no client alive, nor its secrets."""
+    """Finalize if the client is absent, not provably owned, retained, or has no instance."""
     id = _id(state)
     if isinstance(state.lookup, Ambiguous):
         reason = "has no id" if not state.client.status.client_id else "does not prove ownership"
@@ -72,7 +64,6 @@ def finalize_without_deleting(state: ClientState) -> Decision:
 
 
 def client_is_available(state: ClientState) -> Decision:
-    """The instance is there: it is waited for."""
     reason = state.binding.selection_error or state.binding.client_error
     if not reason:
         return None
@@ -81,12 +72,11 @@ def client_is_available(state: ClientState) -> Decision:
 
 
 def delete_client(state: ClientState) -> Decision:
-    """With its secrets, grants and SCIM provider; the credentials Secret follows its owner."""
+    """Pocket-ID also removes its secrets, grants and SCIM provider. The credentials Secret is garbage collected."""
     return DeleteClient(_id(state))
 
 
 def _id(state: ClientState) -> str:
-    """As the status has it, else of what only our own create can have made."""
     return state.client.status.client_id or (state.found.id if state.found is not None else "")
 
 

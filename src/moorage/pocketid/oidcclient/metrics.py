@@ -1,8 +1,4 @@
-"""Metrics of clients: secrets, rotation, groups.
-
-Enters: what a pass saw, did and reported. Leaves: numbers in the process's registry. Labels hold names of objects, never content; they go
-with the resource. Source: spec/pocketid.md 6.1.
-"""
+"""Per-client metrics for secrets, rotation and groups."""
 
 from __future__ import annotations
 
@@ -59,17 +55,14 @@ _TRIGGERS: Final = (Trigger.SCHEDULED, Trigger.MANUAL, Trigger.INITIAL, Trigger.
 
 
 def rotated(key: Key, trigger: Trigger, result: Literal["success", "error"]) -> None:
-    """A secret was made and stored, or was to be."""
     ROTATIONS.inc(_labels(key), result, trigger)
 
 
 def retired(key: Key, reason: Retired) -> None:
-    """A secret was deleted."""
     RETIRED.inc(_labels(key), reason)
 
 
 def observe(state: ClientState, *, ready: bool) -> None:
-    """What the pass found."""
     key = state.key
     shared.ready(KIND.kind, key, ready)
     if adopts(state):
@@ -85,7 +78,7 @@ def observe(state: ClientState, *, ready: bool) -> None:
 
 
 def _begin(of: Labels) -> None:
-    """Series that count exist from the start, at zero."""
+    """Initialize the counters to zero."""
     for trigger in _TRIGGERS:
         for result in ("success", "error"):
             ROTATIONS.begin(of, result, trigger)
@@ -96,7 +89,7 @@ def _begin(of: Labels) -> None:
 
 
 def _values(state: ClientState) -> dict[str, float | None]:
-    """The gauges; None for one that has no meaning for this client."""
+    """Return gauge values, with None for those that do not apply."""
     found, secrets = state.found, state.secrets
     rotated_at = past_time(state.history.rotated_at, state.now)
     return {
@@ -132,7 +125,7 @@ def _seconds(text: str) -> float | None:
 
 
 def forget(key: Key) -> None:
-    """The resource is gone; its numbers go with it."""
+    """Drop the series of a deleted resource."""
     shared.forget(KIND.kind, key)
     for series in (ROTATIONS, RETIRED, DEFERRED, *_GAUGES.values()):
         series.drop(_labels(key))

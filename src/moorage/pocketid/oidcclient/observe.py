@@ -1,9 +1,4 @@
-"""Reads everything that one pass over a client needs; writes nothing.
-
-Enters: the world and a key. Leaves: a snapshot. Own objects come from the shared cache; Secrets and ConfigMaps that people name are read
-uncached and are not watched. At the server a steady pass asks for the shared list, and beside it only for what no list tells.
-Source: spec/pocketid.md 3.1 to 3.4; contracts of issue 5.
-"""
+"""Observe a client. In steady state, Pocket-ID is asked only for details that the shared list omits."""
 
 from __future__ import annotations
 
@@ -44,7 +39,6 @@ from .state import ClientState, CredentialsSecrets, Declared, Registration
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
-    """The snapshot of one client, None when it is gone."""
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         metrics.forget(key)
@@ -67,9 +61,6 @@ async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
     return await _observe_server(ctx, await _with_references(ctx, state), state.remote)
 
 
-# --- Kubernetes
-
-
 def _with_instance(ctx: ReconcileContext, state: ClientState) -> ClientState:
     """Add the features that the server lacks, and the registrations on other instances."""
     info, bound = state.instance, state.client.status.instance
@@ -85,7 +76,6 @@ def _with_instance(ctx: ReconcileContext, state: ClientState) -> ClientState:
 
 
 def _with_other_registrations(ctx: ReconcileContext, state: ClientState, here: Key) -> ClientState:
-    """Where else the status knows of clients, and how to reach them."""
     status, instances, selected = state.client.status, state.binding.instances, state.binding.obj
     recorded = [(item.instance, item.client_id or "", bool(item.unproven), False) for item in status.moving or ()]
     if status.instance is not None:
@@ -127,11 +117,7 @@ def _with_conflict(ctx: ReconcileContext, state: ClientState, obj: JsonObject) -
 
 
 def _claimant(ctx: ReconcileContext, state: ClientState, obj: JsonObject, id: str, at: Key | None = None) -> str | None:
-    """The other resource that has the client of that id; of interest only while this one has none.
-
-    Args:
-        at: the instance; None: the selected one.
-    """
+    """Return another resource that owns the client, if this one has none. `at` defaults to the selected instance."""
     if state.known_id is not None or state.instance is None:
         return None
     instances = ctx.cache.list(INSTANCE.resource)
@@ -145,7 +131,7 @@ def _claimant(ctx: ReconcileContext, state: ClientState, obj: JsonObject, id: st
 
 
 def _pending_owner(ctx: ReconcileContext, state: ClientState, obj: JsonObject, id: str) -> str | None:
-    """Another resource whose pass took the client and has not told yet."""
+    """Return another resource that claimed the client but has not written its status yet."""
     assert state.instance is not None
     uid, key = server_cache(ctx, state.instance.url).pending_owners.get(id, ("", state.key))
     item = ctx.cache.get(KIND.resource, key)
@@ -158,7 +144,6 @@ def _pending_owner(ctx: ReconcileContext, state: ClientState, obj: JsonObject, i
 
 
 async def _with_references(ctx: ReconcileContext, state: ClientState) -> ClientState:
-    """What the resource refers to in Kubernetes."""
     client = state.client
     apis, audiences = apis_of(ctx, state)
     return state.after(
@@ -171,7 +156,6 @@ async def _with_references(ctx: ReconcileContext, state: ClientState) -> ClientS
 
 
 def _credentials_secrets(ctx: ReconcileContext, client: PocketIDOIDCClient) -> CredentialsSecrets:
-    """The Secret of the wanted name, and that of the recorded one; what is not ours is not looked at further."""
     namespace = client.metadata.namespace
     live = ctx.cache.get(SECRETS, Key(namespace, client.secret_name))
     recorded = client.status.credentials
@@ -187,7 +171,7 @@ def _credentials_secrets(ctx: ReconcileContext, client: PocketIDOIDCClient) -> C
 
 
 async def _declared(ctx: ReconcileContext, client: PocketIDOIDCClient) -> Declared | None:
-    """The declared secret, read uncached."""
+    """Read the declared secret, bypassing the cache."""
     ref = client.spec.client_secret_ref
     if ref is None:
         return None
@@ -206,11 +190,7 @@ async def _declared(ctx: ReconcileContext, client: PocketIDOIDCClient) -> Declar
     return Declared(value, source_version(ref.name, ref.key, revision), fault or "")
 
 
-# --- Pocket-ID
-
-
 async def _observe_server(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> ClientState:
-    """The snapshot with what the server says."""
     cache = server_cache(ctx, remote.url)
     refused = frozenset(url for url, until in cache.refused.items() if until > state.now)
     state = state.after(refused_logos=refused)
@@ -241,7 +221,7 @@ async def _observe_server(ctx: ReconcileContext, state: ClientState, remote: Poc
 
 
 def _enqueue_instance_on_failure(ctx: ReconcileContext, state: ClientState) -> ClientState:
-    """A look that nobody answered: the instance is looked at at once, so that one asks for all while the server is down, and tells all when it is back."""
+    """Let the instance poll an unreachable server for all clients. Its recovery enqueues them again."""
     if isinstance(state.lookup, Unknown) and state.lookup.after is None and state.instance is not None:
         ctx.wake(INSTANCE.resource, state.instance.key)
     return state

@@ -1,7 +1,6 @@
-"""Resolves what a client refers to among our own kinds: groups that may use it, APIs that it may use.
+"""Resolve the groups, APIs and public keys that a client references.
 
-Enters: the world, a client, the shared lists. Leaves: Groups and Apis, with a fault for each reference that leads nowhere. Every group is
-checked at the server, since Pocket-ID drops ids that it does not know. Source: spec/pocketid.md 1.4, 1.5, 3.5; case B72; seed 004.
+Every group is verified on the server, because Pocket-ID silently drops unknown IDs.
 """
 
 from __future__ import annotations
@@ -30,13 +29,13 @@ from .state import Apis, ClientState, DesiredGrant, Fault, Groups
 BY_LISTED: Final = "pocketid-group-by-client"
 NOT_FOUND: Final = "UserGroupNotFound"
 MAX_AGE_FOR_WRITE: Final = 1.0
-"""Seconds that a list may be old when groups are written from it: clients that are edited together share one."""
+"""Seconds. Clients that are edited together share one list request."""
 GRACE: Final = 10.0
-"""Seconds that a client stays restricted after its last group was taken away."""
+"""Seconds that a client stays restricted after its last group is removed."""
 
 
 def listing_groups(ctx: ReconcileContext, state: ClientState) -> Groups:
-    """The groups that list the client, stay, and may: what others list is none of its business."""
+    """Find the groups that list this client and are allowed to."""
     here = state.binding.obj
     listing = ctx.cache.list(USER_GROUP.resource, index=BY_LISTED, value=str(state.key))
     found = [item for item in listing if _may_list(item, state, here)]
@@ -45,7 +44,7 @@ def listing_groups(ctx: ReconcileContext, state: ClientState) -> Groups:
 
 
 def _may_list(group: JsonObject, state: ClientState, here: JsonObject | None) -> bool:
-    """Whether a group stays, is of this instance, and of a namespace that may let people into the client: its own, or one that the instance trusts."""
+    """Whether the group is active on this instance, and in the client's namespace or a trusted one."""
     if here is None or is_terminating(group) or not applies_to(group, here):
         return False
     namespace = group["metadata"]["namespace"]
@@ -53,9 +52,9 @@ def _may_list(group: JsonObject, state: ClientState, here: JsonObject | None) ->
 
 
 def _are_gone(ctx: ReconcileContext, state: ClientState, here: JsonObject | None) -> bool:
-    """Whether a group listed the client (our second finalizer says so) and is not there any more.
+    """Whether a group that listed the client has disappeared.
 
-    To take the client out of a list opens it; a group that is deleted, moved or not admitted any more does not.
+    Removing the client from a list opens it to all users. Deleting, moving or disallowing the group must not.
     """
     status = state.client.status
     if status.groups_vanished or GROUP_FINALIZER not in state.client.metadata.finalizers:
@@ -67,10 +66,9 @@ def _are_gone(ctx: ReconcileContext, state: ClientState, here: JsonObject | None
 
 
 async def groups_of(ctx: ReconcileContext, state: ClientState, cache: ServerCache, *, fresh: bool = False) -> Groups:
-    """The union of both directions, each group proven to be on the server.
+    """Resolve the groups that the client references or that list it.
 
-    Args:
-        fresh: it is about to be written, so the shared list must be of this moment: a group may have been made anew under its name.
+    Pass `fresh` before a write, because a group may have been recreated under the same name.
     """
     refs, listing = state.client.spec.allowed_user_groups or (), state.groups.listed_by
     if not refs and not listing:
@@ -97,7 +95,7 @@ async def groups_of(ctx: ReconcileContext, state: ClientState, cache: ServerCach
 
 
 def _opens_in(state: ClientState, cache: ServerCache) -> float:
-    """Seconds that are left of the grace, which begins when this process first finds the client without the groups that it had."""
+    """Return the remaining grace period, counted from when this process first saw the groups removed."""
     uid = state.client.metadata.uid
     if uid not in cache.restricted:
         return 0.0
@@ -110,7 +108,7 @@ def _opens_in(state: ClientState, cache: ServerCache) -> float:
 
 
 def _unready(ctx: ReconcileContext, state: ClientState) -> Iterator[Fault]:
-    """Told, and no reason to leave the client open: a group is not Ready while one of its members is unknown."""
+    """Report groups that are not Ready. They still restrict the client, or one unknown member would open it."""
     for ref in state.client.spec.allowed_user_groups or ():
         group = ctx.cache.get(USER_GROUP.resource, _key(ref, state))
         if group is not None and not conditions.is_ready(group):
@@ -126,13 +124,12 @@ def _not_ready(group: Key) -> Fault:
 
 
 class _Search:
-    """Groups at the server: from the shared list, and one by one when the list, which is of a moment ago, does not have them."""
+    """Looks up groups in the shared list, and asks the server on a miss."""
 
     def __init__(self, remote: PocketID, known: dict[str, Group], cache: ServerCache) -> None:
         self._remote, self._known, self._lists = remote, known, cache
 
     async def has(self, id: str) -> bool:
-        """Whether there is a group of that id."""
         if id not in self._known:
             try:
                 group = await self._remote.get_user_group(id)
@@ -143,7 +140,6 @@ class _Search:
         return True
 
     async def named(self, name: str) -> str | None:
-        """The id of the group of exactly that name."""
         desired = nfc(name)
         found = next((item for item in self._known.values() if nfc(item.name) == desired), None)
         found = found or await self._remote.find_user_group_named(name)
@@ -151,7 +147,6 @@ class _Search:
 
 
 async def _direct(ctx: ReconcileContext, state: ClientState, ref: GroupRef, search: _Search) -> str | Fault:
-    """A group that the client names itself: any failure is an error."""
     if ref.group_id is not None:
         if await search.has(ref.group_id):
             return ref.group_id
@@ -176,10 +171,7 @@ async def _declared_group(ctx: ReconcileContext, state: ClientState, key: Key, s
 
 
 async def _reverse(ctx: ReconcileContext, state: ClientState, name: str, search: _Search) -> str:
-    """A group that lists the client: its id once it is on the server, "" before.
-
-    It counts before it is Ready, since a group is Ready only when the clients that it lists are.
-    """
+    """Return the ID of a group that lists the client, as soon as it exists on the server, even if it is not Ready."""
     namespace, _, plain = name.partition("/")
     group = ctx.cache.get(USER_GROUP.resource, Key(namespace, plain))
     if group is None or _instance_mismatch(group, state.instance) is not None:
@@ -189,18 +181,14 @@ async def _reverse(ctx: ReconcileContext, state: ClientState, name: str, search:
 
 
 def _instance_mismatch(obj: JsonObject, instance: InstanceInfo | None) -> str | None:
-    """Why an object cannot be used: it is on another server."""
     bound = (obj.get("status") or {}).get("instance")
     if not bound or instance is None or Key(bound["namespace"], bound["name"]) == instance.key:
         return None
     return f"belongs to another PocketIDInstance ({bound['namespace']}/{bound['name']})"
 
 
-# --- APIs
-
-
 def apis_of(ctx: ReconcileContext, state: ClientState) -> tuple[Apis, Mapping[Key, str]]:
-    """Every entry of `apiAccess`, and the audience of each API that can be read."""
+    """Resolve `apiAccess` to desired grants and audiences."""
     client = state.client
     needs: list[DesiredGrant] = []
     faults: list[Fault] = []
@@ -249,7 +237,7 @@ def _desired_grant(
 
 
 async def identities_of(ctx: ReconcileContext, client: PocketIDOIDCClient) -> tuple[JsonObject, ...] | Fault:
-    """The federated identities with their keys in place."""
+    """Resolve federated identities, reading referenced keys past the cache."""
     identities = client.spec.federated_identities or ()
     sources = {
         source

@@ -1,8 +1,4 @@
-"""The plans of a client: each is one write, or one look that a write needs.
-
-Enters: nothing. Leaves: frozen values that decide makes and apply performs. Each knows the part of the client that it is about, so that a
-failure stops that part alone. None of them can be printed with a secret in it.
-"""
+"""Plans for a client. Each names its part, so that a failure stops only that part. No `repr` shows a secret."""
 
 from __future__ import annotations
 
@@ -21,7 +17,7 @@ Side = Literal["light", "dark"]
 
 
 class Part(Enum):
-    """A part of the client that goes on by itself: its name, and the reason of Ready when it failed."""
+    """An independently reconciled part of a client: its name, and the Ready reason if it fails."""
 
     LOOKUP = ("look", "GetError")
     IDENTITY = ("identity", "APIClientError")
@@ -36,20 +32,19 @@ class Part(Enum):
 
     @property
     def reason(self) -> str:
-        """The reason of Ready."""
         return self.value[1]
 
 
 @dataclass(frozen=True, slots=True)
 class FetchClient:
-    """Read the client again: before a write, because lists are of a moment ago, and after writes, because Ready needs a readback."""
+    """Read the client before a write, since lists may be stale, or afterwards to confirm the result."""
 
     part: Part = Part.LOOKUP
 
 
 @dataclass(frozen=True, slots=True)
 class SetGroupFinalizer:
-    """Add or take away the finalizer that says that a group lists the client."""
+    """Add or remove the finalizer that records that a group lists the client."""
 
     held: bool
     part: Part = Part.LOOKUP
@@ -57,7 +52,7 @@ class SetGroupFinalizer:
 
 @dataclass(frozen=True, slots=True)
 class LeaveInstance:
-    """Delete a client of the resource at an instance where it is not at home any more, or never came to be."""
+    """Delete the client from an instance that is no longer selected."""
 
     instance: Key
     client_id: str
@@ -66,7 +61,7 @@ class LeaveInstance:
 
 @dataclass(frozen=True, slots=True)
 class FindAtInstance:
-    """Look at an instance for what is there of the resource, and is not known for certain: before it is left, and before a deletion lets go."""
+    """Look for an unrecorded or unproven client before leaving an instance or finalizing."""
 
     instance: Key
     part: Part = Part.IDENTITY
@@ -74,7 +69,7 @@ class FindAtInstance:
 
 @dataclass(frozen=True, slots=True)
 class CreateClient:
-    """Create it; an id that is taken is adopted instead."""
+    """Create the client, or adopt it if the ID is taken."""
 
     body: JsonObject
     part: Part = Part.IDENTITY
@@ -82,15 +77,13 @@ class CreateClient:
 
 @dataclass(frozen=True, slots=True)
 class DeleteClient:
-    """Delete it with all that hangs on it."""
-
     id: str
     part: Part = Part.IDENTITY
 
 
 @dataclass(frozen=True, slots=True)
 class RemoveAnnotation:
-    """Take away a request of a person; `why` tells one that is not followed."""
+    """Remove a request annotation. `why` is set if the request was ignored."""
 
     name: str
     why: str = ""
@@ -106,7 +99,7 @@ class RefreshMetadata:
 
 @dataclass(frozen=True, slots=True)
 class UpdateClient:
-    """Replace what a write can say by the server's own object with what is declared in it; `changes` names what differs."""
+    """Replace the client's settings. `changes` names the fields that differ."""
 
     body: JsonObject
     changes: tuple[str, ...]
@@ -115,7 +108,7 @@ class UpdateClient:
 
 @dataclass(frozen=True, slots=True)
 class SetGroups:
-    """Set the groups, all of them; the restriction itself is part of the client."""
+    """Replace the allowed groups. `UpdateClient` sets the restriction flag."""
 
     ids: tuple[str, ...]
     part: Part = Part.GROUPS
@@ -132,16 +125,12 @@ class PushLogo:
 
 @dataclass(frozen=True, slots=True)
 class DeleteLogo:
-    """Delete a logo that we put there."""
-
     side: Side
     part: Part = Part.LOGOS
 
 
 @dataclass(frozen=True, slots=True)
 class CreateScim:
-    """Create the SCIM provider."""
-
     endpoint: str
     token: SecretText
     part: Part = Part.SCIM
@@ -149,8 +138,6 @@ class CreateScim:
 
 @dataclass(frozen=True, slots=True)
 class UpdateScim:
-    """Replace endpoint and token."""
-
     id: str
     endpoint: str
     token: SecretText
@@ -159,16 +146,12 @@ class UpdateScim:
 
 @dataclass(frozen=True, slots=True)
 class DeleteScim:
-    """Delete the SCIM provider."""
-
     id: str
     part: Part = Part.SCIM
 
 
 @dataclass(frozen=True, slots=True)
 class SetGrant:
-    """Replace what the client holds on an API."""
-
     api_id: str
     access: Access
     part: Part = Part.ACCESS
@@ -176,39 +159,31 @@ class SetGrant:
 
 @dataclass(frozen=True, slots=True)
 class RemoveGrant:
-    """Take back what the client holds on an API."""
-
     api_id: str
     part: Part = Part.ACCESS
 
 
 @dataclass(frozen=True, slots=True)
 class ChangeSecrets:
-    """One step of the secret engine at the server."""
-
     step: Mint | Push | Discard | Delete
     part: Part = Part.SECRET
 
 
 @dataclass(frozen=True, slots=True)
 class WriteSecret:
-    """Write the credentials Secret wholesale."""
-
     manifest: JsonObject = field(repr=False)
     part: Part = Part.SECRET
 
 
 @dataclass(frozen=True, slots=True)
 class DeleteSecret:
-    """Delete a credentials Secret of ours that is not wanted under this name, or at all."""
-
     name: str
     part: Part = Part.SECRET
 
 
 @dataclass(frozen=True, slots=True)
 class AcceptRequest:
-    """Write into the request for a new secret which one it replaces."""
+    """Record in the regeneration annotation which secret is being replaced."""
 
     text: str
     part: Part = Part.SECRET
@@ -216,14 +191,14 @@ class AcceptRequest:
 
 @dataclass(frozen=True, slots=True)
 class LockRotation:
-    """Wait until no other client of the instance rotates on schedule, and look again when the last one did."""
+    """Take the instance's rotation lock and recheck the spacing."""
 
     part: Part = Part.SECRET
 
 
 @dataclass(frozen=True, slots=True)
 class RecordRotation:
-    """Move the instance's time of the last scheduled rotation forward."""
+    """Advance the instance's last rotation time."""
 
     at: datetime
     part: Part = Part.SECRET
@@ -236,4 +211,3 @@ Plan: TypeAlias = (
 )  # fmt: skip
 
 NEEDS_FRESH_CLIENT: Final = (UpdateClient, SetGroups, PushLogo, DeleteLogo, ChangeSecrets)
-"""Plans that are made from the client as it is now, never from a list of a moment ago."""

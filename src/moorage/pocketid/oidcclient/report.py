@@ -1,8 +1,4 @@
-"""What a person reads about a client: Ready, status fields, events.
-
-Enters: a snapshot and what the pass came to. Leaves: a Report. Pure. Messages say the same as long as nothing changes; none holds a secret,
-nor a character of one. Source: spec/pocketid.md 1.10, 1.11; contracts of issue 5.
-"""
+"""Build the status and events of a PocketIDOIDCClient. Messages are stable and contain no part of a secret."""
 
 from __future__ import annotations
 
@@ -44,7 +40,7 @@ REASONS: Final = {
         "TooManySteps", "Deleting", "AdoptionBlocked",
     )
 }  # fmt: skip
-"""Every reason by condition type, for the reference."""
+"""Condition reasons, for the generated reference."""
 
 EVENTS: Final = (
     "ClientCreated", "ClientAdopted", "ClientUpdated", "ClientOpened", "ClientLost", "ClientMoved", "InstanceMoved", "ClientDeleted", "ClientRetained", "ClientOrphaned",
@@ -53,17 +49,16 @@ EVENTS: Final = (
     "AccessRevoked", "Conflict", "NotPermitted", *(reason for reason in REASONS[READY] if reason.endswith("Error")), "UserGroupNotFound", "UnsupportedVersion",
     "ForeignSecret", "InstanceNotReady", "APIClientNotReady", "TooManySteps", "AdoptionBlocked",
 )  # fmt: skip
-"""Every event reason, for the reference."""
+"""Event reasons, for the generated reference."""
 
 
 _IDENTITY_FIELDS: Final = (
     "clientID", "clientSecret", "clientSecretSourceVersion", "secrets", "name", "callbackUrls", "logoutCallbackUrls", "unproven",
 )  # fmt: skip
-"""What the status told of a client that is gone."""
+"""Cleared when the recorded client was replaced."""
 
 
 def report(state: ClientState, outcome: Outcome) -> Report:
-    """The condition, status fields and events of one pass."""
     if state.terminating:
         return _deletion_report(state, outcome)
     ready = _ready(state, outcome)
@@ -76,7 +71,6 @@ def report(state: ClientState, outcome: Outcome) -> Report:
 
 
 def _ready(state: ClientState, outcome: Outcome) -> Condition:
-    """The first part that is not as declared; the outcome itself when the walk gave up."""
     if isinstance(outcome, Failed) and outcome.reason == "TooManySteps":
         return conditions.false(READY, outcome.reason, outcome.message)
     fault = first_fault(state)
@@ -108,7 +102,6 @@ def _events(state: ClientState, ready: Condition) -> tuple[Event, ...]:
 
 
 def _retained_events(state: ClientState) -> list[Event]:
-    """That a client was not deleted where it was left, once the status forgets that place."""
     if state.held_back or state.left_behind or denial_reason(state):
         return []
     reason = "that instance and the selected one point to the same server"
@@ -124,7 +117,6 @@ def _retained_events(state: ClientState) -> list[Event]:
 
 
 def _deferred(state: ClientState) -> list[Event]:
-    """That a rotation is due and waits."""
     match state.secrets:
         case Secrets(deferred=Deferred(reason, datetime(), message)):
             return [Event("Normal", "RotationDeferred", f"{message} ({reason})")]
@@ -132,7 +124,7 @@ def _deferred(state: ClientState) -> list[Event]:
 
 
 def _deletion_report(state: ClientState, outcome: Outcome) -> Report:
-    """The object is healthy while only its deletion waits for a group; otherwise Ready says what it waits for."""
+    """Stay Ready while deletion waits only for a group."""
     if isinstance(outcome, Waiting) and outcome.reason == BLOCKED:
         ready = conditions.true(READY, BLOCKED, outcome.message)
     elif isinstance(outcome, Waiting | Failed | Stalled):
@@ -142,15 +134,8 @@ def _deletion_report(state: ClientState, outcome: Outcome) -> Report:
     return Report((ready,), {}, state.events)
 
 
-# --- status
-
-
 def _status(state: ClientState, *, lasting: bool) -> JsonObject:
-    """What was observed; what was not looked at stays as it is, and so does the way to a client that is left behind.
-
-    Args:
-        lasting: the next pass does not follow at once.
-    """
+    """Build the status patch, leaving unobserved fields alone. `lasting` is False if a reconcile follows at once."""
     unproven_fields = _unproven_status(state) if lasting else {}
     if state.held_back:
         return unproven_fields
@@ -175,7 +160,7 @@ def _status(state: ClientState, *, lasting: bool) -> JsonObject:
 
 
 def _unproven_status(state: ClientState) -> JsonObject:
-    """That nobody looked at what the status tells of, by the word of the resource, where a person chose the id."""
+    """Mark a declared ID as unproven when the resource's own spec kept the client from being observed."""
     spec, status = state.client.spec, state.client.status
     if spec.client_id is None or not (state.binding.selection_error or state.held_back or state.moved or excess(spec)):
         return {}
@@ -186,7 +171,6 @@ def _unproven_status(state: ClientState) -> JsonObject:
 
 
 def _bound(state: ClientState) -> JsonObject:
-    """The instance, once nothing of ours is left on the former one, and whether the groups are gone that its restriction came from."""
     instance = state.instance
     if instance is None:
         return {}
@@ -199,7 +183,7 @@ def _bound(state: ClientState) -> JsonObject:
 
 
 def _moving(state: ClientState, *, unproven: bool) -> list[JsonObject] | None:
-    """Where else there are clients: those that are still to go, and while the former home is one of them, the one that is made here."""
+    """List registrations awaiting cleanup, plus the destination until the move completes."""
     needs_proof = True if unproven and state.client.spec.client_id is not None else None
     others = [
         MoveRecord(instance=registration.instance, client_id=registration.id or None, unproven=needs_proof)
@@ -246,7 +230,6 @@ def _secrets(state: ClientState, client: Client) -> JsonObject:
 
 
 def _pending(state: ClientState) -> JsonObject:
-    """Whether the client is ours from its making on, and has no secret that is stored; what was not looked at stays as it is."""
     secrets = state.secrets
     if secrets is None:
         return {}
@@ -260,7 +243,7 @@ def _marked(state: ClientState) -> JsonObject:
 
 
 def _source(state: ClientState) -> str | None:
-    """The revision that was pushed last; it is recorded once the value is where it should be."""
+    """Record a pushed revision only once its value is stored."""
     if state.declared is None:
         return None
     secrets, pushed = state.secrets, status_mark(state)
@@ -270,7 +253,7 @@ def _source(state: ClientState) -> str | None:
 
 
 def _credentials(state: ClientState, client: Client) -> Any:
-    """The Secret as it stands; one that could not be written leaves the record of the former."""
+    """Keep the previous record until the new Secret is written and the old one deleted."""
     if not state.client.spec.credentials.enabled:
         return None
     if state.credentials.live is None or state.credentials.former is not None:
@@ -284,7 +267,6 @@ def _wire(model: Model) -> JsonObject:
 
 
 def _features(state: ClientState) -> JsonObject:
-    """Logos, SCIM, API access."""
     return {
         **_logo(state, "light", ("logoUrl", "logoReachable")),
         **_logo(state, "dark", ("darkLogoUrl", "darkLogoReachable")),
@@ -299,7 +281,7 @@ def _logo(state: ClientState, side: Side, names: tuple[str, str]) -> JsonObject:
 
 
 def _scim(state: ClientState) -> JsonObject:
-    """A look that failed leaves what was known; a write that failed may have made a provider."""
+    """Clear the generation after a failed write, which may still have created a provider."""
     scim, generation = state.scim, state.client.metadata.generation
     if not scim.asked:
         return {}
@@ -310,7 +292,7 @@ def _scim(state: ClientState) -> JsonObject:
 
 
 def _apis(state: ClientState) -> JsonObject:
-    """What we granted and is still granted, or may be since the write got no answer; forgotten once the last of it is taken back."""
+    """Record managed grants, including writes that failed but may have been applied."""
     grants = state.apis.grants
     if not isinstance(grants, tuple):
         return {}

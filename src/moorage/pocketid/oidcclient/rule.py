@@ -1,7 +1,4 @@
-"""What the rules of a client have in common: their answers, how they are asked, what a failed part comes to.
-
-Enters: rules and a snapshot. Leaves: the first answer. Pure.
-"""
+"""Helpers for a client's decision rules."""
 
 from __future__ import annotations
 
@@ -16,12 +13,12 @@ from .plans import Part, Plan
 from .state import ClientState, Fault
 
 Decision: TypeAlias = Plan | Outcome | Finalized | None
-"""The next plan, what a part came to, or None for "go on"."""
+"""None continues with the next rule."""
 Rule: TypeAlias = Callable[[ClientState], Decision]
 
 
 def cached_result(rules: Sequence[Rule], state: ClientState) -> Decision:
-    """What the first rule says that says anything. A snapshot is asked once: what is decided is reported."""
+    """Run the rules once per state, so that decide and report share the result."""
     known = state.rule_results
     key = tuple(rules)
     if key in known:
@@ -31,7 +28,7 @@ def cached_result(rules: Sequence[Rule], state: ClientState) -> Decision:
 
 
 def stop_on_failure(part: Part) -> Rule:
-    """The rule that a failed write ends its part for this pass."""
+    """Build a rule that stops a part after one of its writes failed."""
 
     def last_write_worked(state: ClientState) -> Decision:
         failure = state.failures.get(part) if state.failures else None
@@ -45,7 +42,6 @@ def stop_on_failure(part: Part) -> Rule:
 
 
 def retry_failed_lookup(reason: str, lookup: object) -> Failed | Waiting | None:
-    """A look that failed is tried again soon; None for any other."""
     if not isinstance(lookup, Unknown):
         return None
     return (
@@ -54,7 +50,7 @@ def retry_failed_lookup(reason: str, lookup: object) -> Failed | Waiting | None:
 
 
 def fault_outcome(fault: Fault, state: ClientState) -> Failed | Waiting:
-    """A declaration that cannot be used now: nothing wakes us for sure, so it is looked at again at the resync."""
+    """Retry at the resync, because a watch may not cover the fix."""
     return retry_failed_lookup(fault.reason, fault.lookup) or Waiting(
         fault.reason, fault.message, after=state.settings.resync
     )

@@ -1,8 +1,6 @@
-"""How much a client may declare in what every look at the server's clients reads again: its lists of URLs and its federated identities.
+"""Limit the combined size of a client's URLs and federated identities (ADR 0022).
 
-Enters: a spec, or identities with their keys in place. Leaves: which field takes most, and why that is too much. Pure. Bounds of one list and of one text
-stand in `types.py`; together they would let one object be larger than its store, and a few of them fill the list that all clients of an instance share.
-Source: ADR 0022.
+The per-field limits alone would let one resource exceed the storage limit, and a few fill the shared client list.
 """
 
 from __future__ import annotations
@@ -15,18 +13,17 @@ from moorage.core.meta import JsonObject
 from moorage.pocketid.types.oidcclient import Spec
 
 LIMIT: Final = 64 << 10
-"""Bytes of JSON: some six hundred URLs of a hundred characters; real clients have a few dozen."""
+"""Bytes of JSON, or about 600 URLs of 100 characters."""
 
 
 class Excess(NamedTuple):
-    """What is too much: the field that takes most, and a sentence with sizes and the remedy."""
+    """The largest field and the error message."""
 
     path: str
     why: str
 
 
 def excess(spec: Spec) -> Excess | None:
-    """What is declared too much of, None when it may be sent."""
     identities = [item.to_wire() for item in spec.federated_identities or ()]
     cache = {
         "callbackUrls": spec.callback_urls,
@@ -45,7 +42,7 @@ def excess(spec: Spec) -> Excess | None:
 
 
 def too_many_keys(identities: Sequence[JsonObject]) -> str:
-    """Why identities with the keys that they refer to are too much, "" when they may be sent."""
+    """Return an error message if the resolved identities exceed the limit."""
     size = len(wire.dumps(identities))
     if size <= LIMIT:
         return ""

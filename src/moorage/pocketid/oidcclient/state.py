@@ -1,8 +1,4 @@
-"""The snapshot of one pass over a client.
-
-Enters: what `observe.py` read, and what `apply.py` was answered. Leaves: frozen values that decide and report look at. It reads nothing
-itself; secrets in it are `SecretText`.
-"""
+"""The observed state of a client, including the results of writes. Secrets are wrapped in `SecretText`."""
 
 from __future__ import annotations
 
@@ -39,21 +35,21 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Absent:
-    """The server has no such client. `lost`: it had, and somebody else deleted it."""
+    """The client does not exist. `lost` means that it was deleted externally."""
 
     lost: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Ambiguous:
-    """Several clients have the name; none is taken."""
+    """Matching clients exist, but none can safely be claimed."""
 
     ids: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """The client on the server. `fresh`: read in this pass, not from the shared list; `dirty`: written since it was read."""
+    """`fresh` means fetched directly in this reconcile; `dirty` means written since then."""
 
     client: Client
     fresh: bool = False
@@ -61,23 +57,21 @@ class Found:
 
 
 Lookup: TypeAlias = Found | Absent | Ambiguous | Unknown | None
-"""None: the server was not asked."""
+"""None if the server was not queried."""
 
 
 @dataclass(frozen=True, slots=True)
 class Registration:
-    """An instance where the resource has a client and is not to have one.
+    """A client on an instance other than the selected one.
 
     Args:
-        where: as the status names it.
-        id: of the client; "" when it may not have been made.
-        facts: of the instance; None when it is gone, or is another server by now.
-        home: whether the resource is bound to it still.
-        trusted: it trusts the namespace with what exists there.
-        believed: the selected instance trusts its namespace, so what was seen there says something of what is here.
-        believes: it trusts the namespace of the selected instance, so what that one says of its server counts for what is left here.
-        unproven: nobody looked at it for a while, so a declared id tells not enough.
-        there: what a look of this pass found there.
+        id: empty if the client may never have been created.
+        info: None if the instance is gone or points to another server.
+        home: `status.instance` still names this instance.
+        trusted: this instance trusts the resource's namespace.
+        trusted_by_target: the selected instance trusts this instance's namespace.
+        trusts_target: this instance trusts the selected instance's namespace.
+        unproven: the client went unobserved, so a declared ID does not prove ownership.
     """
 
     instance: BoundInstance
@@ -91,18 +85,16 @@ class Registration:
     lookup: Lookup = None
 
     def with_lookup(self, there: Lookup) -> Registration:
-        """With what a look found."""
         return replace(self, lookup=there, id=there.client.id if isinstance(there, Found) else "")
 
     @property
     def key(self) -> Key:
-        """Namespace and name of the instance."""
         return Key(self.instance.namespace, self.instance.name)
 
 
 @dataclass(frozen=True, slots=True)
 class Fault:
-    """Something declared that cannot be used now. `reason`: of Ready. `look`: nobody could tell, which passes by itself."""
+    """An unusable part of the spec, with its Ready reason. `lookup` is set if the cause is a failed request."""
 
     reason: str
     message: str
@@ -111,16 +103,14 @@ class Fault:
 
 @dataclass(frozen=True, slots=True)
 class Groups:
-    """Groups that may use the client, resolved at the server.
+    """The groups allowed to use the client.
 
     Args:
-        ids: sorted, without duplicates.
-        faults: references of the client itself that lead nowhere now.
-        unready: groups that the client names, which are at the server and count, and whose resource is not Ready.
-        pending: groups that list the client and are not on the server yet.
-        lists_us: there is a PocketIDUserGroup that lists the client and stays.
-        vanished: those that listed it are gone, and nobody has said since who may use it.
-        opens_in: seconds for which it stays restricted, though its last group was taken away.
+        faults: references that do not resolve.
+        unready: referenced groups that are not Ready. They still count.
+        pending: groups that list the client but do not exist on the server yet.
+        vanished: every group that listed the client is gone.
+        opens_in: seconds until the restriction is lifted after the last group was removed.
     """
 
     ids: tuple[str, ...] = ()
@@ -133,7 +123,7 @@ class Groups:
 
     @property
     def restricted(self) -> bool | None:
-        """Whether only they may use it; None when that cannot be told, and then nothing is changed."""
+        """The desired restriction, or None to leave it unchanged."""
         if self.faults:
             return None
         if self.ids:
@@ -143,7 +133,7 @@ class Groups:
 
 @dataclass(frozen=True, slots=True)
 class DesiredGrant:
-    """One entry of `apiAccess`, resolved. `audience` and `scopes` go into the Secret."""
+    """A resolved entry of `apiAccess`."""
 
     name: str
     api_id: str
@@ -154,10 +144,12 @@ class DesiredGrant:
 
 @dataclass(frozen=True, slots=True)
 class Apis:
-    """What is declared and what is granted.
+    """Desired and actual API access.
 
-    `barred`: ids of APIs that are declared and do not admit the client. `grants` None: not asked. `narrowed`: by API, what the server made less of
-    before: (sent, granted).
+    Args:
+        disallowed: IDs of declared APIs that do not allow the client's namespace.
+        grants: None if the server was not queried.
+        narrowed: (sent, granted) for grants that the server reduced, by API.
     """
 
     desired: tuple[DesiredGrant, ...] = ()
@@ -169,7 +161,7 @@ class Apis:
 
 @dataclass(frozen=True, slots=True)
 class Scim:
-    """The SCIM provider. `asked`: the server was asked for it, and answered. `token` is what is declared; `fault`: why it cannot be used."""
+    """The SCIM provider and declared token. `asked` means that the lookup succeeded."""
 
     asked: bool = False
     provider: ScimProvider | None = None
@@ -180,7 +172,7 @@ class Scim:
 
 @dataclass(frozen=True, slots=True)
 class Declared:
-    """The declared secret: its value and revision, or why it cannot be used."""
+    """The value and revision of `clientSecretRef`, or why it is unusable."""
 
     value: SecretText | None
     version: str
@@ -189,7 +181,7 @@ class Declared:
 
 @dataclass(frozen=True, slots=True)
 class CredentialsSecrets:
-    """Secrets of Kubernetes that matter: the one that is wanted, and the one of before a rename. `foreign`: the wanted name is somebody else's."""
+    """The current Secret and the one from before a rename. `foreign` is the error if the name is taken."""
 
     live: JsonObject | None = field(default=None, repr=False)
     former: JsonObject | None = field(default=None, repr=False)
@@ -198,7 +190,7 @@ class CredentialsSecrets:
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A plan that was refused or not answered. `after`: seconds until it makes sense again, None for the queue's back-off."""
+    """A failed plan. `after` is seconds until a retry, or None for the queue's backoff."""
 
     message: str
     after: float | None = None
@@ -206,23 +198,17 @@ class Failure:
 
 @dataclass(frozen=True)
 class ClientState(Snapshot):
-    """One pass.
+    """State of one reconcile.
 
     Args:
-        instance: the selected instance; None when `instance_fault` says why there is none.
-        moved: the client was bound to another instance.
-        places: where else it has clients: that one, and those of moves that did not come to their end.
-        trusted: the instance trusts the namespace with what exists at the server already.
-        api_fault: why there is no API client.
-        rival: another resource that claims the same client; `held_back`: it is the other's.
-        claimed: which other resource has the client of an id, at the selected instance or at the one of a key; for looks only.
-        list_age: seconds since the shared list of clients was fetched.
-        identities: federated identities with their keys read, as the server takes them, or why not.
-        another: the recorded client is gone, and somebody made this one under its id.
-        created: the client was made in this pass.
-        done: plans performed in this pass.
-        lacks: features that the server turned out not to have, and when.
-        remote, elsewhere: the REST clients, of this instance and of places, for `apply` only.
+        registrations: clients on previous instances, including those of unfinished moves.
+        conflict: another resource that claims the same client. `held_back` means that it has priority.
+        claimed: returns the other resource that owns a client ID, optionally on a given instance.
+        list_age: seconds since the shared list was fetched.
+        unsupported: features that the server ignored, and when.
+        replaced: the recorded client was deleted and another has its ID.
+        done: plans attempted in this reconcile.
+        other_clients: REST clients for `registrations`.
     """
 
     derived = ("rule_results",)
@@ -264,7 +250,6 @@ class ClientState(Snapshot):
 
     @property
     def key(self) -> Key:
-        """Key of the resource."""
         return self.client.key
 
     @property
@@ -282,12 +267,10 @@ class ClientState(Snapshot):
 
     @property
     def found(self) -> Client | None:
-        """The client on the server, None when it is not there or was not looked at."""
         return self.lookup.client if isinstance(self.lookup, Found) else None
 
     @property
     def terminating(self) -> bool:
-        """Whether deletion was requested."""
         return bool(self.client.metadata.deletion_timestamp)
 
     @property
@@ -297,17 +280,17 @@ class ClientState(Snapshot):
 
     @property
     def known_id(self) -> str | None:
-        """The recorded id, as long as it says something about the selected instance."""
+        """The recorded ID, unless it belongs to a previous instance."""
         return None if self.moved else self.client.status.client_id
 
     @property
     def adopted(self) -> bool:
-        """Whether the client was found, not made, and is not recorded yet."""
+        """Whether the client already existed and is not recorded yet."""
         return self.found is not None and not self.created and not self.is_recorded and not self.held_back
 
     @property
     def move_record(self) -> MoveRecord | None:
-        """What the status says of this instance while the client is on its way to it."""
+        """The selected instance's entry in `status.moving`."""
         instance, moving = self.instance, self.client.status.moving
         if instance is None or not moving:
             return None
@@ -316,7 +299,7 @@ class ClientState(Snapshot):
 
     @property
     def is_unproven(self) -> bool:
-        """Whether the recorded id alone proves nothing: it is declared, nobody looked for a while, and the instance takes no namespace's word for clients."""
+        """Whether a declared ID went unobserved in an untrusted namespace, and so no longer proves ownership."""
         recorded = self.move_record if self.moved else self.client.status
         return (
             not self.binding.trusted
@@ -327,19 +310,18 @@ class ClientState(Snapshot):
 
     @property
     def is_recorded(self) -> bool:
-        """Whether the status has the id of the client that was found, of this instance."""
         if self.found is None or self.replaced:
             return False
         return self.found.id in (self.known_id, self.move_record.client_id if self.move_record else None)
 
     @property
     def moving(self) -> bool:
-        """Whether a client is at the former instance, or may be, that is to go once there is one here; they may be the same."""
+        """Whether a client on the previous instance may need deleting."""
         return self.moved and any(registration.home for registration in self._removable)
 
     @property
     def to_leave(self) -> tuple[Registration, ...]:
-        """Where a client is to go, the former home first."""
+        """Registrations still to delete, starting with the previous instance."""
         if not self.registrations:
             return ()
         left = {plan for plan in self.done if isinstance(plan, LeaveInstance)}
@@ -355,11 +337,11 @@ class ClientState(Snapshot):
 
     @property
     def shared_registrations(self) -> tuple[Registration, ...]:
-        """Where the client is not deleted, as it is the one of the selected instance."""
+        """Registrations that are the selected instance's own client, and so must be kept."""
         return tuple(registration for registration in self._removable if self._is_same_client(registration))
 
     def needs_lookup(self, registration: Registration) -> bool:
-        """Whether a look must tell first what is there: something that the status does not know, or this very client at another address."""
+        """Whether the registration is unrecorded, unproven, or possibly the same client at another address."""
         if registration.lookup is not None:
             return False
         return (
@@ -370,7 +352,7 @@ class ClientState(Snapshot):
 
     @property
     def previous_ready(self) -> Condition | None:
-        """Ready of a former pass over this very declaration; None when there was none."""
+        """The stored Ready condition, if it is for this generation."""
         status = self.client.status
         if status.observed_generation != self.client.metadata.generation:
             return None
@@ -378,7 +360,7 @@ class ClientState(Snapshot):
 
     @property
     def is_without_scim(self) -> bool:
-        """Whether no provider is declared or recorded, and no generation went untold that may have declared one: then any provider is a person's."""
+        """Whether no provider can belong to this resource: none is declared or recorded, and no generation was skipped."""
         status = self.client.status
         if self.client.spec.scim is not None or status.scim_provider_id:
             return False
@@ -390,12 +372,11 @@ class ClientState(Snapshot):
 
     @property
     def left_behind(self) -> bool:
-        """Whether the client that was made at the former instance may still be there and is to go."""
+        """Whether cleanup on the previous instance is outstanding."""
         return any(registration.home for registration in self.to_leave)
 
     @property
     def _removable(self) -> tuple[Registration, ...]:
-        """Places whose instance is there, and that do not keep what they have."""
         if self.client.spec.deletion_policy == "Retain":
             return ()
         return tuple(
@@ -405,9 +386,10 @@ class ClientState(Snapshot):
         )
 
     def _is_same_client(self, registration: Registration) -> bool:
-        """Whether the client of both instances is one: they stand for one server. An id that a person chose may be on two; ids of secrets are drawn.
+        """Whether both instances point to the same client on one server.
 
-        A server of somebody's own may give any of them: they count where the place that is left trusts the namespace of the new instance.
+        A declared ID can exist on two servers, so random secret IDs are compared too. A rogue server could fake either,
+        so they count only if the previous instance trusts the new one's namespace.
         """
         found, left, here = self.found, registration.info, self.instance
         if found is None or left is None or here is None or found.id != (registration.id or self.client.spec.client_id):
@@ -423,7 +405,6 @@ class ClientState(Snapshot):
 
     @property
     def display_name(self) -> str:
-        """The declared name."""
         return self.client.spec.name or self.client.metadata.name
 
     def applied(self, side: str) -> str | None:
@@ -435,15 +416,13 @@ class ClientState(Snapshot):
 
     @cached_property
     def rule_results(self) -> dict[Any, Any]:
-        """What rules said of this very snapshot, for `rule.first_answer`."""
+        """The memo for `rule.cached_result`."""
         return {}
 
     def with_events(self, *events: Event) -> ClientState:
-        """The snapshot with what happened."""
         return self.after(events=(*self.events, *events))
 
     def with_client(self, client: Client, *, fresh: bool = True, dirty: bool = False) -> ClientState:
-        """The snapshot with the client as the server answered; its secrets follow."""
         secrets = self.secrets
         if secrets is not None:
             secrets = secrets.after(held=client.secrets)

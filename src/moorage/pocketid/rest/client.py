@@ -1,11 +1,10 @@
-"""The REST client of a Pocket-ID: one method an operation.
+"""The Pocket-ID REST client, with one method per operation.
 
     async with Sessions() as http:
         pocketid = PocketID(http.calls, Server(url, key))
         clients = await pocketid.list_oidc_clients()
 
-Enters: calls, a server and its API key. Leaves: frozen values of `rest_types`, or a typed error of `rest_errors`. It decides nothing and remembers nothing
-but its counts and the server's clock. Source: spec/pocketid.md 4, 6.1.
+Methods return frozen values and raise `PocketIDError`, such as `NotFound` for an unknown ID.
 """
 
 from __future__ import annotations
@@ -100,9 +99,9 @@ __all__ = [
 
 
 class PocketID(Clients, Apis, Groups, Users):
-    """One Pocket-ID, seen by the owner of an API key."""
+    """A client for one server and API key."""
 
     async def get_current_version(self) -> Version:
-        """Which version the server says it is; it needs a valid key, so it is also the cheapest look whether the key works."""
+        """Return the server's version. This is also the cheapest check that the key is valid."""
         response = await self.ask(Call("get_current_version", "GET", "/api/version/current"))
         return Version.of(object_of("version", response, "currentVersion")["currentVersion"])

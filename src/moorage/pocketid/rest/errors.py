@@ -1,21 +1,6 @@
-"""What a Pocket-ID refuses, as types.
+"""Map Pocket-ID error responses to exceptions.
 
-PocketIDError
-├── Unreachable      no answer: refused, reset, timed out, no such name; a write may have happened all the same
-├── Nonsense         an answer that is no Pocket-ID answer (redirect, HTML, no envelope)
-│   ├── TooLarge     it is larger than may be read; fewer rows at once may do
-│   └── TooMuch      the whole list would take more memory than it may, whatever is left out of it
-├── Unauthorized     the API key is refused (401)
-├── Forbidden        the key's owner may not, or is disabled; LDAP manages the object; the configuration is fixed (403)
-├── NotFound         the object does not exist, by code
-├── AlreadyExists    the id or a unique property is taken (409)
-├── RateLimited      too many requests (429); `retry_after` says how long to wait
-├── Refused          another 4xx; `fields` name what was refused
-│   └── LogoRefused  the server would not take the logo; the rest of the write is committed
-└── ServerFailed     5xx; a write may have happened all the same
-
-Enters: a status code and an error envelope. Leaves: one exception whose sentence is one bounded line, the same for the same refusal, and free of secrets and of
-the values that were sent. The envelope's code decides before the status. Source: spec/pocketid.md 3.14, 4.1.
+Messages are stable, bounded single lines that contain no secrets or request values.
 """
 
 from __future__ import annotations
@@ -28,11 +13,10 @@ from typing import Any, Final
 from moorage.core.remote_errors import RemoteError, redact
 
 SHORTEST_WAIT: Final = 5.0
-"""Fewest seconds that a server which limits the rate is left alone."""
 LONGEST_WAIT: Final = 300.0
-"""Most seconds, whatever it asks for."""
+"""Bounds, in seconds, on a server's Retry-After."""
 ECHO_LENGTH: Final = 8
-"""A value of a request that is at least this long is blotted out of the server's sentence; shorter ones would eat its own words."""
+"""Request values of at least this length are redacted. Shorter ones would match ordinary words."""
 
 _CODE: Final = re.compile(r"[A-Za-z0-9_.:-]{1,64}")
 _FIELD: Final = re.compile(r"[A-Za-z0-9_.\[\]-]{1,128}")
@@ -40,7 +24,7 @@ _FIELD: Final = re.compile(r"[A-Za-z0-9_.\[\]-]{1,128}")
 
 @dataclass(frozen=True, slots=True)
 class FieldFault:
-    """One field of a request that the server refused, such as `callbackURLs[0]`, and its code, such as `too_long`."""
+    """A rejected field, such as `callbackURLs[0]`, and its code, such as `too_long`."""
 
     field: str
     code: str
@@ -50,7 +34,7 @@ class FieldFault:
 
 
 class PocketIDError(RemoteError):
-    """Base of all. `status` is the HTTP code (0 without an answer), `reason` the envelope's code ("" without one)."""
+    """Base class. `reason` is the code in the error envelope, if any."""
 
     code = "pocketid_error"
 
@@ -60,37 +44,37 @@ class PocketIDError(RemoteError):
 
 
 class Unreachable(PocketIDError):
-    """Pocket-ID gave no answer; whether a write happened is unknown."""
+    """There was no response. A write may still have been applied."""
 
     code = "pocketid_unreachable"
 
 
 class InvalidResponse(PocketIDError):
-    """What answered is not the API of a Pocket-ID."""
+    """The response is not from Pocket-ID's API, such as a redirect or HTML."""
 
     code = "pocketid_nonsense"
 
 
 class TooLarge(InvalidResponse):
-    """The answer is larger than it may be, or would be once it is decoded."""
+    """The response exceeds the raw or decoded size limit. A smaller page may work."""
 
     code = "pocketid_too_large"
 
 
 class ListTooLarge(InvalidResponse):
-    """All rows together take more memory than they may."""
+    """The whole list exceeds its memory limit."""
 
     code = "pocketid_too_much"
 
 
 class Unauthorized(PocketIDError):
-    """The API key is refused."""
+    """The API key was rejected (401)."""
 
     code = "pocketid_unauthorized"
 
 
 class Forbidden(PocketIDError):
-    """The key is known and may not do this."""
+    """The key's owner lacks permission or is disabled, or the object is read-only (403)."""
 
     code = "pocketid_forbidden"
 
@@ -102,39 +86,38 @@ class NotFound(PocketIDError):
 
 
 class AlreadyExists(PocketIDError):
-    """Something has that id, or that unique property. `property` names it, "" when the server does not."""
+    """An ID or unique value is taken (409). `property` names it, if the server does."""
 
     code = "pocketid_already_exists"
     property = ""
 
 
 class RateLimited(PocketIDError):
-    """Too many requests. `retry_after` is in seconds, as the server said it."""
+    """Too many requests (429). `retry_after` is in seconds."""
 
     code = "pocketid_rate_limited"
     retry_after = 0.0
 
     @property
     def wait(self) -> float:
-        """Seconds that it is worth to wait."""
         return min(max(self.retry_after, SHORTEST_WAIT), LONGEST_WAIT)
 
 
 class Refused(PocketIDError):
-    """The request is refused as it is. `fields` is empty when the refusal is not about one field."""
+    """Any other 4xx response. `fields` lists the rejected fields, if known."""
 
     code = "pocketid_refused"
     fields: tuple[FieldFault, ...] = ()
 
 
 class LogoRefused(Refused):
-    """A logo was refused; everything else of the write is committed."""
+    """A logo was rejected, but the rest of the write was committed."""
 
     code = "pocketid_logo_refused"
 
 
 class ServerFailed(PocketIDError):
-    """Pocket-ID failed; whether a write happened is unknown."""
+    """A server error. A write may still have been applied."""
 
     code = "pocketid_server_failed"
 
@@ -163,20 +146,17 @@ _REMEDIES: Final[Mapping[str, str]] = {
     "not_signed_in": "put a valid API key of an administrator in the Secret named by the instance's"
     " spec.external.apiKeySecretRef, or in --api-key-file",
 }
-"""What a person does about a refusal whose own words do not tell."""
 _LOGO_FIELDS: Final = frozenset({"logoUrl", "darkLogoUrl"})
 
 
 def error_of(
     request: str, status: int, body: Any, *, hidden: Iterable[str] = (), retry_after: float = 0.0
 ) -> PocketIDError:
-    """The error for an answer of at least 400.
+    """Build the exception for an error response.
 
     Args:
-        request: method and path, without query and without anything secret.
-        body: the decoded JSON, or None.
-        hidden: texts that must not appear, whatever the server echoes: secrets and values sent.
-        retry_after: seconds to wait when the server limits the rate.
+        request: method and path, without the query or secrets.
+        hidden: values to redact if the server echoes them.
     """
     envelope = body if isinstance(body, Mapping) else {}
     reason = _plain(envelope.get("code"), _CODE)
@@ -197,7 +177,7 @@ def error_of(
 
 
 def _kind(status: int, reason: str, fields: tuple[FieldFault, ...]) -> type[PocketIDError]:
-    """The code decides; a status alone says less, and a 404 without an envelope is a route that is missing, not an object."""
+    """Prefer the envelope's code to the status. A 404 without one means a missing route, not a missing object."""
     known = _BY_REASON.get(reason)
     if known is Refused and fields and {item.field for item in fields} <= _LOGO_FIELDS:
         return LogoRefused
@@ -226,5 +206,5 @@ def _fields(details: Any) -> tuple[FieldFault, ...]:
 
 
 def _plain(text: Any, shape: re.Pattern[str]) -> str:
-    """A word of the server's vocabulary; anything else is not repeated."""
+    """Return server-supplied text only if it has the expected form."""
     return text if isinstance(text, str) and shape.fullmatch(text) else ""

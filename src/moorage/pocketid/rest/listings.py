@@ -1,8 +1,6 @@
-"""Lists of a server that all passes share: one request a page for as long as a resync, however many objects ask.
+"""Cache a server's lists, so that all reconciles share one fetch per resync.
 
-Enters: who asks, how to fetch, the time, how old an answer may be. Leaves: items by id. It is a memory of a moment ago: a room looks at the one
-object again before it writes, and notes what it wrote, so that an old list causes a look too many and never a wrong write.
-Source: contracts of issue 5, one paged list an instance.
+Controllers refetch an object before writing it, so a stale list costs an extra read but never causes a wrong write.
 """
 
 from __future__ import annotations
@@ -16,22 +14,17 @@ from typing import Final, Generic, Protocol, TypeVar
 from .errors import ListTooLarge, PocketIDError, RateLimited
 
 FAILURE_TTL: Final = timedelta(seconds=2)
-"""How long a failed fetch answers for the others of its reader: a server in trouble is not asked by every object in turn."""
+"""Failures are cached so that a struggling server is not queried once per resource."""
 OVERSIZE_FAILURE_TTL: Final = timedelta(seconds=30)
-"""The same for a list that is too much: to find that out takes long."""
+"""Longer, because detecting an oversized list is expensive."""
 MAX_CLOCK_LEAD: Final = timedelta(seconds=30)
-"""How far a list may be ahead of a pass, because a later pass fetched it; beyond that the clock was set back."""
+"""A later reconcile may have fetched the list. A larger lead means that the clock was set back."""
 READER_TTL: Final = timedelta(days=1)
-"""How long a reader is remembered that asks no more: its key was exchanged, or its instance is gone."""
 
 
 class Identified(Protocol):
-    """Something with an id."""
-
     @property
-    def id(self) -> str:
-        """Its id at the server."""
-        ...
+    def id(self) -> str: ...
 
 
 T = TypeVar("T", bound=Identified)
@@ -39,12 +32,7 @@ T = TypeVar("T", bound=Identified)
 
 @dataclass
 class Listing(Generic[T]):
-    """One list of one server.
-
-    Args:
-        called: what an item is found by beside its id.
-        kept: of an item that is noted what is kept, by what was kept of it before.
-    """
+    """One cached list. `name_of` adds an index by name, and `merge` combines a cached item with its update."""
 
     name_of: Callable[[T], str] | None = None
     merge: Callable[[T, T], T] | None = None
@@ -59,13 +47,10 @@ class Listing(Generic[T]):
     async def get(
         self, reader: str, fetch: Callable[[], Awaitable[Iterable[T]]], now: datetime, max_age: float
     ) -> Mapping[str, T]:
-        """Items by id, fetched again when the reader's last fetch is older than `max_age` seconds. It follows later answers: walk it before you wait.
+        """Return items by ID, refetching after `max_age` seconds. The mapping is live: do not iterate across an await.
 
-        Args:
-            reader: whose right to see the list the server has judged, such as a digest of a key: nobody reads by the right of another, nor fails by it.
-
-        Raises:
-            PocketIDError: the list could not be fetched, now or a moment ago.
+        `reader` identifies the API key. Freshness and failures are tracked per reader, so that no key benefits from
+        another's access or suffers from its errors.
         """
         async with self._lock:
             fetched, failure = self._fetched.get(reader), self._failures.get(reader)
@@ -77,15 +62,12 @@ class Listing(Generic[T]):
             return self._items
 
     def age(self, reader: str, now: datetime) -> float:
-        """Seconds since the reader's last fetch; 0 when the next `get` fetches anyway."""
         return max(0.0, (now - self._fetched.get(reader, now)).total_seconds())
 
     def named(self, name: str) -> tuple[T, ...]:
-        """Items that are called so, of the last `get` and what was noted since."""
         return tuple(self._named.get(name, {}).values())
 
     def matching(self, expected: Callable[[T], bool]) -> tuple[T, ...]:
-        """Items of which this holds, of the last `get` and what was noted since."""
         return tuple(item for item in self._items.values() if expected(item))
 
     async def _fetch(self, reader: str, fetch: Callable[[], Awaitable[Iterable[T]]], now: datetime) -> None:
@@ -102,30 +84,28 @@ class Listing(Generic[T]):
             noted, self._noted = self._noted or {}, None
         self._items, self._named = {}, {}
         self._fetched = {who: then for who, then in self._fetched.items() if now - then < READER_TTL}
-        if expiries == self._expiries:  # else the answer may be older than the write that nobody knows the end of
+        if expiries == self._expiries:  # otherwise the response may predate a write with an unknown result
             self._fetched[reader] = now
         for id, item in {**found, **noted}.items():
             self._put(id, item)
 
     def note(self, item: T) -> None:
-        """What the server answered about one item."""
+        """Cache one item. It overrides the result of a fetch in progress."""
         self._put(item.id, item)
         if self._noted is not None:
             self._noted[item.id] = item
 
     def forget(self, id: str) -> None:
-        """The item is gone."""
         self._put(id, None)
         if self._noted is not None:
             self._noted[id] = None
 
     def expire(self) -> None:
-        """Fetch it anew for the next who asks: a write was sent, and nobody knows what became of it."""
+        """Force a refetch, as needed after a write with an unknown result."""
         self._fetched.clear()
         self._expiries += 1
 
     def evict(self) -> None:
-        """Keep nothing, and answer with nothing that was kept."""
         self._items, self._named, self._fetched = {}, {}, {}
 
     def _put(self, id: str, item: T | None) -> None:

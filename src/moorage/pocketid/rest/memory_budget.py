@@ -1,8 +1,7 @@
-"""What the lists of all servers take in memory, and how they are asked for: bounds that hold for the process, not for one server.
+"""Bound the memory of all cached lists in the process (ADR 0022).
 
-Enters: the weight of each page, in bytes as `weight_of` reckons it, and which namespaces use a server now. Leaves: an error for the list that is too much.
-Anybody may declare servers of his own, and name those of others: a list is worth as much as the lightest namespace that uses it takes, and the
-heaviest is let go first, so that whoever declares many servers shuts out nobody but himself.
+Any tenant can add servers or point to another's. A server is therefore ranked by the namespace with the lowest usage
+among its users, so that a heavy tenant evicts only its own lists.
 """
 
 from __future__ import annotations
@@ -14,34 +13,31 @@ from typing import Final
 from .errors import InvalidResponse
 
 LIMIT: Final = 192 << 20
-"""Bytes for the lists of all servers: a third of what the chart gives a pod, with what a second copy takes while a list is read anew."""
+"""Bytes. About a third of the chart's pod limit, which leaves room for a second copy during a refetch."""
 PAGE_SIZES: Final = (100, 25, 5, 1)
-"""Rows a page; 100 is the most that the server gives. Fewer where a page of more is too large to be read."""
+"""The server's maximum is 100. Smaller pages are used when a response is too large."""
 GROW_PAGE_BELOW: Final = 8 << 20
-"""Bytes of weight of as many pages as make a larger one, at most: that one is surely small enough, since text weighs at least its length."""
+"""Decoded bytes. The estimate is at least the raw length, so such a page fits the response limit."""
 FORGOTTEN: Final = "no PocketIDInstance names this address any more"
 
 
 def _nothing() -> None:
-    """Nothing is kept."""
+    """Do nothing; the default eviction callback."""
 
 
 def _nobody() -> Mapping[str, set[str]]:
-    """Nobody uses a server."""
     return {}
 
 
 @dataclass
 class ServerUsage:
-    """The lists of one server.
+    """Memory used by one server's lists.
 
     Args:
-        url: of the server.
-        whole: those of all servers.
-        sizes: by path, rows a page, where 100 were too large.
-        kept: by path, bytes of the list that is kept; `walked`: of that which is being read.
-        refused: why what is being read ends: it was let go meanwhile; "" while it was not.
-        let_go: forgets what is kept.
+        sizes: page size by path.
+        kept, read_bytes: bytes cached and bytes being read, by path.
+        refused: why reads in progress must stop, after an eviction.
+        evict: drops the cached lists.
     """
 
     url: str
@@ -54,37 +50,27 @@ class ServerUsage:
 
     @property
     def weight(self) -> int:
-        """Bytes. What is being read takes the place of what is kept."""
+        """Total bytes. A list being refetched counts once."""
         paths = {*self.kept, *self.read_bytes}
         return sum(max(self.kept.get(path, 0), self.read_bytes.get(path, 0)) for path in paths)
 
     def size(self, path: str) -> int:
-        """Rows a page."""
         return self.sizes.get(path, PAGE_SIZES[0])
 
     def shrink(self, path: str) -> bool:
-        """Fewer rows a page from now on; False when it is one already."""
+        """Reduce the page size. Return False if it is already 1."""
         smaller = [size for size in PAGE_SIZES if size < self.size(path)]
         self.sizes |= {path: smaller[0]} if smaller else {}
         return bool(smaller)
 
     def grow(self, path: str, rows: int, largest: int) -> None:
-        """More rows a page from now on, where the heaviest of those pages shows that they fit.
-
-        Args:
-            rows: a page had.
-            heaviest: what the heaviest page weighed, in bytes.
-        """
+        """Increase the page size if the `largest` page of `rows` items shows that more would fit."""
         larger = [size for size in PAGE_SIZES if size > rows]
         if larger and largest * (larger[-1] // rows) <= GROW_PAGE_BELOW:
             self.sizes[path] = larger[-1]
 
     def measure(self, path: str, weight: int) -> None:
-        """A list that is being read weighs so much by now.
-
-        Raises:
-            Nonsense: that is too much beside all others.
-        """
+        """Record the size of a list being read. Raise `InvalidResponse` if this server was evicted."""
         self.read_bytes[path] = weight
         if not self.refused:
             self.budget.enforce()
@@ -93,7 +79,6 @@ class ServerUsage:
             raise InvalidResponse(f"GET {path}", reason)
 
     def finish(self, path: str, *, kept: bool) -> None:
-        """The list was read to its end, or not."""
         weight = self.read_bytes.pop(path, 0)
         if kept and not self.refused:
             self.kept[path] = weight
@@ -101,7 +86,7 @@ class ServerUsage:
             self.refused = ""
 
     def evict_because(self, reason: str) -> None:
-        """Nothing of it is kept, and what is being read ends with the next page."""
+        """Drop the cached lists, and stop reads in progress at their next page."""
         self.refused = reason if self.read_bytes else ""
         self.kept.clear()
         self.read_bytes = dict.fromkeys(self.read_bytes, 0)
@@ -110,29 +95,22 @@ class ServerUsage:
 
 @dataclass
 class MemoryBudget:
-    """The lists of all servers of a process.
-
-    Args:
-        users: by address, the namespaces that use a server now: each has an instance that is Ready there, so its key was accepted.
-    """
+    """The process-wide budget. `users` maps each URL to the namespaces with a Ready instance for it."""
 
     limit: int = LIMIT
     users: Callable[[], Mapping[str, set[str]]] = _nobody
     servers: dict[str, ServerUsage] = field(default_factory=dict)
 
     def of(self, url: str) -> ServerUsage:
-        """Those of one server."""
         if url not in self.servers:
             self.servers[url] = ServerUsage(url, self)
         return self.servers[url]
 
     def forget(self, url: str) -> None:
-        """Nobody names the server any more; what is still being read of it ends."""
         if url in self.servers:
             self.servers.pop(url).evict_because(FORGOTTEN)
 
     def enforce(self) -> None:
-        """Let go of what is worth least until the rest is not too much."""
         reason = (
             f"the cached lists of all instances would take more than {self.limit >> 20} MiB of memory, and this"
             " namespace uses the most"
@@ -141,7 +119,7 @@ class MemoryBudget:
             self._eviction_candidate().evict_because(reason)
 
     def _eviction_candidate(self) -> ServerUsage:
-        """What nobody uses; else what only namespaces use that take much. Of equals the largest."""
+        """Prefer unused servers, then those used only by heavy namespaces, then the largest."""
         users, taken = self.users(), dict[str, int]()
         for usage in self.servers.values():
             for namespace in users.get(usage.url, ()):

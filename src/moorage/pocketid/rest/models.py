@@ -1,8 +1,4 @@
-"""What a Pocket-ID holds, as frozen values.
-
-Enters: nothing; `rest_reading` makes them from answers. Leaves: values for the pure doors. No I/O, and no text of a secret that could be printed: secrets are
-`SecretText`, and raw JSON is stripped of them. Times are aware, at most microseconds fine. Source: spec/pocketid.md 4.2 to 4.10.
-"""
+"""Immutable values returned by the REST client. Secrets are `SecretText` and are stripped from raw JSON."""
 
 from __future__ import annotations
 
@@ -20,9 +16,9 @@ from moorage.core.secret import SecretText
 from .fields import Count, Flag, Ids, Items, ObjectIds, OptionalText, OptionalTime, Text, Time, Token, response_model
 
 STATIC_KEY_OWNER: Final = "00000000-0000-0000-0000-000000000000"
-"""Id of the user that owns the server's static API key; it stands in user lists."""
+"""The user that owns the static API key. It appears in user lists."""
 SECRET_CAP: Final = 20
-"""Secrets that a client may hold, expired ones included."""
+"""Maximum secrets per client, including expired ones."""
 CIMD: Final = "cimd"
 """`client_type` of a client that a metadata document describes."""
 _SERVER_OWNED: Final = (
@@ -37,7 +33,7 @@ _SERVER_OWNED: Final = (
 
 
 def nfc(text: str) -> str:
-    """A name as the server stores it; exact comparison is of this form."""
+    """Normalize a name as the server does."""
     return unicodedata.normalize("NFC", text)
 
 
@@ -49,7 +45,7 @@ def audience(resource: str) -> str:
 @response_model
 @dataclass(frozen=True, slots=True)
 class ClientSecret:
-    """A secret as the server lists it: its first four characters, never its value. `prefix` is "" for one that an upgrade carried over."""
+    """A listed secret. `prefix` is its first four characters, or empty if an upgrade migrated it."""
 
     id: str
     prefix: Text = field(repr=False)
@@ -60,7 +56,7 @@ class ClientSecret:
 
 @dataclass(frozen=True, slots=True)
 class MadeSecret:
-    """A secret just created: the only time its value is seen."""
+    """A new secret. The server returns its value only once."""
 
     secret: ClientSecret
     value: SecretText
@@ -69,8 +65,6 @@ class MadeSecret:
 @response_model
 @dataclass(frozen=True, slots=True)
 class GroupName:
-    """A group as it stands inside a client or a user."""
-
     id: str
     name: Text
 
@@ -78,10 +72,7 @@ class GroupName:
 @response_model
 @dataclass(frozen=True, slots=True)
 class Client:
-    """An OIDC client. `raw` is the server's own JSON without secrets; `groups` is None where the answer does not tell (lists, the answer to a set of groups).
-
-    `whole`: False where a list kept no more of it than what it is known by, since it was too much.
-    """
+    """An OIDC client. `groups` is None if the response omits them; `whole` is False for a truncated cache entry."""
 
     id: str
     name: Text
@@ -97,29 +88,23 @@ class Client:
     whole: bool = True
 
     def sketch(self) -> Client:
-        """What it is known by; everything else is to be asked for."""
+        """Return a truncated copy for the cache."""
         return replace(self, secrets=(), groups=None, raw={}, whole=False)
 
     @property
     def is_public(self) -> bool:
-        """It has no secret of its own."""
         return bool(self.raw.get("isPublic"))
 
     @property
     def federated_identities(self) -> tuple[JsonObject, ...]:
-        """Its federated identities, in order, as the server re-encoded them."""
         return tuple(dict(item) for item in (self.raw.get("credentials") or {}).get("federatedIdentities") or ())
 
     @property
     def group_ids(self) -> frozenset[str] | None:
-        """Ids of the groups that may use it, None where the answer does not tell."""
         return None if self.groups is None else frozenset(item.id for item in self.groups)
 
     def body(self, managed: Mapping[str, Any] | None = None) -> JsonObject:
-        """The write that changes nothing but `managed` (members of the write DTO by their JSON names).
-
-        What the server alone owns is left out; members that we do not know go back as they came. Source: decisions, Pocket-ID 2.
-        """
+        """Build an update that changes only `managed`. Unknown fields are preserved and read-only ones omitted."""
         kept = {name: copy.deepcopy(value) for name, value in self.raw.items() if name not in _SERVER_OWNED}
         credentials = kept.get("credentials")
         if isinstance(credentials, dict):
@@ -129,7 +114,7 @@ class Client:
 
 @dataclass(frozen=True, slots=True)
 class MadeClient:
-    """A client just created, and the secret that a newer server makes with it."""
+    """A new client, with the secret that newer servers create for it."""
 
     client: Client
     secret: MadeSecret | None
@@ -138,8 +123,6 @@ class MadeClient:
 @response_model
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """One custom claim."""
-
     key: str
     value: str
 
@@ -147,7 +130,7 @@ class Claim:
 @response_model
 @dataclass(frozen=True, slots=True)
 class Group:
-    """A user group. `users` and `client_ids` are None in lists, which tell `user_count` only."""
+    """A user group. In lists, `users` and `client_ids` are None."""
 
     id: str
     name: str
@@ -163,8 +146,6 @@ class Group:
 @response_model
 @dataclass(frozen=True, slots=True)
 class User:
-    """A user. `raw` is the server's own JSON, for an update that leaves alone what it does not manage."""
-
     id: str
     username: str
     email: OptionalText
@@ -181,7 +162,7 @@ class User:
     raw: SkipValidation[JsonObject] = field(repr=False)
 
     def body(self, managed: Mapping[str, Any] | None = None) -> JsonObject:
-        """The write that changes nothing but `managed`; an update of a user is a full replacement."""
+        """Build an update that changes only `managed`. The server replaces the whole user."""
         owned = ("id", "customClaims", "userGroups", "ldapId")
         return {name: copy.deepcopy(value) for name, value in self.raw.items() if name not in owned} | dict(
             managed or {}
@@ -191,7 +172,7 @@ class User:
 @response_model
 @dataclass(frozen=True, slots=True)
 class Permission:
-    """A permission of an API. `id` is "" in what is sent: the server keeps ids by key."""
+    """An API permission. Requests leave `id` empty, because the server matches by key."""
 
     key: str
     name: Text
@@ -203,8 +184,6 @@ class Permission:
 @response_model
 @dataclass(frozen=True, slots=True)
 class Api:
-    """An API: an audience and its permissions. `resource` has no trailing slash."""
-
     id: str
     name: Text
     resource: str
@@ -213,14 +192,13 @@ class Api:
     created_at: OptionalTime = None
 
     def permission_ids(self) -> dict[str, str]:
-        """Ids by key."""
         return {item.key: item.id for item in self.permissions}
 
 
 @response_model
 @dataclass(frozen=True, slots=True)
 class Access:
-    """What a client may do with one API, in each flow."""
+    """A client's access to one API, for each flow."""
 
     user_delegated: Annotated[Flag, Field(alias="userDelegatedAccess")] = False
     client: Annotated[Flag, Field(alias="clientAccess")] = False
@@ -229,13 +207,12 @@ class Access:
 
     @property
     def grants_anything(self) -> bool:
-        """False when the server would not list it."""
         return self.user_delegated or self.client
 
 
 @dataclass(frozen=True, slots=True)
 class Grant:
-    """What one client holds on one API: by its own grant, and by the API's switch for metadata-document clients."""
+    """A client's access to an API, granted directly or to all metadata-document clients."""
 
     api: Api
     access: Access
@@ -245,7 +222,7 @@ class Grant:
 @response_model
 @dataclass(frozen=True, slots=True)
 class Holder:
-    """A client that holds something on an API by a grant of its own. `id` and `name` are the client's."""
+    """A client with a direct grant on an API."""
 
     id: str
     name: Text
@@ -255,8 +232,6 @@ class Holder:
 @response_model
 @dataclass(frozen=True, slots=True)
 class ScimProvider:
-    """Where users of a client are provisioned to. `token` is empty when there is none."""
-
     id: str
     endpoint: str
     token: Token
@@ -265,8 +240,6 @@ class ScimProvider:
 @response_model
 @dataclass(frozen=True, slots=True)
 class ApiKey:
-    """An API key of a user; its token is seen once."""
-
     id: str
     name: str
     expires_at: OptionalTime
@@ -275,7 +248,7 @@ class ApiKey:
 
 @dataclass(frozen=True, slots=True)
 class MadeApiKey:
-    """An API key just created."""
+    """A new API key. The server returns its token only once."""
 
     key: ApiKey
     token: SecretText

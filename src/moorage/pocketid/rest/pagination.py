@@ -1,8 +1,7 @@
-"""Whole lists of a Pocket-ID, page by page.
+"""Read paginated lists.
 
-Enters: a Caller, a path, how a row is read. Leaves: every row once. A page beyond the end is the last page again, so the walk stops by the answer's own count,
-and a list that moved meanwhile (a row twice, another total) is walked anew. A row that is absent may still have slipped through a deletion during the walk:
-who concludes that an object is gone asks for it by id. Source: spec/pocketid.md 4.1.
+The server repeats the last page beyond the end, so its page count ends the read. A list that changes meanwhile is read
+again. A concurrent deletion can still hide a row, so confirm an absence by ID.
 """
 
 from __future__ import annotations
@@ -21,16 +20,13 @@ from .rows import Rows
 
 PAGE_LIMIT: Final = 1000
 SECONDS_LIMIT: Final = 300.0
-"""For a whole list, with all its walks."""
+"""For a whole list, including retries."""
 MAX_ATTEMPTS: Final = 3
-"""How often a list that moves is walked."""
 T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
 class Paged:
-    """Which list: the operation that is counted, its path, the column it is sorted by, what is searched for, in whose session."""
-
     operation: str
     path: str
     sort: str
@@ -39,11 +35,10 @@ class Paged:
 
     @property
     def name(self) -> str:
-        """What it is weighed as: what is searched for is a list of its own."""
+        """The key for memory accounting. Each search counts separately."""
         return f"{self.path}?{self.search}" if self.search else self.path
 
     def page(self, number: int, rows: int) -> Call:
-        """The request for one page of so many rows."""
         params = [
             ("pagination[page]", str(number)), ("pagination[limit]", str(rows)),
             ("sort[column]", self.sort), ("sort[direction]", "asc"),
@@ -60,14 +55,11 @@ class Paged:
 async def list_all(
     caller: Caller, listing: Paged, read: Callable[[Any], T], rows: Callable[[str], Rows[T]] = Rows
 ) -> tuple[T, ...]:
-    """Every row of a list.
-
-    Args:
-        rows: what gathers them, made for each walk with the name of the request.
+    """Return every row once.
 
     Raises:
-        Nonsense: the list has no end, or never holds still.
-        Unreachable: it takes too long.
+        InvalidResponse: the list never ends or keeps changing.
+        Unreachable: reading timed out.
     """
     whole = False
     try:
@@ -77,7 +69,7 @@ async def list_all(
                 if still and unique(found):
                     whole = True
                     return found
-                del found  # the next walk must not hold them beside its own
+                del found  # free the rows before the next attempt
     except TimeoutError:
         raise Unreachable(f"GET {listing.path}", f"the list was incomplete after {SECONDS_LIMIT:.0f} seconds") from None
     finally:
@@ -88,7 +80,7 @@ async def list_all(
 async def _read(
     caller: Caller, listing: Paged, read: Callable[[Any], T], rows: Callable[[str], Rows[T]]
 ) -> tuple[tuple[T, ...], bool]:
-    """One walk, with pages that can be read: where one is too large the walk begins anew with fewer rows a page, from now on."""
+    """Return the rows and whether the list was stable. Restart with smaller pages if one is too large."""
     while True:
         try:
             return await _read_pages(caller, listing, read, rows(f"GET {listing.path}"))
@@ -113,7 +105,7 @@ async def _read_pages(
         totals.add(_count(listing, pagination, "totalItems"))
         current = _count(listing, pagination, "currentPage")
         if current >= _count(listing, pagination, "totalPages"):
-            if not listing.search:  # what is searched for is few rows, and tells nothing of the others
+            if not listing.search:  # search results are not representative
                 caller.scale.grow(listing.path, size, largest)
             return tuple(rows.found), totals == {len(rows.found)} and current == number
         if current != number:
@@ -129,8 +121,8 @@ def _count(listing: Paged, pagination: dict[str, Any], name: str) -> int:
 
 
 def pattern(name: str) -> str:
-    """What to search for so that a row of that name is found: a backslash escapes on some databases, so any one character stands for it.
+    """Build a search pattern. Backslashes become wildcards, because some databases treat them as escapes.
 
-    The search finds more than the name (`%` and `_` are wildcards, letter case may not count): compare what it finds.
+    The search may match more than the name, so compare the results.
     """
     return name.replace("\\", "_")

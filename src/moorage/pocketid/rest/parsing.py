@@ -1,8 +1,4 @@
-"""From a Pocket-ID's JSON to frozen values.
-
-Enters: decoded answers. Leaves: values of `rest_types`, or `Nonsense` that names what is missing and shows nothing of the answer. Pure.
-Source: spec/pocketid.md 4.1 (dates), 4.2 to 4.10 (members).
-"""
+"""Parse Pocket-ID responses. A malformed one raises `InvalidResponse`, which never quotes its contents."""
 
 from __future__ import annotations
 
@@ -54,31 +50,20 @@ def _parse(model: type[T], body: Any) -> T:
 
 
 def object_of(what: str, item: Any, *required: str) -> JsonObject:
-    """A JSON object with these members as text.
-
-    Raises:
-        Nonsense: it is none.
-    """
+    """Require a JSON object with the given string fields."""
     if not isinstance(item, dict):
         raise InvalidResponse(what, "the response does not contain one")
-    for name in required:  # read for each client of a list: a generator would cost more than the look
+    for name in required:
         if not isinstance(item.get(name), str):
             raise InvalidResponse(what, "the response does not contain one")
     return item
 
 
 def list_of(what: str, items: Any) -> list[Any]:
-    """A JSON array; null counts as empty.
-
-    Raises:
-        Nonsense: it is none.
-    """
+    """Require a JSON array. Null counts as empty."""
     if items is not None and not isinstance(items, list):
         raise InvalidResponse(what, "the response is not a list")
     return list(items or ())
-
-
-# --- clients
 
 
 def client_of(body: Any) -> Client:
@@ -90,7 +75,7 @@ def client_of(body: Any) -> Client:
 
 
 def made_client_of(response: Any) -> MadeClient:
-    """A client just created. A newer server tells the secret that it made, as an object like a created secret's or as bare text."""
+    """Parse a create response. Newer servers include a secret, as an object or a string."""
     client = client_of(response)
     created = response.get(_CREATED_SECRET)
     if isinstance(created, str) and created:
@@ -100,7 +85,6 @@ def made_client_of(response: Any) -> MadeClient:
 
 
 def made_secret_of(response: Any) -> MadeSecret:
-    """A secret just created, with its value."""
     value = object_of("created secret", response, "id", "secret")["secret"]
     if not value:
         raise InvalidResponse("created secret", "the response does not include its value")
@@ -109,9 +93,6 @@ def made_secret_of(response: Any) -> MadeSecret:
 
 def scim_provider_of(body: Any) -> ScimProvider:
     return _parse(ScimProvider, body)
-
-
-# --- groups and users
 
 
 def group_of(body: Any) -> Group:
@@ -132,12 +113,8 @@ def api_key_of(body: Any) -> ApiKey:
 
 
 def made_api_key_of(response: Any) -> MadeApiKey:
-    """An API key just created, with its token."""
     whole = object_of("API key", response, "token")
     return MadeApiKey(api_key_of(whole.get("apiKey")), SecretText(whole["token"]))
-
-
-# --- APIs
 
 
 def api_of(body: Any) -> Api:
@@ -151,7 +128,6 @@ def access_of(body: Any) -> Access:
 
 
 def grant_of(response: Any) -> Grant:
-    """One row of a client's grants."""
     item = object_of("grant", response)
     return Grant(api_of(item.get("api")), access_of(item), bool(item.get("cimdGrantedAccess")))
 
@@ -162,6 +138,6 @@ def holder_of(body: Any) -> Holder:
 
 
 def unique(items: Iterable[T]) -> bool:
-    """No two of them have one id."""
+    """Whether all IDs are distinct."""
     ids = [cast(Any, item).id for item in items]
     return len(set(ids)) == len(ids)

@@ -1,7 +1,6 @@
-"""The rows of a list while it is read: what they weigh, and how the heaviest give way so that the others are kept.
+"""Collect a list's rows within a memory limit (ADR 0022).
 
-Enters: pages of rows with their weight. Leaves: rows, some of them as sketches, or an error where no row is heavy and all together are still too much.
-Whoever may declare clients makes large ones and many: theirs are looked at one by one then, by those who declared them, and everybody else goes on. Pure.
+The largest clients are truncated and later fetched individually, so one tenant cannot break the list for others.
 """
 
 from __future__ import annotations
@@ -16,23 +15,16 @@ from .json_size import decoded_size
 from .models import Client
 
 MAX_LIST_SIZE: Final = 64 << 20
-"""Bytes of memory of a whole list, some twenty thousand clients: anybody may declare a server of his own, and the operator keeps its lists in memory."""
+"""Bytes kept per list, or about 20,000 clients."""
 MAX_READ_SIZE: Final = 4 * MAX_LIST_SIZE
-"""Bytes that all pages may weigh, with what is left out of them: reading them takes the time of everybody."""
+"""Bytes read per list, including truncated data. This bounds the time spent."""
 TRUNCATED_SIZE: Final = 1 << 10
-"""Bytes of a row of which nothing is kept but what it is known by."""
 T = TypeVar("T")
 
 
 @dataclass
 class Rows(Generic[T]):
-    """Rows of one walk.
-
-    Args:
-        what: the request, for the error.
-        lighter: a sketch of a row, and None of one that is a sketch already; None: every row is kept as it is.
-        weigh: what a row weighs, in bytes.
-    """
+    """Rows read so far. `what` names the request in errors. Without `truncate`, all rows are kept whole."""
 
     what: str
     truncate: Callable[[T], T | None] | None = None
@@ -42,11 +34,7 @@ class Rows(Generic[T]):
     read_bytes: int = 0
 
     def add(self, rows: Sequence[T], weight: int) -> None:
-        """A page, which weighs so much.
-
-        Raises:
-            TooMuch: that is too much.
-        """
+        """Add a page of `weight` bytes, or raise `ListTooLarge`."""
         self.found += rows
         self.weight += weight
         self.read_bytes += weight
@@ -60,7 +48,7 @@ class Rows(Generic[T]):
             )
 
     def _truncate_largest(self, truncate: Callable[[T], T | None]) -> None:
-        """The heaviest rows become sketches, until there is room for as much again."""
+        """Truncate rows until the list uses half of its limit."""
         weights = [self.measure(row) for row in self.found]
         self.weight = sum(weights)
         for index in sorted(range(len(weights)), key=weights.__getitem__, reverse=True):
@@ -72,12 +60,10 @@ class Rows(Generic[T]):
 
 
 def truncate_client(client: Client) -> Client | None:
-    """A sketch of a client that is whole."""
     return client.sketch() if client.whole else None
 
 
 def client_size(client: Client) -> int:
-    """As its page was weighed."""
     return (
         decoded_size(json.dumps(client.raw, separators=(",", ":"), ensure_ascii=False).encode())
         if client.whole
@@ -86,5 +72,5 @@ def client_size(client: Client) -> int:
 
 
 def keep_truncated(before: Client, client: Client) -> Client:
-    """A client that was asked for, as the list keeps it: what was too much before is too much now."""
+    """Keep a truncated cache entry truncated when it is updated."""
     return client if before.whole else client.sketch()

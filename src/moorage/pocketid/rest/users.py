@@ -1,7 +1,7 @@
-"""Users at a Pocket-ID: the users themselves, the link by which they come in first, their API keys.
+"""REST operations on users, login codes and API keys.
 
-Enters: ids and values. Leaves: frozen values, or a typed error of `rest_errors`; login codes and keys as `SecretText`. An API key can be made and deleted by its
-owner's session only, so both log in as that user first, by a login code. Source: spec/pocketid.md 4.7, 5.4.
+Only a user's own session can manage their keys, so key operations log in with a one-time code. They raise `Forbidden`
+if the user is disabled.
 """
 
 from __future__ import annotations
@@ -27,42 +27,24 @@ _LOGIN: Final = timedelta(minutes=1)
 
 
 class Users(Caller):
-    """Users of one Pocket-ID."""
-
     async def list_users(self, search: str = "") -> tuple[User, ...]:
-        """Every user, the owner of the static key (`STATIC_KEY_OWNER`) included. `search` is the server's own, which is not exact."""
+        """List users, including `STATIC_KEY_OWNER`. `search` is not an exact match."""
         return await list_all(self, Paged("list_users", _USERS, "username", search), user_of)
 
     async def find_user_named(self, username: str) -> User | None:
-        """The user of that username, letter case aside as the server has it; None when there is none."""
+        """Find a user by username, ignoring case."""
         found = await self.list_users(pattern(username))
         return next((item for item in found if item.username.casefold() == username.casefold()), None)
 
     async def get_user(self, id: str) -> User:
-        """One user.
-
-        Raises:
-            NotFound: there is none.
-        """
         return user_of(await self.ask(Call("get_user", "GET", _user(id))))
 
     async def create_user(self, write: JsonObject) -> User:
-        """Create a user; `id` may be given (a UUID).
-
-        Raises:
-            AlreadyExists: username or email is taken.
-            ServerFailed: so a taken id is answered.
-        """
+        """Create a user. A taken username or email raises `AlreadyExists`, but a taken ID raises `ServerFailed`."""
         return user_of(await self.ask(Call("create_user", "POST", _USERS, body=write)))
 
     async def update_user(self, id: str, write: JsonObject) -> User:
-        """Replace everything that a write can say; what it leaves out is reset.
-
-        Raises:
-            AlreadyExists: username or email is taken.
-            Forbidden: LDAP manages it.
-            NotFound: there is none.
-        """
+        """Replace a user, resetting omitted fields. Raise `Forbidden` for an LDAP user."""
         return user_of(await self.ask(Call("update_user", "PUT", _user(id), body=write)))
 
     async def verifies_all_emails(self) -> bool:
@@ -77,30 +59,17 @@ class Users(Caller):
         )
 
     async def delete_user(self, id: str) -> None:
-        """Delete it with its keys.
-
-        Raises:
-            NotFound: it is gone already.
-        """
+        """Delete a user and their API keys."""
         await self.ask(Call("delete_user", "DELETE", _user(id)))
 
     async def update_user_custom_claims(self, id: str, claims: Iterable[Claim]) -> tuple[Claim, ...]:
-        """Set the claims, all of them.
-
-        Raises:
-            Refused: a key is reserved, or stands twice; nothing is written.
-            NotFound: there is no such user.
-        """
+        """Replace all claims. A reserved or duplicate key raises `Refused` and writes nothing."""
         body = [{"key": item.key, "value": item.value} for item in claims]
         path = f"/api/custom-claims/user/{quoted(id)}"
         return claims_of(await self.ask(Call("update_user_custom_claims", "PUT", path, body=body)))
 
     async def create_one_time_access_token(self, id: str, life: timedelta) -> SecretText:
-        """A login code, good once, for more than a second and at most 744 h; `<server>/lc/<code>` opens it in a browser.
-
-        Raises:
-            NotFound: there is no such user.
-        """
+        """Create a code for `<server>/lc/<code>`. `life` must be over one second and at most 744 hours."""
         path = f"{_user(id)}/one-time-access-token"
         body = {"ttl": int(life.total_seconds())}
         response = await self.ask(Call("create_one_time_access_token", "POST", path, body=body))
@@ -109,34 +78,16 @@ class Users(Caller):
     async def create_api_key_for_user(
         self, id: str, name: str, expires_at: datetime, description: str = ""
     ) -> MadeApiKey:
-        """Create an API key that acts as that user. Three requests: a login code, a login, the key.
-
-        Raises:
-            Forbidden: the user is disabled.
-            NotFound: there is no such user.
-        """
         session = await self._session_of(id)
         body = {"name": name, "expiresAt": expires_at.isoformat(), "description": description or None}
         call = Call("create_api_key_for_user", "POST", _KEYS, body=body, session=session)
         return made_api_key_of(await self.ask(call))
 
     async def list_api_keys(self, user_id: str) -> tuple[ApiKey, ...]:
-        """Every API key of that user, after a login as with their creation.
-
-        Raises:
-            Forbidden: the user is disabled.
-            NotFound: there is no such user.
-        """
         session = await self._session_of(user_id)
         return await list_all(self, Paged("list_api_keys", _KEYS, "name", session=session), api_key_of)
 
     async def delete_api_key(self, user_id: str, id: str) -> None:
-        """Delete an API key of that user, after a login as with its creation.
-
-        Raises:
-            Forbidden: the user is disabled.
-            NotFound: the key or the user is gone already.
-        """
         session = await self._session_of(user_id)
         await self.ask(Call("delete_api_key", "DELETE", f"{_KEYS}/{quoted(id)}", session=session))
 
@@ -145,7 +96,7 @@ class Users(Caller):
         return {}
 
     async def _session_of(self, id: str) -> SecretText:
-        """One login serves a whole pass: the server allows one in ten seconds, so a pass that needs two would never end."""
+        """Reuse the session. The server allows one login per ten seconds, so a second would fail every reconcile."""
         if id not in self._sessions:
             self._sessions[id] = await self._logged_in(id)
         return self._sessions[id]

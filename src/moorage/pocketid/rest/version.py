@@ -1,8 +1,4 @@
-"""Which server it is, and what that server can do: gates as values, checked again by what came back.
-
-Enters: the text of a version, what was sent and what was answered. Leaves: `Version`, `Support`, names of members that did not come back. Pure.
-An unreadable version ("unknown", a source build) counts as the newest: then only the readback tells. Source: spec/pocketid.md 2.1, 4.12.
-"""
+"""Server versions and feature detection. An unparseable version is accepted, and its responses reveal its features."""
 
 from __future__ import annotations
 
@@ -15,43 +11,38 @@ from typing import Any, Final
 
 _VERSION: Final = re.compile(r"v?(\d{1,6})\.(\d{1,6})(?:\.(\d{1,6}))?(?:[-+].*)?")
 OLDEST: Final = (2, 14, 0)
-"""The first server with plural secrets."""
+"""The first version with multiple secrets per client."""
 TOO_NEW: Final = (3, 0, 0)
-"""The first server that nothing is known about."""
 UNSUPPORTED_TTL: Final = timedelta(hours=1)
-"""How long what a server dropped counts against the word of its version."""
+"""How long an ignored field overrides what the version implies."""
 _WRITE_ONLY: Final = frozenset({"logoUrl", "darkLogoUrl"})
 
 
 class Feature(Enum):
-    """Something that not every server can do: the member that carries it, and the first server that has it."""
+    """An optional feature: its JSON field and the first version that supports it."""
 
     PUBLIC_KEYS = ("publicKeys", (2, 15, 0))
     BACKCHANNEL_LOGOUT = ("backchannelLogoutURL", (2, 17, 0))
 
     @property
     def member(self) -> str:
-        """Name in the JSON."""
         return self.value[0]
 
     @property
     def since(self) -> tuple[int, int, int]:
-        """The first version with it."""
         return self.value[1]
 
 
 class Support(Enum):
-    """Whether a server can do something, by its version alone."""
-
     YES = "yes"
     NO = "no"
     BY_READBACK = "by readback"
-    """The version does not tell: send it, and look whether it came back."""
+    """Unknown: send the field and check the response."""
 
 
 @dataclass(frozen=True, slots=True)
 class Version:
-    """A server's version as it says it. `number` is None when it cannot be read."""
+    """A reported version. `number` is None if it cannot be parsed."""
 
     text: str
     number: tuple[int, int, int] | None
@@ -64,21 +55,16 @@ class Version:
 
     @property
     def is_supported(self) -> bool:
-        """Whether we know how to speak to it; one that cannot be read passes."""
         return self.number is None or OLDEST <= self.number < TOO_NEW
 
     def supports(self, feature: Feature) -> Support:
-        """Whether the server has it."""
         if self.number is None:
             return Support.BY_READBACK
         return Support.YES if self.number >= feature.since else Support.NO
 
 
 def dropped(sent: Mapping[str, Any], answered: Mapping[str, Any]) -> tuple[str, ...]:
-    """Members of a write that carry something and that the answer does not know, by path: the server has no such feature.
-
-    A value that came back different is not named: that is drift, not a missing feature. Lists are compared entry by entry. Logo URLs never come back.
-    """
+    """Return the paths of non-empty request fields missing from the response. Changed values are not included."""
     return tuple(name for name in _dropped("", sent, answered) if name not in _WRITE_ONLY)
 
 

@@ -1,8 +1,8 @@
-"""What a namespace that only uses an instance may not have: what is at the server already, whoever made it.
+"""Prevent untrusted namespaces from adopting objects they did not create.
 
-Enters: a snapshot. Leaves: one sentence why it may not, with the ways out, or nothing. Pure. Who takes over a group lets people into every client
-that is restricted to it; who takes over an API deletes permissions that others use, and in the end the API. Groups and APIs have ids that the
-server draws, so one that we made is known by its birthmark until its id stands in the status: a crash between the two loses nothing.
+Adopting a group, even an empty one, gives access to every client restricted to it. Because the server assigns IDs, a
+new object carries an ownership marker, a temporary name derived from the resource's UID, until its ID is in the status.
+A crash in between therefore loses nothing.
 """
 
 from __future__ import annotations
@@ -16,20 +16,13 @@ from moorage.core.meta import Key
 from moorage.pocketid.lifecycle.state import ExternalResourceState
 
 _MARKER_NAMESPACE: Final = uuid.UUID("2b0f6a52-7f0e-4a57-9c1d-3a1c6f1f7d04")
-"""Space of the birthmarks; any constant would do."""
+"""Must never change: markers prove ownership."""
 _LENGTH: Final = 36
-"""Characters of a birthmark."""
 
 
 @dataclass(frozen=True, slots=True)
 class OwnershipProof:
-    """How a counterpart is known as ours from its making on.
-
-    Args:
-        word: what it is, in sentences.
-        field: where the status keeps its id.
-        called: what people read of it, which may be changed at any time: the place of the birthmark.
-    """
+    """How a kind proves ownership. `field` is its status ID field, and `marker_field` reads the marked name."""
 
     noun: str
     field: str
@@ -51,7 +44,7 @@ class OwnershipProof:
 
 
 def deny_if_untrusted(state: ExternalResourceState[Any, Any], asked: str, further: str = "") -> str:
-    """Why the namespace of a resource may not have what is asked of its instance, with the ways out; "" where the instance trusts it."""
+    """Return a denial message for the action, or an empty string if the namespace is trusted."""
     instance = state.binding.instance
     if instance is None or state.binding.trusted:
         return ""
@@ -59,7 +52,6 @@ def deny_if_untrusted(state: ExternalResourceState[Any, Any], asked: str, furthe
 
 
 def denial_message(asked: str, namespace: str, instance: Key, further: str = "") -> str:
-    """What is asked, which namespace may not have it, and the ways out."""
     return (
         f"{asked}, which is not permitted for namespace {namespace}: {further}declare it in namespace"
         f" {instance.namespace}, or add {namespace} to spec.adminNamespaces of PocketIDInstance {instance}"
@@ -67,7 +59,6 @@ def denial_message(asked: str, namespace: str, instance: Key, further: str = "")
 
 
 def adoption_remedies(field: str) -> str:
-    """The ways out where something is there: one for what was made here before, and the status is lost, or the resource was deleted and it stayed."""
     return (
         "choose another name, have the existing object deleted in Pocket-ID, have its id written to"
         f" status.{field} (kubectl edit --subresource=status) if this namespace created it, "
@@ -75,20 +66,18 @@ def adoption_remedies(field: str) -> str:
 
 
 def initial_name(state: ExternalResourceState[Any, Any], declared: str) -> str:
-    """What people read of a counterpart that is created now: its birthmark, where ours must be told from those of others."""
+    """Return the name to create an object with: the marker in an untrusted namespace."""
     return declared if state.binding.trusted else ownership_marker(state)
 
 
 def ownership_marker(state: ExternalResourceState[Any, Any]) -> str:
-    """What only this resource calls anything."""
     return marker_for_uid(state.resource.metadata.uid)
 
 
 def marker_for_uid(uid: str) -> str:
-    """It follows from the uid of a resource: nobody else calls anything so."""
     return str(uuid.uuid5(_MARKER_NAMESPACE, uid))
 
 
 def is_ownership_marker(text: str, uid: str) -> bool:
-    """Whether it is that of a resource; nearly nothing is as long as one, so one is seldom drawn."""
+    """Check the length first, to avoid hashing for ordinary names."""
     return len(text) == _LENGTH and text == marker_for_uid(uid)

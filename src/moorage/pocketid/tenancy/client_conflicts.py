@@ -1,7 +1,6 @@
-"""Which other resource claims the same client, and which of the two is held back.
+"""Resolve conflicts between resources that claim the same client.
 
-Enters: this resource and others as they stand on the wire. Leaves: the rival, and whether it comes first. Pure. The one that has the client
-already comes first, then one that the instance trusts, then the older one. Source: spec/pocketid.md 3.15.4; case B74; decisions, Pocket-ID 3.
+The current owner has priority, then a trusted namespace, then the older resource.
 """
 
 from __future__ import annotations
@@ -22,14 +21,14 @@ BY_HOLDER: Final = "pocketid-client-by-holder"
 
 @dataclass(frozen=True, slots=True)
 class ClientConflict:
-    """Another resource that claims the client; `first`: the client is the other's."""
+    """Another resource that claims the client. `first` means that it has priority."""
 
     key: Key
     first: bool
 
 
 def claims(obj: JsonObject) -> Iterator[str]:
-    """What a resource claims, for an index: its ids, and its name as long as nothing is made where it is to be."""
+    """Index a resource by its client IDs, and by name until it has a client on its target instance."""
     spec, known = obj["spec"], _known(obj)
     yield from (f"id:{id}" for id in sorted(_ids(obj)))
     if not spec.get("clientID") and (not known or _moving(obj)):
@@ -37,24 +36,23 @@ def claims(obj: JsonObject) -> Iterator[str]:
 
 
 def holder(obj: JsonObject) -> tuple[str, ...]:
-    """The resource by which it is held back, for an index: who has a client claims its id, and would not hear of one that claims its name."""
+    """Index a blocked resource by its blocker, which claims only an ID and would miss a conflict by name."""
     named = (obj.get("status") or {}).get("heldBackBy")
     return (named,) if named and not is_terminating(obj) else ()
 
 
 def display_name(obj: JsonObject) -> str:
-    """The declared name, as the server stores it."""
     return nfc(str(obj["spec"].get("name") or obj["metadata"]["name"]))
 
 
 def find_conflict(
     obj: JsonObject, others: Iterable[JsonObject], instances: Sequence[JsonObject]
 ) -> ClientConflict | None:
-    """The foremost of those that claim the same at the same server; one that is being deleted gives way.
+    """Return the highest-ranked competing resource on the same server, ignoring terminating ones.
 
-    It counts at our own instance, at one of a namespace that ours trusts, and at one that is Ready at our address, so that its key is an administrator's;
-    one that has no client yet only where that is Ready. Else whoever may create an instance, with a key of a plain user or none to the server, could
-    keep names from everybody. Of two administrators' instances each would adopt, in turn, what the other made.
+    Another instance's resources count only if its claims are accepted; those without a client also need it to be Ready.
+    Otherwise anyone who can create an instance could reserve names. Ignoring them all would let two administrators'
+    instances keep adopting each other's clients.
     """
     mine, here = obj["metadata"].get("uid"), home_instance(obj, instances)
     if here is None:
@@ -73,7 +71,6 @@ def find_conflict(
 
 
 def _rank(obj: JsonObject, instance: JsonObject, *, has: bool) -> tuple[bool, bool, str, str]:
-    """Who has the client; of those that have none, who may take over one that exists; then the older."""
     return not has, not (has or trusts(instance, obj["metadata"]["namespace"])), *age(obj)
 
 
@@ -83,11 +80,7 @@ def _ids(obj: JsonObject) -> set[str]:
 
 
 def has_client(obj: JsonObject, here: JsonObject, instances: Sequence[JsonObject], id: str | None = None) -> bool:
-    """Whether a resource that stays has a client at the server of an instance: where it is at home, or on its way.
-
-    Args:
-        id: of the client; None: any.
-    """
+    """Whether the resource has the client `id` (or any, if None) on this server, including during a move."""
     return owns_object(obj, "clientID", here, instances, id) or any(
         is_credible_record(here, there, item["instance"]) and same_server(here, there, recorded)
         for item, there in _move_entries(obj, instances)
@@ -96,7 +89,6 @@ def has_client(obj: JsonObject, here: JsonObject, instances: Sequence[JsonObject
 
 
 def _instances_of(obj: JsonObject, instances: Sequence[JsonObject]) -> Iterator[JsonObject]:
-    """The instances where a resource has a client, or makes one."""
     at_home = home_instance(obj, instances)
     if at_home is not None:
         yield at_home
@@ -104,7 +96,6 @@ def _instances_of(obj: JsonObject, instances: Sequence[JsonObject]) -> Iterator[
 
 
 def _move_entries(obj: JsonObject, instances: Sequence[JsonObject]) -> Iterator[tuple[JsonObject, JsonObject]]:
-    """What the status tells of clients elsewhere, with the instance of each."""
     known = {key_of(item): item for item in instances}
     for item in _moving(obj):
         key = Key(item["instance"]["namespace"], item["instance"]["name"])

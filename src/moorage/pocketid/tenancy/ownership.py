@@ -1,9 +1,8 @@
-"""Who has a counterpart at a server already, and which of two resources came first: one rule for all kinds.
+"""Decide which resource owns an object on a server.
 
-Enters: resources and instances as they stand on the wire. Leaves: yes or no, and an order. Pure. What a status tells of another instance counts
-where that instance is trusted, or is Ready at our address, and what it tells was seen there: its key is an administrator's. Whoever may create an instance
-can have a server of their own say any id, and name the address of any other, before or afterwards, with a key that may do nothing there.
-Source: spec/pocketid.md 3.15.4; case B74; decisions, Pocket-ID 3.
+Anyone who can create an instance can give it any address, or run a server that returns any ID. A status from another
+instance therefore counts only if that instance is trusted, or has an administrator's key for the same address and the
+status was recorded there.
 """
 
 from __future__ import annotations
@@ -18,13 +17,7 @@ from .selection import home_instance, is_reached_at, is_ready, same_address, sam
 def owns_object(
     obj: JsonObject, field: str, here: JsonObject, instances: Sequence[JsonObject], id: str | None = None
 ) -> bool:
-    """Whether a resource that stays has a counterpart at the server of an instance.
-
-    Args:
-        field: where the status of its kind keeps the id.
-        here: the instance.
-        id: of the counterpart; None: any.
-    """
+    """Whether a non-terminating resource's status `field` records `id` (or any, if None) on the server of `here`."""
     recorded = (obj.get("status") or {}).get(field)
     there = home_instance(obj, instances)
     if not recorded or id not in (None, recorded) or is_terminating(obj) or there is None:
@@ -33,18 +26,13 @@ def owns_object(
 
 
 def is_credible_record(here: JsonObject, there: JsonObject, recorded: JsonObject) -> bool:
-    """Whether what a status tells of another instance was seen at the server of this one.
-
-    Args:
-        told: how the status names that instance.
-    """
+    """Whether `here` can rely on a binding recorded for the instance `there`."""
     return _is_trusted(here, there) or (
         accepts_claims_from(here, there) and is_reached_at(here, recorded.get("url") or "")
     )
 
 
 def accepts_claims_from(here: JsonObject, there: JsonObject) -> bool:
-    """Whether an instance takes another's word for what is at its server: its own, of a namespace that it trusts, and of one that administers it, too."""
     return _is_trusted(here, there) or (is_ready(there) and same_address(here, there))
 
 
@@ -53,5 +41,5 @@ def _is_trusted(here: JsonObject, there: JsonObject) -> bool:
 
 
 def age(obj: JsonObject) -> tuple[str, str]:
-    """An order in which the older of two resources comes first; never the same for two."""
+    """Return a unique sort key that puts older resources first."""
     return str(obj["metadata"].get("creationTimestamp") or ""), str(obj["metadata"].get("uid") or "")

@@ -1,10 +1,4 @@
-"""Which PocketIDInstance an object belongs to: exactly one, by labels, over all namespaces, as far as the instance admits the object's
-namespace.
-
-Enters: a selector, the namespace of the object, the instances as they stand on the wire, what the object is bound to. Leaves: the instance,
-or one sentence for the condition InstanceSelectionError that lists the instances and their labels. Pure; readiness, addresses and keys are
-not judged here. Source: spec/pocketid.md 3.3, 7.3.16; seed 004; contracts, `status.instance`.
-"""
+"""Select a resource's PocketIDInstance by label, among those in any namespace that allow it."""
 
 from __future__ import annotations
 
@@ -21,30 +15,24 @@ from moorage.schema.fielderror import FieldError, forbidden, invalid, required
 
 _LISTED: Final = 8
 _UUID: Final = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
-"""An id that Pocket-ID drew by chance; what a person chose, two servers may both have."""
+"""Generated IDs are unique across servers, unlike user-chosen ones."""
 
 
 @dataclass(frozen=True, slots=True)
 class Selected:
-    """The instance that an object belongs to.
-
-    Args:
-        instance: the wire object.
-        left: what the object was bound to before, when that is another instance; what it made is still there.
-    """
+    """The selected instance. `left` is the previous binding, if it differs."""
 
     instance: JsonObject
     left: BoundInstance | None = None
 
     @property
     def key(self) -> Key:
-        """Namespace and name of the instance."""
         return key_of(self.instance)
 
 
 @dataclass(frozen=True, slots=True)
 class NotSelected:
-    """No instance, or more than one; `why` is the message of the condition, the same as long as nothing changes."""
+    """Zero or several instances match. `why` is a stable condition message."""
 
     why: str
 
@@ -55,14 +43,9 @@ Selection: TypeAlias = Selected | NotSelected
 def select(
     selector: LabelSelector | None, namespace: str, instances: Iterable[JsonObject], bound: BoundInstance | None = None
 ) -> Selection:
-    """The one instance whose labels match and which admits objects of this namespace.
+    """Select the one matching instance that allows the namespace.
 
-    Args:
-        namespace: where the object is.
-        instances: all PocketIDInstances of all namespaces.
-        bound: `status.instance`. An object stays where it is as long as that instance matches and admits it: another that comes and matches as
-            well neither stops it nor takes it over. Elsewhere it moves by a person's word: another selector, other labels, or the deletion of
-            that instance while another is there.
+    An existing binding wins while it still matches, so a new instance can neither block nor capture a resource.
     """
     everything = sorted(instances, key=key_of)
     matching = _matching({} if selector is None else selector.to_wire(), everything)
@@ -82,40 +65,37 @@ def _matching(selector: JsonObject, instances: Iterable[JsonObject]) -> list[Jso
 
 
 def _prefer_active(found: list[JsonObject]) -> list[JsonObject]:
-    """Without those that are being deleted, unless there are no others."""
+    """Drop terminating instances, unless there are no others."""
     return [item for item in found if not is_terminating(item)] or found
 
 
 def bound_instance(bound: BoundInstance | None, instances: Iterable[JsonObject]) -> JsonObject | None:
-    """The instance that an object is bound to, None when it is bound to none or that one is gone: for deletion and for moves."""
     return next((item for item in instances if bound is not None and is_bound(bound, item)), None)
 
 
 def is_bound(bound: BoundInstance, instance: JsonObject) -> bool:
-    """Whether this is the instance that `status.instance` names."""
     return is_bound_to(bound, key_of(instance))
 
 
 def is_bound_to(bound: BoundInstance, key: Key) -> bool:
-    """The same by its namespace and name."""
     return key == Key(bound.namespace, bound.name)
 
 
 def admits(obj: JsonObject, namespace: str) -> bool:
-    """Whether objects of a namespace may use an instance, or an API: always of its own, of all others unless `allowedNamespaces` is set."""
+    """Whether an instance or API allows the namespace. Its own is always allowed."""
     allowed = obj["spec"].get("allowedNamespaces")
     return allowed is None or namespace == obj["metadata"]["namespace"] or namespace in allowed
 
 
 def trusts(instance: JsonObject, namespace: str) -> bool:
-    """Whether objects of a namespace may make administrators, and have what exists already: its own, and those of `adminNamespaces`."""
+    """Whether the namespace may create administrators and adopt existing objects."""
     return namespace == instance["metadata"]["namespace"] or namespace in (
         instance["spec"].get("adminNamespaces") or ()
     )
 
 
 def selector_errors(selector: LabelSelector | None) -> Iterator[FieldError]:
-    """What apimachinery refuses of a label selector: keys and values that no label has, operators with the wrong values."""
+    """Validate a label selector as apimachinery does."""
     if selector is None:
         return
     for key, value in (selector.match_labels or {}).items():
@@ -136,8 +116,7 @@ def selector_errors(selector: LabelSelector | None) -> Iterator[FieldError]:
 
 
 def same_instance(one: JsonObject, other: JsonObject) -> bool:
-    """Whether two wire objects of one namespace certainly belong to one instance: both bound to it, or neither bound elsewhere and one selector
-    for both. For admission, which sees no instances."""
+    """Whether two resources in a namespace share a binding or a selector. For admission, which cannot list instances."""
     here, there = bound_key(one), bound_key(other)
     if here is not None and there is not None:
         return here == there
@@ -145,7 +124,7 @@ def same_instance(one: JsonObject, other: JsonObject) -> bool:
 
 
 def home_instance(obj: JsonObject, instances: Iterable[JsonObject]) -> JsonObject | None:
-    """The instance that a wire object is bound to, else the one that it selects; None when there is none or more than one."""
+    """Return the bound instance, or the selected one if the resource is unbound."""
     bound = bound_key(obj)
     if bound is None:
         return _selected(obj, instances)
@@ -153,10 +132,10 @@ def home_instance(obj: JsonObject, instances: Iterable[JsonObject]) -> JsonObjec
 
 
 def applies_to(obj: JsonObject, instance: JsonObject | None) -> bool:
-    """Whether what an object refers to may count at an instance: its namespace is admitted there, and it is bound to it or could be.
+    """Whether a resource's references count on an instance: it is allowed there, and is bound to it or selects it.
 
-    Else a namespace that may not use the instance could close its clients to everybody, or hold up deletions in other namespaces. One that is
-    on its way from another instance counts already: what is not known yet never opens a client.
+    Otherwise a disallowed namespace could restrict clients or block deletions. A resource that is still moving counts,
+    so that uncertainty never opens a client.
     """
     if instance is None or not admits(instance, obj["metadata"]["namespace"]):
         return False
@@ -164,14 +143,10 @@ def applies_to(obj: JsonObject, instance: JsonObject | None) -> bool:
 
 
 def same_server(here: JsonObject, there: JsonObject, *ids: str) -> bool:
-    """Whether two instances stand for one server, in the eyes of the first: they are one, or are reached at one address.
+    """Whether `here` considers `there` to be the same server.
 
-    What an instance only says of itself counts where the first one trusts its namespace: elsewhere whoever may create an instance, with a server
-    of their own behind it, could claim what others have at theirs. That is its issuer (`appUrl`), and the ids that its server knows.
-
-    Args:
-        ids: what an object of each claims. An id that was drawn by chance is on one server, by whatever two addresses it is reached, unless each
-            instance says by `appUrl` that it is another issuer (a copy of a server has its ids).
+    A shared address always suffices. A shared issuer or generated ID can be faked, so it counts only from a trusted
+    namespace. Different issuers override shared `ids`, because a cloned server keeps its IDs.
     """
     if key_of(here) == key_of(there) or same_address(here, there):
         return True
@@ -185,34 +160,30 @@ def same_server(here: JsonObject, there: JsonObject, *ids: str) -> bool:
 
 
 def same_address(here: JsonObject, there: JsonObject) -> bool:
-    """Whether two instances are reached at one address."""
     return bool(_addresses(here) & _addresses(there))
 
 
 def is_reached_at(instance: JsonObject, address: str) -> bool:
-    """Whether the operator asks the server of an instance at an address."""
     return _normalized(address) in _addresses(instance)
 
 
 def is_ready(instance: JsonObject) -> bool:
-    """Whether the server at the address that it names now showed its clients to its key: that of an administrator."""
+    """Whether the instance has proven administrator access at its current address."""
     return conditions.is_ready(instance) and status_is_current(instance)
 
 
 def status_is_current(instance: JsonObject) -> bool:
-    """Whether the status of an instance speaks of the address that it names now."""
+    """Whether the status refers to the address now in the spec."""
     status, named = instance.get("status") or {}, (instance["spec"].get("external") or {}).get("url")
     return not named or _normalized(named) == _normalized(status.get("url") or named)
 
 
 def _addresses(instance: JsonObject) -> set[str]:
-    """The addresses at which the operator asks it."""
     found = ((instance["spec"].get("external") or {}).get("url"), (instance.get("status") or {}).get("url"))
     return {_normalized(text) for text in found if text}
 
 
 def _issuer(instance: JsonObject) -> set[str]:
-    """What it says that its tokens name; empty when it says nothing."""
     issuer = instance["spec"].get("appUrl")
     return {_normalized(issuer)} if issuer else set()
 
@@ -228,7 +199,6 @@ def _selected(obj: JsonObject, instances: Iterable[JsonObject]) -> JsonObject | 
 
 
 def bound_key(obj: JsonObject) -> Key | None:
-    """The instance that the status of a wire object names, None before it is bound."""
     bound = (obj.get("status") or {}).get("instance")
     return Key(bound["namespace"], bound["name"]) if bound else None
 
@@ -280,7 +250,7 @@ def _pairs(labels: dict[str, str]) -> str:
 
 
 def _shown(selector: LabelSelector | None) -> str:
-    """The selector as `kubectl get -l` would take it."""
+    """Format the selector as for `kubectl get -l`."""
     if selector is None:
         return "{}"
     parts = [f"{key}={value}" for key, value in sorted((selector.match_labels or {}).items())]

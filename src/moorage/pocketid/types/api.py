@@ -1,7 +1,4 @@
-"""Kind PocketIDAPI: fields, bounds and rules.
-
-Enters: nothing. Leaves: the models from which the CRD, the reference and the checks are made. Source: spec/pocketid.md 2.3.
-"""
+"""The PocketIDAPI resource."""
 
 from __future__ import annotations
 
@@ -31,7 +28,7 @@ FINALIZER: Final = f"{GROUP}/api-finalizer"
 CLIENT_FINALIZER: Final = f"{GROUP}/oidc-client-api-finalizer"
 """Held while a PocketIDOIDCClient names the API."""
 RESERVED: Final = ("openid", "profile", "email", "email_verified", "groups", "offline_access")
-"""Scopes of OpenID Connect, which no permission may be called."""
+"""OpenID Connect scopes, which cannot be permission keys."""
 
 
 class Permission(Model):
@@ -96,7 +93,7 @@ class PermissionStatus(Model):
 
 
 class Status(BoundStatus):
-    """What the controller observed; it is its only writer."""
+    """Observed state, written only by the controller."""
 
     awaited_id: str | None = field(
         None,

@@ -1,7 +1,4 @@
-"""Who may use a client, and how it proves itself without a secret: groups, APIs, federated identities, SCIM, logo.
-
-Enters: nothing. Leaves: models that `types.py` puts into the kind. Source: spec/pocketid.md 1.1, 1.3 to 1.5; seed 004.
-"""
+"""Client spec fields for groups, API access, federated identities, SCIM and logos."""
 
 from __future__ import annotations
 
@@ -23,7 +20,7 @@ PERMISSION: Any = field(doc="Key of a permission.", min_length=1, max_length=255
 
 
 class PublicKeySource(Model):
-    """Where a JWK or a whole JWKS document is kept; exactly one of the two. It is read on every pass."""
+    """Source of a JWK or JWKS document, read on every reconcile. Set exactly one field."""
 
     rules = (
         Rule(
@@ -93,7 +90,7 @@ class GroupRef(Model):
 
 
 class ApiAccess(Model):
-    """What the client may do with one API."""
+    """The client's access to one API."""
 
     rules = (
         Rule(
@@ -128,17 +125,15 @@ class ApiAccess(Model):
 
     @property
     def delegates(self) -> bool:
-        """Whether the entry grants the delegated flow."""
         return bool(self.delegated_permissions) if self.delegated_access is None else self.delegated_access
 
     @property
     def uses_client_credentials(self) -> bool:
-        """Whether the entry grants the client-credentials flow."""
         return bool(self.client_permissions) if self.client_access is None else self.client_access
 
 
 class Scim(Model):
-    """A SCIM service that Pocket-ID tells of users and groups."""
+    """A SCIM service to provision users and groups to."""
 
     endpoint: str = field(doc="Address of the SCIM service.", min_length=1, max_length=2048)
     token_secret_ref: SecretKey | None = field(
@@ -147,7 +142,7 @@ class Scim(Model):
 
 
 class Logo(Model):
-    """Logos of the client, by URL; `{{name}}` stands for the name of the icon."""
+    """Logo URL templates. `{{name}}` is replaced with the icon name."""
 
     auto_generate: bool | None = field(
         None, doc="Whether to use the operator's default URL templates; default: the operator's AUTOGENERATE_LOGOS."

@@ -1,7 +1,4 @@
-"""The credentials half of a client's declaration: the Secret, its keys, the rotation.
-
-Enters: nothing. Leaves: models that `types.py` puts into the kind. Source: spec/pocketid.md 1.6, 1.7.
-"""
+"""Client spec fields for the credentials Secret and rotation."""
 
 from __future__ import annotations
 
@@ -74,7 +71,6 @@ class CredentialsSecret(Model):
 
     @property
     def key_names(self) -> SecretKeys:
-        """The names of the keys, the defaults when none is given."""
         return self.keys or _KEYS
 
 

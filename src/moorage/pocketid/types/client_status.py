@@ -1,7 +1,4 @@
-"""What the controller writes down about a client: what is there, what it is known by, what is still to be done.
-
-Enters: nothing. Leaves: models that `types.py` puts into the kind. Source: spec/pocketid.md 1.10; ADR 0019, 0020.
-"""
+"""The status of a PocketIDOIDCClient (ADRs 0019 and 0020)."""
 
 from __future__ import annotations
 
@@ -13,7 +10,7 @@ from .references import BoundInstance, BoundStatus
 
 
 class MoveRecord(Model):
-    """A client that was made, or is about to be, at an instance where the resource is not at home."""
+    """A client that exists, or is about to be created, on another instance during a move."""
 
     instance: BoundInstance = field(doc="Where.")
     client_id: str | None = field(
@@ -25,7 +22,7 @@ class MoveRecord(Model):
 
 
 class SecretStatus(Model):
-    """One client secret on the server. Nothing here tells a character of it."""
+    """A client secret on the server. No part of its value is shown."""
 
     created: str = field(doc="When it was created.", format="date-time")
     retires: str | None = field(None, doc="Earliest deletion time; absent for the current secret.", format="date-time")
@@ -34,7 +31,7 @@ class SecretStatus(Model):
 
 
 class ClientSecretMark(Model):
-    """The client secret that was made or pushed last: by what it is told from others that begin alike. No character of it is here."""
+    """Identifies the most recently generated or pushed secret without revealing its value."""
 
     id: str = field(doc="ID in Pocket-ID.")
     source: str | None = field(
@@ -52,7 +49,7 @@ class ClientSecretMark(Model):
 
 
 class Credentials(Model):
-    """The credentials Secret as it was last written: what a change of names moves or removes."""
+    """The credentials Secret as last written, used to clean up after renames."""
 
     secret_name: str = field(doc="Name of the Secret.")
     client_secret_key: str | None = field(None, doc="Key that holds the client secret; absent when it holds none.")
@@ -62,7 +59,7 @@ class Credentials(Model):
 
 
 class Status(BoundStatus):
-    """What the controller observed; it is its only writer."""
+    """Observed state, written only by the controller."""
 
     client_id: str | None = field(None, alias="clientID", doc="Client ID in Pocket-ID.")
     unproven: bool | None = field(

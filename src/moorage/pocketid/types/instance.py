@@ -1,7 +1,4 @@
-"""Kind PocketIDInstance: a Pocket-ID that runs already (`external`) or that is deployed (`encryptionKey`).
-
-Enters: nothing. Leaves: the models from which the CRD, the reference and the checks are made. Source: spec/pocketid.md 2.1; seed 004.
-"""
+"""The PocketIDInstance resource: an external server (`external`) or a deployed one (`encryptionKey`)."""
 
 from __future__ import annotations
 
@@ -28,14 +25,14 @@ from .references import (
 )
 
 KEY_HASH: Final = f"{GROUP}/static-api-key-hash"
-"""Annotation of the pod; it changes with the key."""
+"""Pod annotation that changes with the API key."""
 SETTINGS_HASH: Final = f"{GROUP}/settings-hash"
-"""Annotation of the pod; it changes with what the Secrets hold that the server is set up from."""
+"""Pod annotation that changes with the referenced Secrets."""
 FINALIZER: Final = f"{GROUP}/instance-finalizer"
 KEY_FINALIZER: Final = f"{GROUP}/api-key-finalizer"
-"""On the Secret that a person brings: it stays as long as objects at the server that are being deleted, too, need it."""
+"""Keeps a user-supplied API key Secret while deletions need it."""
 DOWNGRADE: Final = f"{GROUP}/allow-downgrade"
-"""Annotation of the instance: `true` lets an older server take the place of a newer one."""
+"""Instance annotation; "true" allows an older server version."""
 KEY_SUFFIX: Final = "-static-api-key"
 KEY_TOKEN: Final = "token"  # noqa: S105 - name of a data key
 PORT: Final = 1411
@@ -45,7 +42,7 @@ _URL: Final = r"^https?://"
 
 
 class External(Model):
-    """A server that runs already."""
+    """An existing server."""
 
     url: str = field(doc="Address of the server.", pattern=_URL, max_length=2048, example="https://id.example.org")
     api_key_secret_ref: SecretKey = field(doc="Key of a Secret in the namespace of the instance that holds an API key.")
@@ -196,12 +193,11 @@ class Spec(Model):
 
     @property
     def volume(self) -> deployed.Persistence:
-        """The volume that is wanted, the defaults when the block is absent."""
         return self.persistence or deployed.Persistence()
 
 
 class Status(Model):
-    """What the controller observed; it is its only writer."""
+    """Observed state, written only by the controller."""
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
     observed_generation: int | None = observed_generation_field()

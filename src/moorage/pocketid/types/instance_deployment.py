@@ -1,8 +1,4 @@
-"""The deployed half of an instance's declaration: one line for each setting of the server, with the variable that it becomes.
-
-Enters: nothing. Leaves: models that `types.py` puts into the kind. A field marked `Env` becomes that environment variable of the
-server; the render walks over the marks. Source: spec/pocketid.md 2.1, 5.3.
-"""
+"""Instance spec fields for a deployed server."""
 
 from __future__ import annotations
 
@@ -17,7 +13,7 @@ from .references import SecretName, SecretSource
 
 @dataclass(frozen=True, slots=True)
 class Env:
-    """Mark of a field that becomes this environment variable."""
+    """Maps the annotated field to an environment variable."""
 
     name: str
 
@@ -32,7 +28,7 @@ class Sensitive(Model):
 
 
 class EncryptionKey(Model):
-    """The key that the server encrypts with: inline, in a Secret, or made once; exactly one of the three."""
+    """The server's encryption key. Set exactly one of value, valueFrom and generate."""
 
     rules = (
         Rule(
@@ -41,7 +37,7 @@ class EncryptionKey(Model):
         ),
         Rule(
             "!has(self.value) || self.value.size() >= 16", "must have at least 16 characters", field_path=".value"
-        ),  # no minLength: its complaint would print the key
+        ),  # not minLength, whose error would print the key
     )
 
     value: str | None = field(None, doc="Inline key of at least 16 characters. Prefer a Secret.", max_length=4096)
@@ -94,7 +90,7 @@ class Route(Model):
 
 
 class Tls(Model):
-    """TLS of the server itself."""
+    """TLS termination in the server."""
 
     secret_ref: SecretName = field(doc="Secret with tls.crt and tls.key.")
 
@@ -134,7 +130,7 @@ class Smtp(Model):
 
 
 class EmailNotifications(Model):
-    """What users get mail about."""
+    """Email notification settings."""
 
     login_notification: Annotated[bool, Env("EMAIL_LOGIN_NOTIFICATION_ENABLED")] = field(
         False, doc="A login from a new device."
@@ -154,7 +150,7 @@ class EmailNotifications(Model):
 
 
 class LdapAttributes(Model):
-    """Attributes of the directory; what is unset keeps the server's own default."""
+    """LDAP attribute names. Unset fields use the server's defaults."""
 
     user_unique_identifier: Annotated[str | None, Env("LDAP_ATTRIBUTE_USER_UNIQUE_IDENTIFIER")] = field(
         None, doc="Identifies a user.", max_length=256
@@ -220,7 +216,7 @@ class Ldap(Model):
 
 
 class Logging(Model):
-    """What the server logs."""
+    """Logging settings."""
 
     level: Annotated[Literal["debug", "info", "warn", "error"], Env("LOG_LEVEL")] = field(
         "info", doc="Minimum log level."
@@ -240,7 +236,7 @@ class Tracing(Model):
 
 
 class Ui(Model):
-    """How the server looks."""
+    """User interface settings."""
 
     app_name: Annotated[str | None, Env("APP_NAME")] = field(None, doc="Name of the application.", max_length=50)
     accent_color: Annotated[str | None, Env("ACCENT_COLOR")] = field(None, doc="Colour of buttons.", max_length=64)
@@ -257,7 +253,7 @@ class Ui(Model):
 
 
 class UserManagement(Model):
-    """What users may do with their accounts."""
+    """Account and sign-up settings."""
 
     emails_verified: Annotated[bool, Env("EMAILS_VERIFIED")] = field(
         False, doc="Whether email addresses count as verified."
@@ -283,7 +279,7 @@ class UserManagement(Model):
 
 
 class Geoip(Model):
-    """Places of addresses in the audit log."""
+    """IP geolocation for the audit log."""
 
     maxmind_license_key: Annotated[Sensitive | None, Env("MAXMIND_LICENSE_KEY")] = field(
         None, doc="MaxMind license key."

@@ -1,8 +1,4 @@
-"""Kind PocketIDOIDCClient: every field of seed 004, with its bounds and rules.
-
-Enters: nothing. Leaves: the models from which the CRD, the reference and the checks are made. It judges nothing itself.
-Source: seed 004; spec/pocketid.md 1.1 to 1.10; decisions, Pocket-ID.
-"""
+"""The PocketIDOIDCClient resource."""
 
 from __future__ import annotations
 
@@ -225,7 +221,6 @@ class Spec(Model):
 
     @property
     def credentials(self) -> CredentialsSecret:
-        """The Secret that is wanted, the defaults when the block is absent."""
         return self.secret or _CREDENTIALS
 
     @property
@@ -235,12 +230,11 @@ class Spec(Model):
 
     @property
     def is_path_traversal(self) -> bool:
-        """Whether the declared id would lead out of the clients in an address; an object that is older than its CRD may have one."""
+        """Whether the ID consists only of dots. Resources that predate the CRD rule may have such an ID."""
         return self.client_id is not None and not self.client_id.strip(".")
 
     @property
     def is_confidential(self) -> bool:
-        """Whether the client has a secret."""
         return not self.is_public and not self.is_document
 
 
@@ -252,12 +246,11 @@ class PocketIDOIDCClient(Resource):
 
     @property
     def secret_name(self) -> str:
-        """Name of the credentials Secret."""
         return self.spec.credentials.name or f"{self.metadata.name}{SECRET_SUFFIX}"
 
     @property
     def owns_access(self) -> bool:
-        """Whether access to APIs is the resource's alone: it is declared, or the last that was is not taken back yet."""
+        """Whether the resource manages all API grants: it declares them, or has earlier ones left to revoke."""
         granted = self.status.managed_apis or self.status.managed_api_permission_ids
         return self.spec.api_access is not None or bool(granted)
 

@@ -1,8 +1,4 @@
-"""What the five kinds of Pocket-ID refer to each other and to Secrets with, and the names that all of them share.
-
-Enters: nothing. Leaves: models that each kind's `types.py` puts into its spec and status, and the constants of the group. It selects and
-reads nothing. Source: seed 004; spec/pocketid.md 0, 1.9, 2.
-"""
+"""Constants, reference types and fields shared by the Pocket-ID resources."""
 
 from __future__ import annotations
 
@@ -16,14 +12,13 @@ VERSION: Final = "v1alpha1"
 ALLOW_WEAKER: Final = f"{GROUP}/allow-weaker-settings"
 """Annotation; "true" lets the first adoption relax the security settings of an existing client or user."""
 REPLACING: Final = "true, replacing "
-"""How a request for a new secret begins once a pass has accepted it."""
+"""Prefix of an accepted regeneration request."""
 AWAITED: Final = "awaitedID"
-"""Where the status of a group or an API names the counterpart that another resource has."""
+"""Status field for the ID that a group or API is waiting to take over."""
 LEAVE: Final = f"{GROUP}/leave-objects"
-"""Annotation of the instance: with `true` its deletion waits for nothing, and what is at the server stays there."""
+"""Instance annotation; "true" leaves all objects on the server and skips the deletion wait."""
 READY: Final = "Ready"
 MANAGED_BY: Final = "managed-by"
-"""Label of what we make; its value is `OPERATOR`."""
 OPERATOR: Final = "pocket-id-operator"
 CATEGORIES: Final = ("moorage",)
 READY_COLUMN: Final = Column(READY, "string", ".status.conditions[?(@.type=='Ready')].status")
@@ -37,11 +32,10 @@ DATA_KEY: Final = r"^[-._a-zA-Z0-9]+$"
 DURATION: Final = (
     r"^[-+]?(0|([0-9]+([.][0-9]*)?|[.][0-9]+)(ns|us|ms|s|m|h))(([0-9]+([.][0-9]*)?|[.][0-9]+)(ns|us|ms|s|m|h))*$"
 )
-"""Go's syntax of a duration; CEL's `duration()` reads the same. `1d` is none."""
+"""Go duration syntax, as read by CEL's `duration()`. It has no unit for days."""
 
 
 def object_name(doc: str, **more: Any) -> Any:
-    """A field with the name of an object; required unless `default` is given."""
     return field(*more.pop("default", ()), doc=doc, min_length=1, max_length=253, pattern=SUBDOMAIN, **more)
 
 
@@ -49,22 +43,20 @@ NAMESPACE: Final[Any] = field(doc="Name of a namespace.", min_length=1, max_leng
 
 
 def namespace_name(doc: str) -> Any:
-    """An optional field with the name of a namespace."""
     return field(None, doc=doc, min_length=1, max_length=63, pattern=LABEL)
 
 
 def namespaces(doc: str) -> Any:
-    """An optional set of names of namespaces."""
     return field(None, doc=doc, max_items=512, list_type="set")
 
 
 def reads(*fields: str) -> str:
-    """The CEL condition that these durations can be read, so that a rule between them adds nothing to the complaint about their syntax."""
+    """Build a CEL guard that the durations parse, so that a syntax error is reported only once."""
     return " && ".join(f"{field}.matches('{DURATION}')" for field in fields)
 
 
 def within(low: str, high: str) -> tuple[Rule, ...]:
-    """The rule of a duration that may lie from `low` to `high`; an empty `high` is no limit."""
+    """Build a range rule for a duration. An empty `high` means no upper limit."""
     upper = f" && duration(self) <= duration('{high}')" if high else ""
     span = f"from {low} to {high}" if high else f"of at least {low}"
     message = f"must be a duration in Go syntax, such as 90m or 24h, {span}"
@@ -131,8 +123,11 @@ class LabelSelector(Model):
 
 
 class BoundInstance(Model):
-    """The PocketIDInstance that an object belongs to. Groups, APIs and users are bound before anything is created there; a client with the status of
-    the pass that created it, which finds the client again by its id or name when that status is lost."""
+    """The PocketIDInstance that an object belongs to.
+
+    Users, groups and APIs record it before creation. A client records it afterwards, and is found again by ID or name
+    if that status is lost.
+    """
 
     namespace: str = field(doc="Namespace of the instance.")
     name: str = field(doc="Name of the instance.")
@@ -140,7 +135,6 @@ class BoundInstance(Model):
 
 
 def selector_field() -> Any:
-    """The `instanceSelector` of every kind but the instance itself."""
     return field(
         None,
         doc="Labels of the PocketIDInstance that the object belongs to, in any namespace; exactly one must match. Without it every"
@@ -149,7 +143,6 @@ def selector_field() -> Any:
 
 
 def policy_field(default: Literal["Delete", "Retain"]) -> Any:
-    """The `deletionPolicy` of every kind that has a counterpart on the server."""
     return field(
         default,
         doc="What happens to the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain"
@@ -158,7 +151,6 @@ def policy_field(default: Literal["Delete", "Retain"]) -> Any:
 
 
 def observed_generation_field() -> Any:
-    """The `observedGeneration` of a status."""
     return field(None, doc="The generation last reconciled.", format="int64")
 
 

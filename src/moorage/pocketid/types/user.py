@@ -1,8 +1,4 @@
-"""Kind PocketIDUser: fields, bounds and rules.
-
-Enters: nothing. Leaves: the models from which the CRD, the reference and the checks are made. Source: spec/pocketid.md 2.4.
-A login link stands in a Secret; status names the Secret and holds no token.
-"""
+"""The PocketIDUser resource. Login links and tokens go into Secrets, never the status."""
 
 from __future__ import annotations
 
@@ -50,7 +46,7 @@ def _value(doc: str) -> Any:
 
 
 class ApiKey(Model):
-    """A key with which the user calls Pocket-ID; its token is put into a Secret."""
+    """A Pocket-ID API key, whose token is stored in a Secret."""
 
     name: str = field(doc="Name of the key.", min_length=3, max_length=50)
     description: str | None = field(
@@ -116,7 +112,7 @@ class Spec(Model):
 
 
 class ApiKeyStatus(Model):
-    """A key that was made."""
+    """An existing API key."""
 
     name: str = field(doc="Name of the key.")
     id: str | None = field(None, doc="ID in Pocket-ID.")
@@ -128,7 +124,7 @@ class ApiKeyStatus(Model):
 
 
 class Status(BoundStatus):
-    """What the controller observed; it is its only writer."""
+    """Observed state, written only by the controller."""
 
     user_id: str | None = field(None, alias="userID", doc="ID in Pocket-ID.")
     username: str | None = field(None, doc="Name that the user logs in with.")

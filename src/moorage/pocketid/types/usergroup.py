@@ -1,7 +1,4 @@
-"""Kind PocketIDUserGroup: fields, bounds and rules.
-
-Enters: nothing. Leaves: the models from which the CRD, the reference and the checks are made. Source: spec/pocketid.md 2.2.
-"""
+"""The PocketIDUserGroup resource."""
 
 from __future__ import annotations
 
@@ -33,7 +30,7 @@ _WORD: Final[Any] = field(doc="A name or an id.", min_length=1, max_length=255)
 
 
 class Members(Model):
-    """Users of the group; members that came otherwise stay."""
+    """Group members. Members added by other means are kept."""
 
     user_refs: tuple[ObjectName, ...] | None = field(None, doc="PocketIDUsers.", max_items=1024, list_type="atomic")
     usernames: tuple[Annotated[str, _WORD], ...] | None = field(
@@ -71,7 +68,7 @@ class Spec(Model):
 
 
 class Status(BoundStatus):
-    """What the controller observed; it is its only writer."""
+    """Observed state, written only by the controller."""
 
     awaited_id: str | None = field(
         None,

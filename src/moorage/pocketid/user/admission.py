@@ -1,8 +1,4 @@
-"""Defaulting and validation of PocketIDUser: what bounds and CEL of `types.py` cannot say.
-
-Enters: an object, its stored form, its siblings and the time. Leaves: the completed object, or a verdict. Pure.
-Source: spec/pocketid.md 2.4, 4.7; decisions, Admission 1, 4, 5.
-"""
+"""Admission checks for PocketIDUser that the CRD schema cannot express."""
 
 from __future__ import annotations
 
@@ -29,11 +25,10 @@ from moorage.schema.fielderror import duplicate, invalid
 from moorage.schema.review import Review
 
 _USERNAME: Final = re.compile(r"[A-Za-z0-9]([A-Za-z0-9_.@-]*[A-Za-z0-9])?")
-"""What Pocket-ID takes as username."""
 
 
 def secrets(user: PocketIDUser, _review: Review) -> Iterator[Finding]:
-    """Every Secret that is written has a name of its own, and is not one that is read."""
+    """Check that output Secrets have valid names and do not collide with each other or the input."""
     data = f"{user.metadata.name}{DATA_SUFFIX}"
     source = user.spec.user_info_secret_ref
     if source is not None and source.name == data:
@@ -55,7 +50,7 @@ def secrets(user: PocketIDUser, _review: Review) -> Iterator[Finding]:
 
 
 def server_limits(user: PocketIDUser, review: Review) -> Iterator[Finding]:
-    """What only the server refuses is told at once (decisions, Admission 4)."""
+    """Reject hidden characters, and warn about values that Pocket-ID will refuse."""
     email = user.spec.email
     if email is not None and email.value is not None and "@" not in email.value.strip("@"):
         yield (
@@ -84,7 +79,7 @@ def server_limits(user: PocketIDUser, review: Review) -> Iterator[Finding]:
 
 
 def siblings(user: PocketIDUser, review: Review) -> Iterator[Finding]:
-    """Two resources never claim one user; the later one is told."""
+    """Reject a second resource with the same user ID or username."""
     for other in same_instance_siblings(review):
         name, user_id = other["metadata"]["name"], user.spec.user_id
         if user_id is not None and other["spec"].get("userID") == user_id:
@@ -96,7 +91,6 @@ def siblings(user: PocketIDUser, review: Review) -> Iterator[Finding]:
 
 
 def conflict_keys(obj: JsonObject) -> Iterator[str]:
-    """The declared id, and the user name without letter case."""
     if user_id := obj["spec"].get("userID"):
         yield f"id/{user_id}"
     if (username := _username(obj)) is not None:
@@ -104,7 +98,7 @@ def conflict_keys(obj: JsonObject) -> Iterator[str]:
 
 
 def _username(obj: JsonObject) -> str | None:
-    """The user name, None when a Secret keeps it."""
+    """Return the username, or None if it comes from a Secret."""
     spec = obj["spec"]
     if spec.get("username"):
         value = spec["username"].get("value")

@@ -1,7 +1,4 @@
-"""Performs one plan of a user and returns the snapshot with the answer in it.
-
-Enters: a snapshot with a REST client, and a plan. Leaves: the snapshot. It decides nothing; codes and tokens go into Secrets and nowhere else.
-"""
+"""Apply the planned changes to a user. Login codes and tokens are written only to Secrets."""
 
 from __future__ import annotations
 
@@ -41,7 +38,6 @@ from .state import (
 
 
 async def apply(ctx: ReconcileContext, state: UserState, plan: Plan) -> UserState:
-    """Perform one plan; a refusal becomes a trouble of it."""
     return await perform(ctx, EXTERNAL_KIND, state, plan, _apply_plan)
 
 
@@ -96,7 +92,7 @@ def _declared(state: UserState, name: str) -> ApiKey:
 
 
 async def _create(state: UserState, client: PocketID, plan: Create) -> tuple[User, bool]:
-    """A taken name or address is somebody's, who may be adopted; a taken id is our own from a pass whose answer was lost."""
+    """Create the user, or return the one with this ID, username or email. An earlier response may have been lost."""
     try:
         return await client.create_user(state.create_body), True
     except (AlreadyExists, ServerFailed):
@@ -152,11 +148,11 @@ def _counted(state: UserState, operation: Literal["created", "deleted"]) -> None
         metrics.record_key_operation(instance.namespace, instance.name, operation)
 
 
-# --- Secrets with keys
-
-
 async def _try_to_write_keys(ctx: ReconcileContext, state: UserState, plan: WriteKeys) -> UserState:
-    """A token that was refused is given up; without an answer it may be stored. What the API server says may quote it, and is not repeated."""
+    """Give up new tokens only if the write was refused, since an unanswered write may have succeeded.
+
+    The API server's message is omitted because it may quote a token.
+    """
     try:
         return await _write_keys(ctx, state, plan)
     except (BadRequest, Forbidden, Invalid, TooLarge) as error:
@@ -171,7 +167,7 @@ async def _try_to_write_keys(ctx: ReconcileContext, state: UserState, plan: Writ
 
 
 async def _write_keys(ctx: ReconcileContext, state: UserState, plan: WriteKeys) -> UserState:
-    """The Secret with the keys that are declared for it and held, those made in this pass included; none left: no Secret."""
+    """Write the Secret with its declared keys, or delete it if none remain."""
     before = state.key_secrets[plan.secret]
     key_secret = before if plan.names else KeySecret(plan.secret)
     if state.found is not None:

@@ -1,8 +1,7 @@
-"""What a namespace that only uses an instance may not make of a user: an administrator, or itself out of a person who exists.
+"""Check whether a resource may manage or adopt a user.
 
-Enters: a snapshot. Leaves: why it may not, or nothing. Pure. An administrator's API key opens every client and every user of the server,
-and who sets a person's mail address receives that person's login codes: whoever may write PocketIDUsers in an admitted namespace would be
-administrator otherwise. A user that we made is known by its id, which nobody else can have.
+Untrusted namespaces cannot create administrators or adopt users. An administrator's API key controls the server, and
+whoever sets a user's email address receives their login codes.
 """
 
 from __future__ import annotations
@@ -14,7 +13,7 @@ from .state import UserState
 
 
 def denial_reason(state: UserState) -> str:
-    """Why the namespace of this user may not have it as declared; "" when it may."""
+    """Explain why the namespace may not manage the user. Empty if it may."""
     there = state.found
     if state.resource.spec.admin:
         return deny_if_untrusted(state, "spec.admin creates an administrator")
@@ -28,7 +27,7 @@ def denial_reason(state: UserState) -> str:
 
 
 def was_created_here(state: UserState) -> bool:
-    """Whether the user that was found can only be ours, whatever the status remembers; a declared id may be anybody's, a birthmark may not."""
+    """Whether the user has the derived ID or the ownership marker. A declared ID proves nothing."""
     user = state.found
     if user is None:
         return False

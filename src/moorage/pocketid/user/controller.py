@@ -1,8 +1,4 @@
-"""The controller of PocketIDUser: its doors and what wakes it.
-
-Enters: nothing. Leaves: ROOM. It performs nothing itself. A watch on Secrets, so that a changed value is taken over at once, and a Secret of
-ours that somebody edits or deletes comes back. Source: spec/pocketid.md 2.4.
-"""
+"""The PocketIDUser controller. It watches Secrets to pick up new values and restore the ones it owns."""
 
 from __future__ import annotations
 
@@ -26,7 +22,6 @@ _VALUES: Final = ("username", "firstName", "lastName", "email", "displayName")
 
 
 def _secrets_of(user: JsonObject) -> Iterable[JsonObject]:
-    """Secrets that are read; `names_index` takes {name}."""
     spec = user["spec"]
     if spec.get("userInfoSecretRef"):
         yield {"name": spec["userInfoSecretRef"]["name"]}

@@ -1,7 +1,6 @@
-"""The policy of a user, read from top to bottom: each rule answers with a plan, an outcome, or None for "go on".
+"""Decision rules for a user.
 
-Enters: a snapshot. Leaves: the next plan, or what the pass came to. Pure. A login link is made for a user that we made ourselves, never for
-one that was adopted: it would let in whoever reads the Secret. Source: spec/pocketid.md 2.4, 4.7.
+Adopted users get no login link, because anyone who can read the Secret could then log in as them.
 """
 
 from __future__ import annotations
@@ -54,7 +53,6 @@ LINK_LIFE: Final = timedelta(minutes=60)
 
 
 def decide(state: UserState) -> Plan | Outcome | Finalized:
-    """The next plan, or what the pass came to."""
     rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
     result: Plan | Outcome | Finalized = next_decision(rules, state)
     if isinstance(result, Done) and state.link_until is not None:
@@ -63,19 +61,16 @@ def decide(state: UserState) -> Plan | Outcome | Finalized:
 
 
 def values_are_resolved(state: UserState) -> Decision:
-    """A watch on Secrets wakes us when they are."""
     return None if state.values else Waiting("ValueNotFound", state.fault, after=state.resync)
 
 
 def reject_static_key_owner(state: UserState) -> Decision:
-    """The owner of the server's static key is the operator itself."""
     if STATIC_KEY_OWNER not in (state.resource.spec.user_id, state.found.id if state.found else None):
         return None
     return Stalled("ReconcileError", f"user {STATIC_KEY_OWNER} owns the API key of the operator; declare another one")
 
 
 def secrets_are_ours(state: UserState) -> Decision:
-    """A Secret that is there and is not ours is never written over."""
     if not state.foreign:
         return None
     names = ", ".join(state.foreign)
@@ -99,7 +94,7 @@ def adoption_weakens_nothing(state: UserState) -> Decision:
 
 
 def record_link_expiry(state: UserState) -> Decision:
-    """Written down before the user is made: after a crash it is known that the link is still owed."""
+    """Record the expiry before creating the user, so that the link is still created after a crash."""
     if state.found is not None or state.link_until is not None:
         return None
     end = format_timestamp(state.now + LINK_LIFE)
@@ -107,12 +102,10 @@ def record_link_expiry(state: UserState) -> Decision:
 
 
 def user_exists(state: UserState) -> Decision:
-    """Created when nobody has the name or address; who has, is adopted."""
     return Create(state.desired_id) if state.found is None else None
 
 
 def settings_are_current(state: UserState) -> Decision:
-    """What is declared; everything else stays as people set it."""
     user = state.found
     if user is None or user.ldap_id:
         return None
@@ -121,7 +114,7 @@ def settings_are_current(state: UserState) -> Decision:
 
 
 def drifted(state: UserState) -> tuple[str, ...]:
-    """Declared members that the server holds otherwise."""
+    """Return the declared fields that differ on the server."""
     raw = state.found.raw if state.found else {}
 
     def differs(name: str) -> bool:
@@ -132,7 +125,6 @@ def drifted(state: UserState) -> tuple[str, ...]:
 
 
 def claims_are_exact(state: UserState) -> Decision:
-    """Exactly the declared claims; their order means nothing."""
     user = state.found
     if user is None or tuple(sorted(user.claims, key=lambda item: item.key)) == state.claims:
         return None
@@ -140,7 +132,6 @@ def claims_are_exact(state: UserState) -> Decision:
 
 
 def create_login_link(state: UserState) -> Decision:
-    """Once, for a user that we made, while there is time to use it."""
     user, end = state.found, state.link_until
     if user is None or end is None or state.link is not None or user.id != state.desired_id or user.disabled:
         return None
@@ -151,14 +142,13 @@ def create_login_link(state: UserState) -> Decision:
 
 
 def data_is_written(state: UserState) -> Decision:
-    """What the user is, and the link as long as it is good."""
     if state.found is None or ((state.data or {}).get("data") or {}) == state.desired_data()["data"]:
         return None
     return WriteData(state.link is not None)
 
 
 def directory_agrees(state: UserState) -> Decision:
-    """A user of the directory takes claims only."""
+    """Report drift on an LDAP user, for whom only claims can be written."""
     wrong = drifted(state) if state.found is not None and state.found.ldap_id else ()
     if not wrong or state.found is None:
         return None
@@ -176,11 +166,8 @@ RULES: Final[tuple[Rule, ...]] = (
 )  # fmt: skip
 
 
-# --- deletion
-
-
 def retain_user(state: UserState) -> Decision:
-    """By default; keys that stay with the user are told."""
+    """Keep the user, which is the default, and report keys that could not be revoked."""
     if not state.retains:
         return None
     events = [

@@ -1,7 +1,7 @@
-"""The policy of a user's API keys: one that we made is in its Secret, or it is deleted.
+"""Decision rules for API keys: every managed key is either in its Secret or revoked (ADR 0019).
 
-Enters: a snapshot. Leaves: a plan, an outcome, or None for "go on". Pure. A key is ours by its id, or by a mark that stood in the status before it
-was made; never by its name. Only a login as the user reaches keys, and nobody is enabled for that. Source: spec/pocketid.md 2.4, 4.7; ADR 0019.
+Ownership comes from a recorded ID or marker, never a name. Managing keys requires logging in as the user, and a
+disabled user is never enabled for that.
 """
 
 from __future__ import annotations
@@ -16,14 +16,14 @@ from .state import CreateKey, DeleteKey, FindKeys, UserState, WriteKeys
 
 
 def _revoking(state: UserState, ids: frozenset[str]) -> list[FindKeys | DeleteKey]:
-    """The plans that end these keys, and that find those of which no id is known."""
+    """Plan to delete these keys and to find any whose IDs were not recorded."""
     user = str(state.known_id)
     finding = [FindKeys(user, state.pending_mark)] if state.pending_mark else []
     return [*(DeleteKey(user, id) for id in sorted(ids)), *finding]
 
 
 def revoke_promoted_user_keys(state: UserState) -> Decision:
-    """Made for an ordinary person of a namespace that is not trusted, they would open the whole server since that person was promoted."""
+    """Revoke an untrusted namespace's keys once their user becomes an administrator."""
     user = state.owned
     if user is None or not user.is_admin or not denial_reason(state):
         return None
@@ -36,7 +36,7 @@ def revoke_promoted_user_keys(state: UserState) -> Decision:
 
 
 def clear_deleted_user_keys(state: UserState) -> Decision:
-    """They went with the user; a Secret that still holds one would be taken for good, so the user waits for that."""
+    """Clear the Secrets before recreating a user, or their dead tokens would be treated as valid."""
     if state.found is not None or not state.lost:
         return None
     emptying = (WriteKeys(name, ()) for name, key_secret in sorted(state.key_secrets.items()) if key_secret.exists)
@@ -44,7 +44,7 @@ def clear_deleted_user_keys(state: UserState) -> Decision:
 
 
 def store_new_keys(state: UserState) -> Decision:
-    """At once: a token is seen once."""
+    """Store tokens immediately, because the server returns them only once."""
     for key in state.resource.spec.api_keys or ():
         if key.name in state.made:
             return WriteKeys(token_location(state.resource, key)[0], (key.name, state.made[key.name].key.id))
@@ -58,7 +58,7 @@ def inherited_keys_are_recorded(state: UserState) -> Decision:
 
 
 def revoke_stray_keys(state: UserState) -> Decision:
-    """Before the user is disabled, which a failure here does not hold up: `keys_are_made` tells of it."""
+    """Revoke before the user is disabled. A failure does not delay disabling; `create_keys` reports it."""
     if state.owned is None or state.owned.disabled or any(failure.stops for _, failure in state.failed):
         return None
     failed = [plan for plan, _ in state.failed]
@@ -66,7 +66,6 @@ def revoke_stray_keys(state: UserState) -> Decision:
 
 
 def prune_key_secrets(state: UserState) -> Decision:
-    """They tell no more of keys that were replaced, or are declared no more."""
     if state.owned is None:
         return None
     declared = {key.name: token_location(state.resource, key) for key in state.resource.spec.api_keys or ()}
@@ -78,7 +77,7 @@ def prune_key_secrets(state: UserState) -> Decision:
 
 
 def create_keys(state: UserState) -> Decision:
-    """One after the other, their mark written down first; none after a trouble with keys, so that they never pile up."""
+    """Record the marker, then create keys one at a time. Stop after any key failure, so that keys never accumulate."""
     if state.key_failure or state.owned is None or state.owned.disabled or not state.due_keys:
         return _key_failure_outcome(state)
     if state.resource.status.pending_api_key_mark:
@@ -93,7 +92,7 @@ def _key_failure_outcome(state: UserState) -> Decision:
 
 
 def revoke_all_keys(state: UserState) -> Decision:
-    """With the resource, also of a user that stays: their Secrets go, and nobody would know of them. What is refused is left."""
+    """Revoke keys even if the user is retained, since their Secrets are deleted. Refused deletions are skipped."""
     refused = [plan for plan, failure in state.failed if not failure.stops]
     left = [plan for plan in _revoking(state, state.live_keys) if plan not in refused]
     if not left:

@@ -1,8 +1,4 @@
-"""API keys of a user as Secrets hold them: a token a key, and beside it, in an annotation, which key at the server it belongs to.
-
-Enters: Secrets as they stand on the wire, the declared keys, the time. Leaves: frozen values, and Secrets to write. Pure; no token enters an
-annotation. The token of a key is seen once, so what a Secret holds is carried over. Source: spec/pocketid.md 2.4, 4.7.
-"""
+"""Store API key tokens in Secrets. The server returns a token only once, so stored tokens are carried over."""
 
 from __future__ import annotations
 
@@ -18,21 +14,20 @@ from moorage.pocketid.types.references import GROUP, MANAGED_BY, OPERATOR
 from moorage.pocketid.types.user import ApiKey, PocketIDUser
 
 RECORD: Final = f"{GROUP}/api-keys"
-"""Annotation of a Secret with API keys: JSON with the user's id and, by name, each key's id, end, and entry in the data."""
+"""Annotation with the user ID and each `StoredKey` as JSON. It contains no tokens."""
 DEFAULT_LIFETIME: Final = timedelta(days=365)
-"""How long a key lives that declares no end; it is made anew `AHEAD` before it ends."""
 RENEW_BEFORE: Final = timedelta(days=30)
 
 
 @dataclass(frozen=True, slots=True)
 class StoredKey:
-    """A key that a Secret holds.
+    """An API key in a Secret. The field names are persisted in the `RECORD` annotation.
 
     Args:
-        entry: where its token stands in the data.
-        ends, made: RFC 3339 times; "" if an inherited key does not have one.
-        declared_end: what the resource said of its end when it was made; "" for nothing.
-        former: ids of keys that it replaced and that are still at the server.
+        entry: the data key of the token.
+        ends, made: RFC 3339 expiry and creation times; may be empty for an inherited key.
+        declared_end: the spec's `expiresAt` at creation, if any.
+        former: IDs of replaced keys that are still on the server.
     """
 
     name: str
@@ -46,9 +41,9 @@ class StoredKey:
 
 @dataclass(frozen=True, slots=True)
 class KeySecret:
-    """One Secret with keys; `data` is base64 as on the wire. `foreign`: somebody else's, or nobody's.
+    """A Secret with API keys. `data` is base64, and `foreign` means that this resource does not own it.
 
-    `inherited`: pocket-id-operator wrote the Secret, and its keys are not recorded in the annotation yet.
+    `inherited` means that pocket-id-operator wrote it and its keys are not in the annotation yet.
     """
 
     secret: str
@@ -60,13 +55,12 @@ class KeySecret:
     inherited: bool = False
 
     def get(self, name: str) -> StoredKey | None:
-        """The key of that name whose token is there."""
         found = next((item for item in self.held if item.name == name), None)
         return found if found is not None and self.data.get(found.entry) else None
 
 
 def token_location(user: PocketIDUser, key: ApiKey) -> tuple[str, str]:
-    """Secret and entry of a declared key."""
+    """Return the Secret name and data key."""
     return (
         (key.secret_ref.name, key.secret_ref.key)
         if key.secret_ref
@@ -75,7 +69,7 @@ def token_location(user: PocketIDUser, key: ApiKey) -> tuple[str, str]:
 
 
 def parse_key_secret(secret: JsonObject, *, foreign: bool) -> KeySecret:
-    """What a Secret holds; a record that cannot be read counts as none."""
+    """A malformed annotation counts as empty."""
     name, data = secret["metadata"]["name"], secret.get("data") or {}
     if foreign:
         return KeySecret(name, exists=True, foreign=True)
@@ -125,24 +119,23 @@ def _read(text: str) -> tuple[str, tuple[StoredKey, ...]]:
 
 
 def is_due(key: ApiKey, held: StoredKey | None, now: datetime) -> bool:
-    """Whether a key is to be made: there is none, its end was declared anew, or it ends soon without a declared end."""
+    """Whether the key is missing, has a changed `expiresAt`, or needs automatic renewal."""
     if held is None or held.declared_end != (key.expires_at or ""):
         return True
     return key.expires_at is None and bool(held.ends) and datetime.fromisoformat(held.ends) - RENEW_BEFORE <= now
 
 
 def expiry_of(key: ApiKey, now: datetime) -> datetime:
-    """When a key that is made now ends."""
     return datetime.fromisoformat(key.expires_at) if key.expires_at else (now + DEFAULT_LIFETIME).replace(microsecond=0)
 
 
 def described(key: ApiKey, mark: str) -> str:
-    """The description of a key at the server; with the mark it is no longer than a declared one may be."""
+    """Append the marker to the description, staying within the length limit."""
     return f"{(key.description or '')[:200]} {mark}".lstrip()
 
 
 def ids_of(user: PocketIDUser, key_secrets: Iterable[KeySecret]) -> frozenset[str]:
-    """Keys that were made for a resource, as its status and its Secrets tell: either may be lost."""
+    """Collect managed key IDs from both the status and the Secrets, since either may be lost."""
     stored_ids = (
         id
         for key_secret in key_secrets
@@ -157,7 +150,6 @@ def ids_of(user: PocketIDUser, key_secrets: Iterable[KeySecret]) -> frozenset[st
 
 
 def manifest(user: PocketIDUser, key_secret: KeySecret) -> JsonObject:
-    """The Secret of a shelf: tokens of the keys that it holds, and nothing else."""
     kept = {item.entry: key_secret.data[item.entry] for item in key_secret.held if item.entry in key_secret.data}
     record = {"user": key_secret.user, "keys": [_written(item) for item in key_secret.held]}
     annotations = {RECORD: json.dumps(record, sort_keys=True, separators=(",", ":"))}
@@ -169,7 +161,6 @@ def _written(held: StoredKey) -> dict[str, Any]:
 
 
 def secret(user: PocketIDUser, name: str, data: Mapping[str, str], annotations: Mapping[str, str]) -> JsonObject:
-    """A Secret that belongs to the resource; `data` is base64."""
     owner = owner_reference(
         ref_of({"apiVersion": user.api_version, "kind": user.kind, "metadata": user.metadata.to_wire()})
     )
@@ -184,5 +175,5 @@ def secret(user: PocketIDUser, name: str, data: Mapping[str, str], annotations: 
 
 
 def encoded(values: Iterable[tuple[str, str]]) -> dict[str, str]:
-    """Texts as `data` of a Secret; empty ones are left out."""
+    """Encode values as Secret data, omitting empty ones."""
     return {name: base64.b64encode(text.encode()).decode() for name, text in values if text}

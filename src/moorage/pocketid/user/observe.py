@@ -1,8 +1,4 @@
-"""Reads everything that one pass over a user needs; writes nothing.
-
-Enters: the world and a key. Leaves: a snapshot. The shared list tells everything, so a steady user costs no request of its own.
-Source: spec/pocketid.md 2.4.
-"""
+"""Observe a user and their Secrets. In steady state this needs only the shared list."""
 
 from __future__ import annotations
 
@@ -44,13 +40,12 @@ _WIRE: Final = ("username", "firstName", "lastName", "email", "displayName")
 
 
 def owner_of_keys(secret: JsonObject) -> Iterator[str]:
-    """The uid that a Secret with keys stands under."""
+    """Index key Secrets by their owner's UID."""
     if RECORD in (secret["metadata"].get("annotations") or {}):
         yield from (item["uid"] for item in secret["metadata"].get("ownerReferences") or () if item.get("controller"))
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> UserState | None:
-    """The snapshot of one user, None when it is gone."""
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         metrics.forget(KIND.kind, key)
@@ -76,11 +71,7 @@ def _observe_cluster(ctx: ReconcileContext, obj: JsonObject) -> UserState:
 
 
 async def _refreshed(ctx: ReconcileContext, state: UserState) -> JsonObject:
-    """The resource as it is now, its Secrets noted as they are now: no key is made or deleted on the word of a cache.
-
-    Raises:
-        Conflict, NotFound: the resource was made anew, or is gone.
-    """
+    """Reread the resource and its Secrets, so that keys are never created or deleted from a stale cache."""
     key = state.resource.key
     for name in state.key_secrets:
         await ctx.refresh(SECRETS, Key(key.namespace, name))
@@ -107,7 +98,6 @@ async def _observe_server(ctx: ReconcileContext, state: UserState, client: Pocke
 
 
 def _matches(state: UserState, user: User) -> bool:
-    """A declared id says it all; else the name does, letter case aside."""
     if state.resource.spec.user_id is not None:
         return user.id == state.resource.spec.user_id
     assert state.values is not None
@@ -115,7 +105,6 @@ def _matches(state: UserState, user: User) -> bool:
 
 
 async def _find_by_email(ctx: ReconcileContext, state: UserState, search: Search[User]) -> UserState:
-    """The user with the declared address, when nobody has the name."""
     email = state.values.email if state.values else None
     if email is None or state.resource.spec.user_id is not None:
         return state
@@ -127,9 +116,6 @@ async def _find_by_email(ctx: ReconcileContext, state: UserState, search: Search
     return replace(
         state, found=next((user for user in users.values() if (user.email or "").casefold() == desired), None)
     )
-
-
-# --- Secrets
 
 
 def _with_secrets(ctx: ReconcileContext, state: UserState) -> UserState:
@@ -173,7 +159,7 @@ def _owned_key_secrets(ctx: ReconcileContext, user: PocketIDUser) -> list[JsonOb
 
 
 def _values(ctx: ReconcileContext, user: PocketIDUser) -> Values | str:
-    """What is declared of the person, or which Secret is missing."""
+    """Resolve the profile fields, or return an error message."""
     spec, info = user.spec, None
     if spec.user_info_secret_ref is not None:
         info = ctx.cache.get(SECRETS, Key(user.key.namespace, spec.user_info_secret_ref.name))
@@ -195,7 +181,7 @@ def _values(ctx: ReconcileContext, user: PocketIDUser) -> Values | str:
 
 
 def _value(ctx: ReconcileContext, user: PocketIDUser, value: Value) -> tuple[str | None, str]:
-    """The text, and why it cannot be had; neither, where it may be missing and is."""
+    """Return the value and an error message. A missing optional value has neither."""
     if value.value_from is None:
         return value.value, "" if value.value else "the value is missing or empty"
     ref = value.value_from.secret_key_ref

@@ -1,7 +1,4 @@
-"""What a person reads about a user: Ready, what it is in Pocket-ID, where its Secrets are, events.
-
-Enters: a snapshot and what the pass came to. Leaves: a Report. Pure. It names Secrets and never what they hold.
-"""
+"""Build the status and events of a PocketIDUser. They name Secrets but never include tokens."""
 
 from __future__ import annotations
 
@@ -20,16 +17,15 @@ from .state import UserState
 REASONS: Final = {
     READY: (*SHARED_REASONS, "ValueNotFound", "ForeignSecret", "ManagedByDirectory", "NotPermitted", "AdoptionBlocked")
 }
-"""Every reason by condition type, for the reference."""
+"""Condition reasons, for the generated reference."""
 EVENTS: Final = (
     "UserCreated", "UserAdopted", "UserUpdated", "UserDeleted", "APIKeyDeleted", "Retained", "ValueNotFound", "ForeignSecret",
     "ManagedByDirectory", "NotPermitted", "AdoptionBlocked", *SHARED_EVENTS,
 )  # fmt: skip
-"""Every event reason, for the reference."""
+"""Event reasons, for the generated reference."""
 
 
 def report(state: UserState, outcome: Outcome) -> Report:
-    """The condition, status fields and events of one pass."""
     done = build_report(state, outcome, _status(state))
     if state.owned is None or not state.owned.disabled or not state.stray_keys:
         return done
@@ -41,7 +37,7 @@ def report(state: UserState, outcome: Outcome) -> Report:
 
 
 def _status(state: UserState) -> dict[str, Any]:
-    """What it is; of one that may not be had, what is left of the keys that were made for it before."""
+    """For a user that the namespace may not manage, report only the remaining keys."""
     user, end = state.owned, state.link_until
     if user is None:
         return {}
@@ -65,7 +61,7 @@ def _status(state: UserState) -> dict[str, Any]:
 
 
 def _key_status(state: UserState) -> dict[str, Any]:
-    """The mark goes with the very write that has the ids of all keys that bear it."""
+    """Clear the marker in the same write that records the IDs of all marked keys."""
     status = {"apiKeys": _keys(state) or None, "managedAPIKeyIDs": sorted(state.live_keys) or None}
     return status if state.pending_mark or state.key_failure else {**status, "pendingAPIKeyMark": None}
 

@@ -1,7 +1,4 @@
-"""The snapshot of one pass over a user, and the plans that change the world.
-
-Enters: what `observe.py` read. Leaves: frozen values that decide and report look at; login codes and tokens as `SecretText`.
-"""
+"""Observed state and plans for a user. Login codes and tokens are wrapped in `SecretText`."""
 
 from __future__ import annotations
 
@@ -25,12 +22,12 @@ from .keys import KeySecret, StoredKey, encoded, is_due, secret, token_location
 PLACEHOLDER: Final = "placeholder.local"
 _BEGINNING: Final = datetime.min.replace(tzinfo=UTC)
 _IDS: Final = uuid.UUID("6f1d1c5e-5d0b-4c1e-9d86-6a0f9b7b8a11")
-"""Space of the ids that are made from the uid of a resource, which nobody can choose or foresee: a lost answer's user is known again."""
+"""Namespace for user IDs derived from resource UIDs. Must never change: they prove ownership after a lost response."""
 
 
 @dataclass(frozen=True, slots=True)
 class Values:
-    """What is declared of a person; None for what is not."""
+    """Resolved profile fields; None if undeclared."""
 
     username: str
     first_name: str | None = None
@@ -41,7 +38,7 @@ class Values:
 
 @dataclass(frozen=True, slots=True)
 class Create:
-    """Create the user with this id, or adopt the one that has the name or address."""
+    """Create the user, or adopt the one with the same username or email."""
 
     id: str
     reason: str = "APIClientError"
@@ -49,46 +46,38 @@ class Create:
 
 @dataclass(frozen=True, slots=True)
 class Update:
-    """Bring these members to their declared values."""
-
     id: str
     members: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class SetClaims:
-    """Exactly these claims."""
-
     id: str
     claims: tuple[Claim, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class CreateLink:
-    """Have a login code made that is good until then."""
-
     id: str
     until: str
 
 
 @dataclass(frozen=True, slots=True)
 class WriteData:
-    """Write the Secret with what the user is."""
+    """Write the Secret with the user's profile."""
 
     with_link: bool
 
 
 @dataclass(frozen=True, slots=True)
 class CreateKey:
-    """Have an API key made."""
-
     id: str
     name: str
 
 
 @dataclass(frozen=True, slots=True)
 class WriteKeys:
-    """Write a Secret with keys, or delete it when none is left. `names` is what changes, so that each write is its own."""
+    """Write a key Secret, or delete it if empty. `names` distinguishes successive writes in one reconcile."""
 
     secret: str
     names: tuple[str, ...]
@@ -96,7 +85,7 @@ class WriteKeys:
 
 @dataclass(frozen=True, slots=True)
 class FindKeys:
-    """Learn the ids of the keys that bear a mark. A plan, since it takes a login as the user."""
+    """Find the keys with a marker. This is a plan because it logs in as the user."""
 
     user: str
     mark: str
@@ -104,8 +93,6 @@ class FindKeys:
 
 @dataclass(frozen=True, slots=True)
 class DeleteKey:
-    """Delete an API key at the server."""
-
     user: str
     id: str
 
@@ -117,17 +104,16 @@ Plan: TypeAlias = (
 
 @dataclass(frozen=True)
 class UserState(ExternalResourceState[PocketIDUser, User]):
-    """One pass.
+    """State of one reconcile.
 
     Args:
-        values: what is declared of the person; None: `fault` says which Secret is missing.
-        data: the Secret with what the user is; `foreign` names Secrets that are to be written and belong to others.
-        shelves: Secrets with keys, declared and held, by name.
-        supplied: names of Secrets in which the user provides existing tokens.
-        link: a login code that was made in this pass.
-        made: keys that were made in this pass, by name; `dropped`: ids that were deleted.
-        key_ids: of all keys that are known to be of our making.
-        sought: the mark of keys that an earlier pass may have made without learning their ids, until they were looked for.
+        values: the profile, or None with the error in `fault`.
+        data: the profile Secret.
+        foreign: output Secrets that belong to others.
+        link, made, dropped: the login code and keys created, and the key IDs deleted, in this reconcile.
+        key_ids: IDs of all managed keys.
+        pending_mark: the marker of keys that an earlier reconcile may have left unrecorded.
+        supplied: Secrets in which the user provides existing tokens.
     """
 
     now: datetime = _BEGINNING
@@ -145,36 +131,33 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
 
     @property
     def retains(self) -> bool:
-        """By default; the annotation, or the policy, deletes the user."""
         return super().retains and (self.resource.metadata.annotations or {}).get(DELETE) != "true"
 
     @property
     def live_keys(self) -> frozenset[str]:
-        """Ids of our keys that may be at the server."""
+        """IDs of managed keys that may still exist."""
         return self.key_ids - self.dropped
 
     @property
     def stray_keys(self) -> frozenset[str]:
-        """Those of them that were replaced, are declared no more, or whose token is in no Secret."""
+        """IDs of managed keys that are replaced, undeclared or missing from their Secret."""
         held = (self.held(key) for key in self.resource.spec.api_keys or ())
         return self.live_keys - {item.id for item in held if item} - {item.key.id for item in self.made.values()}
 
     @property
     def due_keys(self) -> list[ApiKey]:
-        """Declared keys that are to be made; a disabled user cannot have any made."""
+        """Keys to create. A disabled user cannot get any."""
         declared = () if self.resource.spec.disabled else self.resource.spec.api_keys or ()
         managed = (key for key in declared if token_location(self.resource, key)[0] not in self.supplied)
         return [key for key in managed if is_due(key, self.held(key), self.now)]
 
     @property
     def key_failure(self) -> RequestFailure | None:
-        """The first thing that went wrong with keys in this pass."""
         return next(
             (item for plan, item in self.failed if isinstance(plan, CreateKey | WriteKeys | FindKeys | DeleteKey)), None
         )
 
     def held(self, key: ApiKey) -> StoredKey | None:
-        """The key of this user whose token stands where it is declared."""
         name, entry = token_location(self.resource, key)
         key_secret = self.key_secrets[name]
         held = key_secret.get(key.name) if key_secret.user == self.known_id else None
@@ -182,18 +165,16 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
 
     @cached_property
     def desired_id(self) -> str:
-        """The id that a user which we create gets."""
         return self.resource.spec.user_id or str(uuid.uuid5(_IDS, self.resource.metadata.uid))
 
     @cached_property
     def claims(self) -> tuple[Claim, ...]:
-        """The claims, in the order of their keys."""
         declared = self.resource.spec.custom_claims or ()
         return tuple(sorted((Claim(item.key, item.value) for item in declared), key=lambda item: item.key))
 
     @cached_property
     def managed(self) -> dict[str, Any]:
-        """Members of the write that are declared, as the server keeps them; what is not declared stays as it is."""
+        """The declared fields, normalized as the server stores them."""
         values, spec = self.values, self.resource.spec
         if values is None:
             return {}
@@ -208,7 +189,6 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
 
     @cached_property
     def create_body(self) -> dict[str, Any]:
-        """The write that creates the user."""
         name = self.managed["username"]
         blank = {"firstName": "", "lastName": "", "displayName": name, "email": f"{name}@{PLACEHOLDER}"}
         body = {**blank, "emailVerified": False, **self.managed, "id": self.desired_id}
@@ -217,18 +197,18 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
 
     @property
     def link_until(self) -> datetime | None:
-        """When the login link ends that is to be there, or that is on its way; None for no link."""
+        """The expiry of the current or pending login link."""
         stored = self.resource.status.one_time_login_expires_at
         end = datetime.fromisoformat(stored) if stored else None
         return end if end is not None and end > self.now else None
 
     @property
     def stored_link(self) -> str:
-        """The end of the link that the Secret holds, base64 as on the wire; "" for none."""
+        """The base64 expiry of the stored link, or empty."""
         return str(((self.data or {}).get("data") or {}).get("oneTimeLoginExpiresAt", ""))
 
     def desired_data(self) -> JsonObject:
-        """The Secret with what the user is; a link that is good yet stays in it, or comes into it."""
+        """Render the profile Secret, including the login link until it expires."""
         user, end = self.found, self.link_until
         assert user is not None
         plain = [
@@ -248,5 +228,4 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
 
 
 def _joined(values: Values) -> str | None:
-    """The name that people see, when only its parts are declared."""
     return " ".join(filter(None, (values.first_name, values.last_name))) or None

@@ -1,8 +1,4 @@
-"""Defaulting and validation of PocketIDUserGroup: what bounds and CEL of `types.py` cannot say.
-
-Enters: an object, its stored form and its siblings. Leaves: the completed object, or a verdict. Pure.
-Source: spec/pocketid.md 2.2, 4.6; decisions, Admission 1, 4, 5.
-"""
+"""Admission checks for PocketIDUserGroup that the CRD schema cannot express."""
 
 from __future__ import annotations
 
@@ -26,11 +22,9 @@ from moorage.schema.fielderror import duplicate
 from moorage.schema.review import Review
 
 FRIENDLY_LIMIT: Final = 50
-"""Characters of a friendly name that Pocket-ID admits."""
 
 
 def server_limits(group: PocketIDUserGroup, _review: Review) -> Iterator[Finding]:
-    """Names that are derived keep Pocket-ID's bounds, too."""
     yield from limits(group)
     yield from claims(group.spec.custom_claims)
     yield from one_line("spec.name", group.spec.name)
@@ -38,7 +32,7 @@ def server_limits(group: PocketIDUserGroup, _review: Review) -> Iterator[Finding
 
 
 def limits(group: PocketIDUserGroup) -> Iterator[str]:
-    """What Pocket-ID will refuse of the names, a sentence each; of a pass it is the error."""
+    """Report derived names that Pocket-ID will refuse. They are warnings at admission and errors afterwards."""
     name = group.spec.name or group.metadata.name
     if len(name) < 2:
         yield "metadata.name: Pocket-ID requires names of at least 2 characters: set spec.name"
@@ -47,7 +41,7 @@ def limits(group: PocketIDUserGroup) -> Iterator[str]:
 
 
 def siblings(group: PocketIDUserGroup, review: Review) -> Iterator[Finding]:
-    """Two resources never claim one group; the later one is told."""
+    """Reject a second resource with the same group name."""
     desired = _name(review.object)
     path = "spec.name" if group.spec.name else "metadata.name"
     for other in same_instance_siblings(review):
@@ -56,12 +50,10 @@ def siblings(group: PocketIDUserGroup, review: Review) -> Iterator[Finding]:
 
 
 def conflict_keys(obj: JsonObject) -> Iterator[str]:
-    """The name."""
     yield _name(obj)
 
 
 def _name(obj: JsonObject) -> str:
-    """The name as Pocket-ID keeps it: NFC."""
     return unicodedata.normalize("NFC", str(obj["spec"].get("name") or obj["metadata"]["name"]))
 
 

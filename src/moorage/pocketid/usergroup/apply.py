@@ -1,7 +1,4 @@
-"""Performs one plan of a group and returns the snapshot with the answer in it.
-
-Enters: a snapshot with a REST client, and a plan. Leaves: the snapshot. It decides nothing and never writes which clients may use a group.
-"""
+"""Apply the planned changes to a group."""
 
 from __future__ import annotations
 
@@ -19,7 +16,6 @@ from .state import Create, GroupState, Plan, Rename, SetClaims, SetMembers
 
 
 async def apply(ctx: ReconcileContext, state: GroupState, plan: Plan) -> GroupState:
-    """Perform one plan; a refusal becomes a trouble of it."""
     return await perform(ctx, EXTERNAL_KIND, state, plan, _apply_plan)
 
 
@@ -52,7 +48,7 @@ async def _apply_plan(ctx: ReconcileContext, state: GroupState, plan: Plan) -> G
 
 
 async def _create(client: PocketID, plan: Create) -> tuple[Group, bool]:
-    """A name that is taken belongs to a group that may be adopted, a lost answer's own included."""
+    """Create the group, or return the one with this name, which a create with a lost response may have left."""
     try:
         return await client.create_user_group(plan.name, plan.friendly_name), True
     except AlreadyExists:

@@ -1,8 +1,4 @@
-"""The controller of PocketIDUserGroup: its doors and what wakes it.
-
-Enters: nothing. Leaves: ROOM. It performs nothing itself. Clients wake it both ways: those that name a group hold it, those that it lists
-are shown by it. Source: spec/pocketid.md 2.2, 3.1.
-"""
+"""The PocketIDUserGroup controller and its watches."""
 
 from __future__ import annotations
 
@@ -40,7 +36,6 @@ def _users_of(group: JsonObject) -> Iterable[JsonObject]:
 
 
 def _member_names(group: JsonObject) -> Iterable[str]:
-    """Members that are declared as the server calls them."""
     users = group["spec"].get("users") or {}
     return [item.casefold() for field in ("usernames", "userIDs") for item in users.get(field) or ()]
 
@@ -68,7 +63,6 @@ def _of_user(user: JsonObject, caches: Caches) -> Iterable[Key]:
 
 
 def _report_with_metrics(state: GroupState, outcome: Outcome) -> Report:
-    """The report, and its members in numbers."""
     result = report(state, outcome)
     if (count := result.status.get("totalUserCount")) is not None:
         metrics.members(state.resource.key, count)

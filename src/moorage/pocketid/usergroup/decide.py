@@ -1,8 +1,4 @@
-"""The policy of a group, read from top to bottom: each rule answers with a plan, an outcome, or None for "go on".
-
-Enters: a snapshot. Leaves: the next plan, or what the pass came to. Pure. Which clients may use the group is never written here: that
-table has one writer, the client's room. Source: spec/pocketid.md 2.2, 4.6; decisions, Pocket-ID 3.
-"""
+"""Decision rules for a group. Only the client controller writes which groups may use a client."""
 
 from __future__ import annotations
 
@@ -37,19 +33,17 @@ OWNERSHIP: Final = OwnershipProof("group", "groupID", attrgetter("friendly_name"
 
 
 def decide(state: GroupState) -> Plan | Outcome | Finalized:
-    """The next plan, or what the pass came to."""
     rules = DELETION if state.resource.metadata.deletion_timestamp else RULES
     result: Plan | Outcome | Finalized = next_decision(rules, state)
     return result
 
 
 def group_exists(state: GroupState) -> Decision:
-    """Created when no group has its name; one that has it is adopted."""
     return Create(state.name, initial_name(state, state.friendly_name)) if state.found is None else None
 
 
 def directory_agrees(state: GroupState) -> Decision:
-    """A group of the directory takes claims only; what else is declared must be so there already."""
+    """Report drift on an LDAP group, for which only claims can be written."""
     group = state.found
     if group is None or not group.ldap_id:
         return None
@@ -73,7 +67,6 @@ def directory_agrees(state: GroupState) -> Decision:
 
 
 def names_are_current(state: GroupState) -> Decision:
-    """Both names, compared as the server keeps them."""
     group = state.found
     if group is None or group.ldap_id or (group.name, group.friendly_name) == (state.name, state.friendly_name):
         return None
@@ -81,7 +74,6 @@ def names_are_current(state: GroupState) -> Decision:
 
 
 def claims_are_exact(state: GroupState) -> Decision:
-    """Exactly the declared claims; their order means nothing."""
     group = state.found
     if group is None or tuple(sorted(group.claims, key=lambda item: item.key)) == state.claims:
         return None
@@ -89,7 +81,7 @@ def claims_are_exact(state: GroupState) -> Decision:
 
 
 def record_new_members(state: GroupState) -> Decision:
-    """Whom we are about to add is recorded first: only those are ever taken out again, also by the next life of this process."""
+    """Record members before adding them, because only recorded members are ever removed."""
     group = state.found
     if group is None or group.users is None or group.ldap_id:
         return None
@@ -100,7 +92,6 @@ def record_new_members(state: GroupState) -> Decision:
 
 
 def members_are_current(state: GroupState) -> Decision:
-    """The union of the members of others and ours."""
     group = state.found
     if group is None or group.users is None or group.ldap_id or _desired_members(state) == group.users:
         return None
@@ -108,7 +99,6 @@ def members_are_current(state: GroupState) -> Decision:
 
 
 def users_are_found(state: GroupState) -> Decision:
-    """Everybody else is a member by now; who stays only for want of certainty is told."""
     if not state.missing:
         return None
     message = f"spec.users: {'; '.join(state.missing)}"
@@ -118,7 +108,7 @@ def users_are_found(state: GroupState) -> Decision:
 
 
 def _desired_members(state: GroupState) -> frozenset[str]:
-    """Nobody that others added is taken out."""
+    """Keep members that others added."""
     present = (state.found.users if state.found else None) or frozenset()
     return (present - (frozenset() if state.unresolved_refs else state.managed_members - state.members)) | state.members
 
@@ -129,11 +119,7 @@ RULES: Final[tuple[Rule, ...]] = (
 )  # fmt: skip
 
 
-# --- deletion
-
-
 def retain_ldap_group(state: GroupState) -> Decision:
-    """A group of the directory goes there, not here."""
     refused = any(failure.refused_by_directory for _, failure in state.failed)
     if not refused and not state.resource.status.ldap_id:
         return None

@@ -1,8 +1,4 @@
-"""Reads everything that one pass over a group needs; writes nothing.
-
-Enters: the world and a key. Leaves: a snapshot. A steady group costs no request of its own, one that declares members one: lists tell
-how many there are, not who. Source: spec/pocketid.md 2.2.
-"""
+"""Observe a group. In steady state this uses the shared list, plus one request if it declares members."""
 
 from __future__ import annotations
 
@@ -43,7 +39,6 @@ EXTERNAL_KIND: Final = ExternalKind(KIND, "group", "Group", "groupID", lambda li
 
 
 async def observe(ctx: ReconcileContext, key: Key) -> GroupState | None:
-    """The snapshot of one group, None when it is gone."""
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         metrics.forget(KIND.kind, key)
@@ -88,7 +83,7 @@ async def _observe_server(
 
 
 def _with_inherited(ctx: ReconcileContext, state: GroupState) -> GroupState:
-    """Else a member who is declared no more would stay for ever, once the resource of a group has got another name."""
+    """Inherit members that the previous owner added, or they could never be removed after a resource is renamed."""
     if state.found is None or state.owned is not None:
         return state
     recorded = (item.get("status") or {} for item in ctx.cache.list(KIND.resource))
@@ -99,7 +94,6 @@ def _with_inherited(ctx: ReconcileContext, state: GroupState) -> GroupState:
 
 
 def _needs_refetch(state: GroupState) -> bool:
-    """A look at the one group: it is to be written, or its members matter, or it is not known as ours yet."""
     if state.members or state.missing or state.managed_members or state.known_id is None:
         return True
     result = decide(state)
@@ -107,7 +101,7 @@ def _needs_refetch(state: GroupState) -> bool:
 
 
 def _with_clients(ctx: ReconcileContext, state: GroupState) -> GroupState:
-    """Client IDs of what the group lists; those that are not there yet are no fault of the group."""
+    """Resolve the listed clients. A missing client does not make the group fail."""
     ids, absent, disallowed = [], [], []
     for ref in state.resource.spec.allowed_oidc_clients or ():
         key = key_in(ref, state.resource.metadata.namespace)
@@ -126,11 +120,7 @@ def _with_clients(ctx: ReconcileContext, state: GroupState) -> GroupState:
     )
 
 
-# --- members
-
-
 async def _with_members(ctx: ReconcileContext, state: GroupState, client: PocketID) -> GroupState:
-    """Ids of the declared users, each known to the server, and who is missing."""
     declared = state.resource.spec.users
     assert declared is not None
     found: set[str] = set()
@@ -174,7 +164,7 @@ async def _exists(ctx: ReconcileContext, client: PocketID, users: Mapping[str, U
 
 
 def _referred(ctx: ReconcileContext, state: GroupState) -> tuple[list[str], list[str]]:
-    """Ids of the PocketIDUsers that are named, and what is wrong with the others."""
+    """Resolve `userRefs` to IDs and error messages."""
     ids, wrong, binding = [], [], state.binding.instance
     declared = state.resource.spec.users
     for ref in (declared.user_refs if declared else None) or ():

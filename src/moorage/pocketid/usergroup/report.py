@@ -1,7 +1,4 @@
-"""What a person reads about a group: Ready, what it is in Pocket-ID, events.
-
-Enters: a snapshot and what the pass came to. Leaves: a Report. Pure.
-"""
+"""Build the status and events of a PocketIDUserGroup."""
 
 from __future__ import annotations
 
@@ -22,16 +19,15 @@ from moorage.runtime.spec import Event, Report
 from .state import GroupState
 
 REASONS: Final = {READY: (*SHARED_REASONS, "ManagedByDirectory", "NotPermitted", "UserNotFound")}
-"""Every reason by condition type, for the reference."""
+"""Condition reasons, for the generated reference."""
 EVENTS: Final = (
     "GroupCreated", "GroupAdopted", "GroupUpdated", "GroupDeleted", "Retained", "ClientNotFound", "ManagedByDirectory", "NotPermitted", "UserNotFound",
     *SHARED_EVENTS,
 )  # fmt: skip
-"""Every event reason, for the reference."""
+"""Event reasons, for the generated reference."""
 
 
 def report(state: GroupState, outcome: Outcome) -> Report:
-    """The condition, status fields and events of one pass."""
     done = build_report(
         state, outcome, successor_status(state) | ({} if state.owned is None else _status(state, outcome))
     )

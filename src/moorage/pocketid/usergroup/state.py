@@ -1,7 +1,4 @@
-"""The snapshot of one pass over a group, and the plans that change the world.
-
-Enters: what `observe.py` read. Leaves: frozen values that decide and report look at.
-"""
+"""Observed state and plans for a group."""
 
 from __future__ import annotations
 
@@ -25,8 +22,6 @@ class Create:
 
 @dataclass(frozen=True, slots=True)
 class Rename:
-    """Give it these names."""
-
     id: str
     name: str
     friendly_name: str
@@ -34,15 +29,13 @@ class Rename:
 
 @dataclass(frozen=True, slots=True)
 class SetClaims:
-    """Exactly these claims."""
-
     id: str
     claims: tuple[Claim, ...]
 
 
 @dataclass(frozen=True, slots=True)
 class SetMembers:
-    """Exactly these members: those of others, and ours."""
+    """Replace all members. `users` includes the unmanaged ones."""
 
     id: str
     users: frozenset[str]
@@ -53,16 +46,15 @@ Plan: TypeAlias = SharedPlan | Create | Rename | SetClaims | SetMembers
 
 @dataclass(frozen=True)
 class GroupState(ExternalResourceState[PocketIDUserGroup, Group]):
-    """One pass.
+    """State of one reconcile.
 
     Args:
-        members: ids at the server of the declared users.
-        inherited: those of them that another resource added to this group.
-        missing: declared users that are not there, a phrase each.
-        unsure: one of them is a PocketIDUser, which may turn out to be any member; so long nobody is taken out.
-        clients: client IDs that the group lists, of those that have one.
-        no_clients: PocketIDOIDCClients that the group lists and that do not exist.
-        barred: those that it lists and may not let anybody into.
+        members: IDs of the declared users.
+        inherited: those that a previous owner added.
+        missing: an error message for each unresolved user.
+        unresolved_refs: a `userRefs` entry is unresolved. It could be any member, so none is removed.
+        clients: IDs of the listed clients.
+        disallowed: listed clients in namespaces that this group may not affect.
     """
 
     members: frozenset[str] = frozenset()
@@ -75,21 +67,17 @@ class GroupState(ExternalResourceState[PocketIDUserGroup, Group]):
 
     @cached_property
     def name(self) -> str:
-        """The name, as the server keeps it."""
         return nfc(self.resource.spec.name or self.resource.metadata.name)
 
     @cached_property
     def friendly_name(self) -> str:
-        """The name that people see, as the server keeps it."""
         return nfc(self.resource.spec.friendly_name or self.name)
 
     @cached_property
     def claims(self) -> tuple[Claim, ...]:
-        """The claims, in the order of their keys."""
         declared = self.resource.spec.custom_claims or ()
         return tuple(sorted((Claim(item.key, item.value) for item in declared), key=lambda item: item.key))
 
     @property
     def managed_members(self) -> frozenset[str]:
-        """Members that this resource added, as the status has them, and those that it inherits."""
         return frozenset(self.resource.status.managed_user_ids or ()) | self.inherited

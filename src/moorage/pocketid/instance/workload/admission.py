@@ -1,7 +1,4 @@
-"""Validation of a server that is deployed: what bounds and CEL of the declaration cannot say of its pod, Service, volume and variables.
-
-Enters: a parsed instance and its review. Leaves: findings. Pure. Source: spec/pocketid.md 2.1; decisions, Admission 4, 5.
-"""
+"""Admission checks for a deployed server's pod, Service, volume and environment."""
 
 from __future__ import annotations
 
@@ -32,7 +29,6 @@ _VARIABLE: Final = re.compile(r"[ -<>-~]+")
 
 
 def children(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
-    """What is made of the declaration can be made."""
     spec = instance.spec
     if spec.external is not None:
         return
@@ -46,7 +42,6 @@ def children(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
 
 
 def _labels(spec: Spec) -> Iterator[Finding]:
-    """Labels and annotations of children, as the API server would judge them."""
     labelled = {"spec.labels": spec.labels, "spec.route.labels": spec.route.labels if spec.route else None}
     for path, found in labelled.items():
         for key, value in (found or {}).items():
@@ -62,7 +57,6 @@ def _labels(spec: Spec) -> Iterator[Finding]:
 
 
 def _variables(spec: Spec) -> Iterator[Finding]:
-    """Variables that the operator works with, twice the same one, and passkey settings that are no names."""
     named = [(at, item["name"]) for at, item in enumerate(spec.env or ()) if isinstance(item.get("name"), str)]
     yield from duplicates("spec.env", ((f"[{at}].name", name) for at, name in named), "is set at")
     for index, name in named:
@@ -80,7 +74,6 @@ def _variables(spec: Spec) -> Iterator[Finding]:
 
 
 def _volume(desired: Persistence) -> Iterator[Finding]:
-    """Where data lies."""
     if not desired.path.startswith("/") or ":" in desired.path:
         yield invalid("spec.persistence.path", desired.path, "must be an absolute path without ':'")
     below = desired.sub_path or ""
@@ -111,7 +104,7 @@ def _volume(desired: Persistence) -> Iterator[Finding]:
 
 
 def _templates(instance: PocketIDInstance) -> Iterator[Finding]:
-    """Templates that can be laid over what we make, and that leave alone what it is found by."""
+    """Check that templates merge and do not override selectors or reserved variables."""
     spec = instance.spec
     given = (
         ("spec.podTemplate", spec.pod_template, merging.POD_TEMPLATE),
@@ -133,7 +126,6 @@ def _templates(instance: PocketIDInstance) -> Iterator[Finding]:
 
 
 def _set_in_pod(template: JsonObject | None) -> Iterator[str]:
-    """Variables that the operator works with, where a template gives our container others."""
     for key, containers in _items_at(template, "spec"):
         for item in containers if key == "containers" and isinstance(containers, list) else ():
             if isinstance(item, dict) and item.get("name") == CONTAINER:
@@ -149,7 +141,6 @@ def _items_at(template: JsonObject | None, *path: str) -> Iterator[tuple[str, An
 
 
 def _ignored_settings(spec: Spec) -> Iterator[Finding]:
-    """Settings that the server does not listen to."""
     if spec.ui is not None and not spec.ui.config_disabled:
         for name in SETTINGS_BLOCKS:
             if getattr(spec, name) is not None:
@@ -159,7 +150,7 @@ def _ignored_settings(spec: Spec) -> Iterator[Finding]:
 
 
 def _changed(spec: Spec, review: Review) -> Iterator[Finding]:
-    """What of our own volume cannot be changed once it is there, and a key that the data is not encrypted with."""
+    """Reject changes to immutable volume fields, and warn about a changed encryption key."""
     if review.old is None:
         return
     try:

@@ -1,7 +1,6 @@
-"""What all children of a deployed instance share: names, labels, owner, and how one of ours is told from a stranger's.
+"""Names, labels and ownership of a deployed instance's children.
 
-Enters: a declared instance, wire objects. Leaves: names and wire objects. Pure.
-Volume and encryption key may outlive the instance (`deletionPolicy`), so no owner controls them: labels say whose they are.
+The volume and encryption key may outlive the instance, so labels identify them instead of a controller reference.
 """
 
 from __future__ import annotations
@@ -15,31 +14,27 @@ from moorage.pocketid.types.references import MANAGED_BY, OPERATOR
 ENCRYPTION_KEY: Final = "-held-encryption-key"
 SETTINGS: Final = "-settings"
 DATA: Final = "-data"
-"""What follows the name of the instance in the names of its children."""
 
 
 def name_of(instance: PocketIDInstance, suffix: str = "") -> str:
-    """The name of a child."""
     return instance.metadata.name + suffix
 
 
 def selector(name: str) -> dict[str, str]:
-    """Labels by which the pods of the instance `name` are found."""
     return {"app.kubernetes.io/name": "pocket-id", "app.kubernetes.io/instance": name}
 
 
 def labels(instance: PocketIDInstance) -> dict[str, str]:
-    """Labels of every child; nobody's `spec.labels` can take ours away."""
+    """Return the labels for every child. `spec.labels` cannot override the operator's."""
     return {**(instance.spec.labels or {}), **selector(instance.metadata.name), MANAGED_BY: OPERATOR}
 
 
 def child(instance: PocketIDInstance, api_version: str, kind: str, suffix: str = "") -> JsonObject:
-    """A child that goes with the instance."""
     return _child(instance, api_version, kind, suffix, [_owner(instance)])
 
 
 def retained_child(instance: PocketIDInstance, api_version: str, kind: str, suffix: str) -> JsonObject:
-    """A child that holds what cannot be made anew: it goes with the instance only where `deletionPolicy` says so."""
+    """Build a child with irreplaceable data. It is garbage collected only with `deletionPolicy: Delete`."""
     follows = instance.spec.deletion_policy == "Delete"
     return _child(instance, api_version, kind, suffix, [{**_owner(instance), "controller": False}] if follows else [])
 
@@ -64,14 +59,13 @@ def _child(
 
 
 def is_retained_by(live: JsonObject, instance: PocketIDInstance) -> bool:
-    """Whether an object that no owner controls is the one that an instance of this name keeps."""
     found = live["metadata"].get("labels") or {}
     ours = {**selector(instance.metadata.name), MANAGED_BY: OPERATOR}
     return controller_of(live) is None and all(found.get(name) == value for name, value in ours.items())
 
 
 def is_being_collected(live: JsonObject, instance: PocketIDInstance) -> bool:
-    """Whether an object goes with an instance of this name that was there before, or is on its way out."""
+    """Whether the object is terminating or is owned by an earlier instance of the same name."""
     former = [item for item in owners_of(live) if item.get("kind") == KIND.kind]
     gone = any(item.get("uid") != instance.metadata.uid for item in former)
     return gone or bool(live["metadata"].get("deletionTimestamp"))

@@ -1,8 +1,4 @@
-"""The policy of a deployed server, read from top to bottom: each rule answers with a plan, an outcome, or None for "go on".
-
-A rule that is not met stops those below it, and nothing else: what runs is left running, with the keys, the volume and the image that it has.
-Enters: a snapshot. Leaves: a plan or an outcome. Pure. Source: spec/pocketid.md 2.1; seed 004; ADR 0017.
-"""
+"""Decision rules for a deployed server. A failing rule skips the later ones and leaves the running pod untouched."""
 
 from __future__ import annotations
 
@@ -35,30 +31,22 @@ from .merging import TemplateError
 from .takeover import data_stays_mounted, inherited_settings_are_recorded, is_takeover, ldap_entries_survive
 
 MIN_KEY_LENGTH: Final = 16
-"""Characters that the server wants of either key."""
 MISSING_INPUT_POLL: Final = 60.0
-"""Seconds until another look at what a person has to bring; a watch is quicker where there is one."""
 ROLLOUT_POLL: Final = 10.0
-"""Seconds until another look at what Kubernetes is about to finish."""
 Decision: TypeAlias = Plan | Outcome | None
 Rule: TypeAlias = Callable[[InstanceState, WorkloadState], Decision]
 
 
 def stop_if_deleting(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """Of an instance that goes, garbage collection takes the children."""
     return Done() if state.instance.metadata.deletion_timestamp or deployed.namespace_ends else None
 
 
 def stop_if_refused(_state: InstanceState, deployed: WorkloadState) -> Decision:
-    """A refused write ends the pass; it is tried again with back-off."""
     return Failed(deployed.refusal.reason, deployed.refusal.message) if deployed.refusal is not None else None
 
 
-# --- keys
-
-
 def ensure_encryption_key(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """The key stands in a Secret of ours, made once. What is held counts; that the declaration says another is told at the end."""
+    """Store the key once. The stored key always takes priority over the spec (ADR 0017)."""
     name = name_of(state.instance, ENCRYPTION_KEY)
     live = deployed.child("Secret", name)
     if live is None:
@@ -75,7 +63,7 @@ def ensure_encryption_key(state: InstanceState, deployed: WorkloadState) -> Deci
 
 
 def _first_key(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """From the declaration. A generated key that is gone while there is data is never replaced: the data could not be read again."""
+    """Never regenerate a lost key while data exists, because the data would become unreadable."""
     declared = declared_key(state, deployed)
     if isinstance(declared, str):
         return Waiting("SecretNotFound", declared, after=MISSING_INPUT_POLL)
@@ -107,7 +95,7 @@ def _lost(state: InstanceState) -> str:
 
 
 def declared_key(state: InstanceState, deployed: WorkloadState) -> SecretText | str | None:
-    """The key that the declaration gives, None for one to be made; a str says what of it is missing."""
+    """Return the declared key, None if one should be generated, or an error message."""
     desired = state.instance.spec.encryption_key
     assert desired is not None
     if desired.value is not None:
@@ -128,7 +116,7 @@ def _missing(deployed: WorkloadState, item: Reference) -> str:
 
 
 def ensure_api_key(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """Made by us; one that nobody could use is replaced, and the pod starts anew with it."""
+    """Generate the API key, and replace it if it is unusable. A new key restarts the pod."""
     live = deployed.child("Secret", name_of(state.instance, KEY_SUFFIX))
     if live is None:
         return MakeApiKey()
@@ -140,11 +128,7 @@ def ensure_api_key(state: InstanceState, deployed: WorkloadState) -> Decision:
     return _ensure_once(deployed, "APIKey", lambda: render.api_key(state.instance, SecretText(token)))
 
 
-# --- what a person brings
-
-
 def referenced_secrets_exist(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """All that are missing in one message."""
     found = [
         _missing(deployed, item)
         for item in references(state.instance.spec)
@@ -154,7 +138,7 @@ def referenced_secrets_exist(state: InstanceState, deployed: WorkloadState) -> D
 
 
 def ensure_settings(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """Secret variables reach the pod by a Secret of ours: a change of one restarts the pod once, with all of them; without any it goes."""
+    """Copy sensitive variables into one Secret, so that a change restarts the pod only once."""
     desired = render.settings(state.instance, _secrets(state, deployed))
     live = deployed.child("Secret", name_of(state.instance, SETTINGS))
     if desired is not None:
@@ -166,11 +150,8 @@ def _secrets(state: InstanceState, deployed: WorkloadState) -> dict[str, str]:
     return secrets(state.instance.spec, lambda secret, key: text_of(deployed.sources.get(secret), key))
 
 
-# --- storage
-
-
 def ensure_volume(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """Ours is made and grows; one that a person brings is only looked for. None is ever deleted here."""
+    """Create or grow the claim, or check that `existingClaim` exists. Claims are never deleted here."""
     desired, claim = render.volume_claim(state.instance), state.instance.spec.volume.existing_claim
     if desired is None:
         if not state.instance.spec.volume.enabled or claim is None:
@@ -189,7 +170,6 @@ def ensure_volume(state: InstanceState, deployed: WorkloadState) -> Decision:
 
 
 def _immutable_changes(desired: JsonObject, live: JsonObject) -> Iterator[str]:
-    """What of a volume cannot be changed, with what it is."""
     name, want, have = live["metadata"]["name"], desired["spec"], live["spec"]
     way = (
         f'PersistentVolumeClaim "{name}" does not allow this change; revert it, or copy the data to your own'
@@ -205,16 +185,12 @@ def _immutable_changes(desired: JsonObject, live: JsonObject) -> Iterator[str]:
         yield f"spec.persistence.size: a volume of {present} cannot shrink to {size}; {way}"
 
 
-# --- Service and workload
-
-
 def ensure_service(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """The name by which everybody finds the server."""
     return _ensure_once(deployed, "Service", lambda: render.service(state.instance))
 
 
 def image_is_supported(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """An image whose tag says a version that we cannot speak to, or that is older than the data, is not rolled out."""
+    """Block a tag that is unsupported or older than the data."""
     if not deployed.image:
         message = "spec.image is not set, and the operator has no image of its own: set spec.image, or POCKET_ID_IMAGE for the operator"
         return Stalled("ImageNotSet", message)
@@ -230,13 +206,12 @@ def image_is_supported(state: InstanceState, deployed: WorkloadState) -> Decisio
 
 
 def _tag(image: str) -> str:
-    """The tag of an image; "" for one that is named by digest alone, or not at all."""
     head, _, tag = image.partition("@")[0].rpartition(":")
     return tag if head and "/" not in tag else ""
 
 
 def _not_older(state: InstanceState, desired: Version) -> Decision:
-    """A patch version back is no downgrade: the data has one form for all of them. A tag such as `v2` names no minor version."""
+    """Compare minor versions, since patch releases share a data format. Tags such as `v2` are not checked."""
     text = state.instance.status.version
     running = Version.of(text) if text else None
     if running is None or running.number is None or desired.number is None or desired.number[:2] >= running.number[:2]:
@@ -251,7 +226,6 @@ def _not_older(state: InstanceState, desired: Version) -> Decision:
 
 
 def ensure_workload(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """One pod of the wanted form; whatever else was changed on it is put right."""
     return _ensure_once(
         deployed, "Workload", lambda: render.workload(state.instance, deployed.image, _keys(state, deployed))
     )
@@ -269,7 +243,6 @@ def _keys(state: InstanceState, deployed: WorkloadState) -> pods.Keys:
 
 
 def workload_runs(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """The new pod is ready and the old one gone."""
     kind = state.instance.spec.deployment_type
     live = deployed.child(kind, state.instance.metadata.name)
     if rolled_out(live):
@@ -283,17 +256,13 @@ def workload_runs(state: InstanceState, deployed: WorkloadState) -> Decision:
 
 
 def server_was_probed(state: InstanceState, _deployed: WorkloadState) -> Decision:
-    """A pod that became ready while this pass was under way is asked by the next one."""
+    """Requeue if the pod became ready after the observe phase."""
     if state.probe is not None or state.fault:
         return None
     return Waiting("Progressing", "the pod is running; waiting for the first server check", after=1.0)
 
 
-# --- beside the server
-
-
 def ensure_route(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """The HTTPRoute, and the removal of one that has another name or is not wanted any more."""
     desired, before = render.route_name(state.instance), state.instance.status.route_name
     former = deployed.child("HTTPRoute", before) if before and before != desired else None
     if former is not None and state.owns(former) and not is_terminating(former):
@@ -302,7 +271,7 @@ def ensure_route(state: InstanceState, deployed: WorkloadState) -> Decision:
 
 
 def encryption_key_is_unchanged(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """Another key in the declaration changes nothing: the server could not read its data with it. A person must settle it."""
+    """Report a changed key without applying it, because the server could not read its data."""
     name = name_of(state.instance, ENCRYPTION_KEY)
     held, declared = text_of(deployed.child("Secret", name), KEY_TOKEN), declared_key(state, deployed)
     if not isinstance(declared, SecretText) or SecretText(declared.reveal().rstrip("\r\n")) == SecretText(held):
@@ -315,16 +284,11 @@ def encryption_key_is_unchanged(state: InstanceState, deployed: WorkloadState) -
     return Stalled("EncryptionKeyChanged", message)
 
 
-# --- what rules share
-
-
 def text_of(secret: JsonObject | None, key: str) -> str:
-    """A value of a Secret; "" when there is none, or no text."""
     return data_text(secret, key) if secret is not None else ""
 
 
 def _ensure_once(deployed: WorkloadState, step: Step, make: Callable[[], JsonObject]) -> Decision:
-    """Apply what is wanted, once a pass; a template that does not fit is told."""
     if step in deployed.done:
         return None
     try:
@@ -335,7 +299,7 @@ def _ensure_once(deployed: WorkloadState, step: Step, make: Callable[[], JsonObj
 
 
 def _not_ours(state: InstanceState, live: JsonObject) -> Outcome | None:
-    """Of what outlives instances: whether it is another's, or still goes with a former instance of this name."""
+    """Check that a retained object belongs to this instance and is not about to be garbage collected."""
     kind, name = live["kind"], live["metadata"]["name"]
     if not is_retained_by(live, state.instance):
         return _foreign(kind, live)

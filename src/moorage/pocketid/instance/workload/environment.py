@@ -1,9 +1,4 @@
-"""What a deployed server is set up from: the variables that the declaration calls for, and the Secrets that they come from.
-
-Enters: a declared instance. Leaves: variables, and references to Secrets. The marks `Env` of the
-declaration say which field becomes which variable; only what needs more than one variable is written here. Pure.
-Source: spec/pocketid.md 2.1, 5.3.
-"""
+"""Build a deployed server's environment. Most variables come from `Env` annotations on the spec's fields."""
 
 from __future__ import annotations
 
@@ -26,11 +21,10 @@ TLS_FOLDER: Final = "/etc/pocket-id/tls"
 CERTIFICATE: Final = "tls.crt"
 PRIVATE_KEY: Final = "tls.key"
 DATA: Final = "/app/data"
-"""Where the server looks for its data unless it is told otherwise."""
+"""The server's default data directory."""
 RESERVED_VARIABLES: Final = frozenset(
     {"ENCRYPTION_KEY", "ENCRYPTION_KEY_FILE", "STATIC_API_KEY", "STATIC_API_KEY_FILE", "PORT"}
 )
-"""Variables that the operator works with; nobody else sets them."""
 _CAMEL_BOUNDARY: Final = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
 
 Value: TypeAlias = "str | Sensitive"
@@ -38,7 +32,7 @@ Value: TypeAlias = "str | Sensitive"
 
 @dataclass(frozen=True, slots=True)
 class Variable:
-    """One variable of the server, and the field that it comes from."""
+    """An environment variable and the path of the field that sets it."""
 
     name: str
     path: str
@@ -47,7 +41,7 @@ class Variable:
 
 @dataclass(frozen=True, slots=True)
 class Reference:
-    """One key of a Secret in the namespace of the instance that the server needs; `path` is the field that names it."""
+    """A Secret key that the server needs, and the path of the field that references it."""
 
     path: str
     secret: str
@@ -56,12 +50,10 @@ class Reference:
 
 
 def variables(spec: Spec) -> list[Variable]:
-    """All that the declaration says, in its order."""
     return [*_annotated_variables("spec", spec), *_settings(spec), *_telemetry(spec), *_passkeys(spec), *_paths(spec)]
 
 
 def _annotated_variables(path: str, node: Model) -> Iterator[Variable]:
-    """A variable for each marked field that has a value."""
     for name, info in type(node).model_fields.items():
         value, below = getattr(node, name), f"{path}.{info.alias}"
         mark = next((item for item in info.metadata if isinstance(item, Env)), None)
@@ -74,14 +66,12 @@ def _annotated_variables(path: str, node: Model) -> Iterator[Variable]:
 
 
 def text_of(value: Any) -> str:
-    """A value as the server reads it: `true`, numbers in digits, lists as JSON."""
     if isinstance(value, bool):
         return "true" if value else "false"
     return json.dumps(list(value)) if isinstance(value, tuple) else str(value)
 
 
 def _settings(spec: Spec) -> Iterator[Variable]:
-    """What is declared here counts, unless `ui` leaves the settings to the server's own page."""
     if spec.ui is None:
         yield Variable("UI_CONFIG_DISABLED", "spec.ui.configDisabled", text_of(Ui().config_disabled))
     if spec.s3 is not None and spec.file_backend is None:
@@ -89,7 +79,6 @@ def _settings(spec: Spec) -> Iterator[Variable]:
 
 
 def _telemetry(spec: Spec) -> Iterator[Variable]:
-    """Metrics at an address of the pod, traces to a collector."""
     if spec.metrics is not None and spec.metrics.enabled:
         yield Variable("METRICS_ENABLED", "spec.metrics.enabled", "true")
         yield Variable("OTEL_METRICS_EXPORTER", "spec.metrics.enabled", "prometheus")
@@ -105,7 +94,6 @@ def _passkeys(spec: Spec) -> Iterator[Variable]:
 
 
 def _paths(spec: Spec) -> Iterator[Variable]:
-    """Files, where the volume or a Secret is mounted."""
     path = spec.volume.path.rstrip("/")
     if path != DATA:
         yield Variable("UPLOAD_PATH", "spec.persistence.path", f"{path}/uploads")
@@ -119,7 +107,6 @@ def _paths(spec: Spec) -> Iterator[Variable]:
 
 
 def references(spec: Spec) -> list[Reference]:
-    """Keys of Secrets that a person brings and the server needs, in the order of the declaration."""
     found = []
     for item in variables(spec):
         source = item.value.value_from if isinstance(item.value, Sensitive) else None
@@ -132,13 +119,13 @@ def references(spec: Spec) -> list[Reference]:
 
 
 def env_secret_refs(spec: Spec) -> list[tuple[str, str]]:
-    """Secrets and their keys that `spec.env` names: the pod takes them by itself, and restarts when they change."""
+    """Return the Secret keys referenced by `spec.env`. The pod reads them directly and restarts when they change."""
     refs = [(item.get("valueFrom") or {}).get("secretKeyRef") or {} for item in spec.env or ()]
     return [(str(ref["name"]), str(ref["key"])) for ref in refs if ref.get("name") and ref.get("key")]
 
 
 def secrets(spec: Spec, read: Callable[[str, str], str]) -> dict[str, str]:
-    """Values of the secret variables: the resource's own, and those that `read(secret, key)` finds; "" is none."""
+    """Resolve sensitive variables, inline or through `read(secret, key)`. Empty values are omitted."""
     found = {}
     for item in variables(spec):
         if isinstance(item.value, Sensitive):
@@ -150,10 +137,10 @@ def secrets(spec: Spec, read: Callable[[str, str], str]) -> dict[str, str]:
 
 
 def env(instance: PocketIDInstance, secret: Collection[str]) -> list[JsonObject]:
-    """The variables of the container. What `spec.env` names wins over ours; the pod binds its own address only.
+    """Build the container's variables, with `spec.env` taking priority. The server binds only the pod's IP.
 
     Args:
-        secret: names of the secret variables that have a value.
+        secret: names of the sensitive variables that have a value.
     """
     name, spec = instance.metadata.name, instance.spec
     found: list[JsonObject] = [
@@ -187,5 +174,4 @@ def _of_secret(name: str, secret: str, key: str) -> JsonObject:
 
 
 def host_of(url: str | None) -> str:
-    """The host name of an address; "" without one."""
     return (urlsplit(url).hostname or "") if url else ""

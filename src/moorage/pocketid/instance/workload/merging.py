@@ -1,8 +1,4 @@
-"""How `podTemplate`, `serviceTemplate` and `route.template` are laid over what we make: as `kubectl patch` lays a patch.
-
-Enters: a wire object and a person's fields for it. Leaves: a new object. Containers, volumes and variables merge by their names, null takes a
-field away. Pure but for the one reading of Kubernetes' schemas, which come with this package.
-"""
+"""Apply `podTemplate`, `serviceTemplate` and `route.template` as strategic merge patches."""
 
 from __future__ import annotations
 
@@ -17,19 +13,14 @@ from moorage.schema.patch.types import builtin_definitions
 POD_TEMPLATE: Final = "io.k8s.api.core.v1.PodTemplateSpec"
 SERVICE: Final = "io.k8s.api.core.v1.Service"
 PLAIN: Final = ""
-"""Of a kind that is no built-in: maps merge, lists are replaced."""
+"""For kinds without a built-in schema: maps merge and lists are replaced."""
 
 
 class TemplateError(ValueError):
-    """Fields that cannot be laid over what we make; the text says why."""
+    """A template that cannot be merged, such as one with an unnamed container."""
 
 
 def merged(base: JsonObject, patch: JsonObject | None, form: str) -> JsonObject:
-    """The object with the patch over it.
-
-    Raises:
-        TemplateFault: it does not fit, such as a container without a name.
-    """
     if not patch:
         return base
     known = _schemas() if form else {}
@@ -40,7 +31,7 @@ def merged(base: JsonObject, patch: JsonObject | None, form: str) -> JsonObject:
 
 
 def _safe_message(message: str) -> str:
-    """The refusal without what the template holds, which may be secret."""
+    """Describe the error without quoting the template, which may contain secrets."""
     _, found, key = message.rpartition("declared merge key: ")
     return f"a list item lacks its merge key {key}" if found else "it has an unknown $patch"
 

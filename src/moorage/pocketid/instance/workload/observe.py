@@ -1,7 +1,6 @@
-"""Reads what there is of a deployed server: its children, the Secrets that the declaration names, what its pod complains about.
+"""Observe a deployed server's children, referenced Secrets and pod failures.
 
-Enters: the world and a declared instance. Leaves: a snapshot. Kinds that a server may lack (StatefulSets on one machine, HTTPRoutes without
-the Gateway API) are asked for by name, not watched, and only where an instance wants one.
+StatefulSets and HTTPRoutes are fetched by name instead of watched, because the API server may not serve them.
 """
 
 from __future__ import annotations
@@ -28,15 +27,13 @@ from .render import route_name
 
 HTTP_ROUTES: Final = ResourceType("gateway.networking.k8s.io", "v1", "HTTPRoute", "httproutes")
 KINDS: Final = {rt.kind: rt for rt in (SECRETS, PVCS, SERVICES, DEPLOYMENTS, STATEFUL_SETS, HTTP_ROUTES)}
-"""The kinds of children."""
 WATCHED: Final = (SECRETS, PVCS, SERVICES, DEPLOYMENTS)
 
 _MIN_REDACTED_LENGTH: Final = 4
-"""Characters below which a value is no secret, and blotting it out would make any sentence unreadable."""
+"""Redacting shorter values would make messages unreadable."""
 
 
 async def children(ctx: ReconcileContext, instance: PocketIDInstance) -> WorkloadState:
-    """All that is there now."""
     namespace, live = instance.metadata.namespace, dict[tuple[str, str], JsonObject]()
     for rt, name in _names(instance):
         found = await _found(ctx, rt, Key(namespace, name))
@@ -54,7 +51,6 @@ async def children(ctx: ReconcileContext, instance: PocketIDInstance) -> Workloa
 
 
 def _names(instance: PocketIDInstance) -> Iterator[tuple[ResourceType, str]]:
-    """Everything that carries the name of a child."""
     yield from ((SECRETS, name) for name in generated_secrets(instance))
     yield PVCS, claim(instance)
     yield SERVICES, instance.metadata.name
@@ -64,17 +60,14 @@ def _names(instance: PocketIDInstance) -> Iterator[tuple[ResourceType, str]]:
 
 
 def generated_secrets(instance: PocketIDInstance) -> tuple[str, ...]:
-    """Names of our Secrets."""
     return tuple(name_of(instance, suffix) for suffix in (ENCRYPTION_KEY, KEY_SUFFIX, SETTINGS))
 
 
 def claim(instance: PocketIDInstance) -> str:
-    """The name of the volume, ours or one that a person brings."""
     return instance.spec.volume.existing_claim or name_of(instance, DATA)
 
 
 def referenced_secrets(instance: PocketIDInstance) -> set[str]:
-    """Names of the Secrets that a person brings."""
     found = {item.secret for item in references(instance.spec)} | {name for name, _ in env_secret_refs(instance.spec)}
     key = instance.spec.encryption_key
     return found | {key.value_from.secret_key_ref.name} if key is not None and key.value_from is not None else found
@@ -90,7 +83,7 @@ async def _found(ctx: ReconcileContext, rt: ResourceType, key: Key) -> JsonObjec
 
 
 async def _pod_failure(ctx: ReconcileContext, instance: PocketIDInstance) -> str:
-    """What a pod says that does not work. Its last words may be anything, so the keys of the instance are blotted out."""
+    """Return a failing pod's last output, with the instance's secrets redacted."""
     chosen = ",".join(f"{name}={value}" for name, value in selector(instance.metadata.name).items())
     found = await ctx.client.list(PODS, instance.metadata.namespace, labels=chosen)
     return troubles(found.items, lambda text: redact(text, _secret_values(ctx, instance))).get(SERVING, "")

@@ -1,8 +1,6 @@
-"""The pod of a deployed server.
+"""Render a deployed server's pod template.
 
-Enters: a declared instance, its image, its keys. Leaves: a pod template. No secret stands in it: the pod takes them from Secrets, and two
-annotations change with them, by digests that are keyed with another secret, so that nobody can try guesses. Pure.
-Source: spec/pocketid.md 2.1, 5.3; design, "Pods bind $(POD_IP)".
+Two annotations restart the pod when secrets change. They are keyed digests, so they cannot be used to test guesses.
 """
 
 from __future__ import annotations
@@ -24,7 +22,6 @@ from .environment import TLS_FOLDER, env
 CONTAINER: Final = "pocket-id"
 PUBLIC: Final = "http"
 METRICS: Final = "metrics"
-"""Names of ports."""
 UID: Final = 1000
 """The user that the server's own image runs as."""
 _READ_ONLY: Final = 0o440
@@ -44,14 +41,7 @@ _CONTAINER_SECURITY: Final[JsonObject] = {
 
 @dataclass(frozen=True, slots=True)
 class Keys:
-    """The secrets of a server.
-
-    Args:
-        encryption, api: the keys as their Secrets hold them.
-        settings: all secret variables.
-        pair: certificate and key of its TLS; () without.
-        beside: values of Secrets that `spec.env` names.
-    """
+    """A server's secrets. `settings` holds the sensitive variables, and `pair` the TLS certificate and key."""
 
     encryption: SecretText
     api: SecretText
@@ -61,11 +51,7 @@ class Keys:
 
 
 def template(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject:
-    """The pod template, with `podTemplate` over it.
-
-    Raises:
-        TemplateFault: `podTemplate` does not fit.
-    """
+    """Render the template and merge `podTemplate` into it, which may raise `TemplateError`."""
     spec, name = instance.spec, instance.metadata.name
     pod: JsonObject = {
         "automountServiceAccountToken": False,
@@ -142,7 +128,7 @@ def _container(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject
 
 
 def _probes(instance: PocketIDInstance) -> JsonObject:
-    """A start may migrate a large database, so it gets ten minutes before liveness counts."""
+    """Allow ten minutes for startup, which may migrate a large database."""
     spec = instance.spec
     lookup: JsonObject = {"path": "/healthz", "port": PUBLIC}
     if spec.tls is not None:

@@ -1,8 +1,4 @@
-"""The children of a deployed instance: Secrets, volume, Service, workload, route.
-
-Enters: a declared instance, its keys as they are held. Leaves: wire objects. Nothing is written and nothing is compared with what lives. Pure.
-Source: spec/pocketid.md 2.1.
-"""
+"""Render a deployed instance's Secrets, volume claim, Service, workload and route."""
 
 from __future__ import annotations
 
@@ -22,7 +18,6 @@ GATEWAY: Final = "gateway.networking.k8s.io/v1"
 
 
 def address(instance: PocketIDInstance) -> str:
-    """Where the operator reaches the server; other workloads may as well."""
     scheme = "https" if instance.spec.tls is not None else "http"
     return f"{scheme}://{instance.metadata.name}.{instance.metadata.namespace}.svc:{PORT}"
 
@@ -32,7 +27,7 @@ def _data(values: Mapping[str, str]) -> dict[str, str]:
 
 
 def encryption_key(instance: PocketIDInstance, key: SecretText) -> JsonObject:
-    """The Secret that holds the key for as long as there is data. It is immutable: nothing but a person who deletes it takes it away."""
+    """Render the encryption key Secret, which is immutable because the data depends on it."""
     data = _data({KEY_TOKEN: key.reveal()})
     return {
         **retained_child(instance, "v1", "Secret", ENCRYPTION_KEY),
@@ -43,19 +38,17 @@ def encryption_key(instance: PocketIDInstance, key: SecretText) -> JsonObject:
 
 
 def api_key(instance: PocketIDInstance, key: SecretText) -> JsonObject:
-    """The Secret with the key that the operator works with."""
     return {**child(instance, "v1", "Secret", KEY_SUFFIX), "type": "Opaque", "data": _data({KEY_TOKEN: key.reveal()})}
 
 
 def settings(instance: PocketIDInstance, values: Mapping[str, str]) -> JsonObject | None:
-    """The Secret that the pod takes its secret variables from, those that the resource names and those that stand in it; None without any."""
+    """Render the Secret with the sensitive variables, or None if there are none."""
     if not values:
         return None
     return {**child(instance, "v1", "Secret", SETTINGS), "type": "Opaque", "data": _data(values)}
 
 
 def volume_claim(instance: PocketIDInstance) -> JsonObject | None:
-    """The volume with the data; None when there is none, or when a person brings it."""
     desired = instance.spec.volume
     if not desired.enabled or desired.existing_claim is not None:
         return None
@@ -69,11 +62,6 @@ def volume_claim(instance: PocketIDInstance) -> JsonObject | None:
 
 
 def service(instance: PocketIDInstance) -> JsonObject:
-    """The Service in front of the pod.
-
-    Raises:
-        TemplateFault: `serviceTemplate` does not fit.
-    """
     ports = [{"name": pods.PUBLIC, "port": PORT, "targetPort": pods.PUBLIC, "protocol": "TCP"}]
     metrics = instance.spec.metrics
     if metrics is not None and metrics.enabled:
@@ -85,11 +73,7 @@ def service(instance: PocketIDInstance) -> JsonObject:
 
 
 def workload(instance: PocketIDInstance, image: str, keys: pods.Keys) -> JsonObject:
-    """The Deployment or StatefulSet: one pod, since two servers on one SQLite file, or of two versions on one database, harm the data.
-
-    Raises:
-        TemplateFault: `podTemplate` does not fit.
-    """
+    """Render one replica. Two servers on one SQLite file, or two versions on one database, would corrupt the data."""
     kind, chosen = instance.spec.deployment_type, selector(instance.metadata.name)
     spec: JsonObject = {
         "replicas": 1,
@@ -105,17 +89,11 @@ def workload(instance: PocketIDInstance, image: str, keys: pods.Keys) -> JsonObj
 
 
 def route_name(instance: PocketIDInstance) -> str | None:
-    """The name of the HTTPRoute that is wanted; None when none is."""
     desired = instance.spec.route
     return (desired.name or name_of(instance)) if desired is not None and desired.enabled else None
 
 
 def route(instance: PocketIDInstance, name: str) -> JsonObject:
-    """The HTTPRoute of that name.
-
-    Raises:
-        TemplateFault: its template does not fit.
-    """
     desired = instance.spec.route
     assert desired is not None
     base = child(instance, GATEWAY, "HTTPRoute")
@@ -133,7 +111,7 @@ def route(instance: PocketIDInstance, name: str) -> JsonObject:
 
 
 def _restore_identity(base: JsonObject, result: JsonObject) -> JsonObject:
-    """With the name, owner and labels by which we find it again, whatever a template says; kind and version, too."""
+    """Restore the kind, name, owner and labels, which a template must not override."""
     ours, found = base["metadata"], result["metadata"]
     meta = {**found, "labels": {**(found.get("labels") or {}), **ours["labels"]}}
     meta |= {name: ours[name] for name in ("name", "namespace", "ownerReferences")}

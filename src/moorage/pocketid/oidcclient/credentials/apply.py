@@ -1,8 +1,4 @@
-"""Performs plans about secrets: one step at the server, the credentials Secret, requests and marks on our own objects.
-
-Enters: a snapshot and a plan. Leaves: the snapshot with the answers. It decides nothing. No message and no event holds a secret.
-Source: spec/pocketid.md 3.11, 4.3.
-"""
+"""Apply changes to client secrets, the credentials Secret and related annotations. Events never contain secrets."""
 
 from __future__ import annotations
 
@@ -52,11 +48,6 @@ SecretPlan: TypeAlias = (
 
 
 async def perform(ctx: ReconcileContext, state: ClientState, plan: SecretPlan) -> ClientState:
-    """Perform it.
-
-    Raises:
-        PocketIDError, ApiError: it was refused, or not answered.
-    """
     match plan:
         case ChangeSecrets():
             return await _change(ctx, state, plan)
@@ -91,9 +82,6 @@ async def _lock_rotation(ctx: ReconcileContext, state: ClientState) -> ClientSta
     return state.after(secrets=secrets.after(rotation=rotation))
 
 
-# --- at the server
-
-
 async def _change(ctx: ReconcileContext, state: ClientState, plan: ChangeSecrets) -> ClientState:
     assert state.remote is not None
     assert state.found is not None
@@ -117,7 +105,7 @@ async def _change(ctx: ReconcileContext, state: ClientState, plan: ChangeSecrets
 
 
 def _cache_push(cache: ServerCache, state: ClientState, plan: ChangeSecrets) -> None:
-    """What was pushed, for as long as this process lives: where nothing is stored, nothing else tells that a value is that of before."""
+    """Remember the pushed value's digest. If the value is not stored, nothing else can detect a repeated push."""
     created = state.secrets.made if state.secrets is not None else None
     if isinstance(plan.step, Push) and created is not None:
         cache.pushed[state.client.metadata.uid] = mark_of(created.id, created.value)
@@ -147,18 +135,15 @@ async def _step(state: ClientState, remote: PocketID, id: str, plan: ChangeSecre
 
 
 async def _delete_secret(remote: PocketID, id: str, secret: str) -> None:
-    """A secret that is gone already is done; so is one whose client is gone, which the readback tells."""
+    """Ignore NotFound. If the whole client is gone, the readback detects it."""
     with contextlib.suppress(NotFound):
         await remote.delete_oidc_client_secret(id, secret)
 
 
-# --- the credentials Secret
-
-
 async def _write(ctx: ReconcileContext, state: ClientState, manifest: JsonObject) -> ClientState:
-    """Created or replaced, guarded by the resourceVersion that the manifest has; a Secret that appeared or changed meanwhile is looked at anew."""
+    """Create or replace the Secret. On a conflict, refresh the cache and restart the reconcile."""
     key = Key(state.key.namespace, manifest["metadata"]["name"])
-    ctx.cache.writing.add((SECRETS, key))  # it does not wake this pass again, whether event or answer comes first
+    ctx.cache.writing.add((SECRETS, key))  # keeps this write from enqueueing the client
     try:
         if state.credentials.live is None:
             result = await ctx.create(SECRETS, manifest)
@@ -171,7 +156,7 @@ async def _write(ctx: ReconcileContext, state: ClientState, manifest: JsonObject
         ctx.cache.writing.discard((SECRETS, key))
     now = ctx.cache.get(SECRETS, key)
     if now is None or now["metadata"]["resourceVersion"] != result["metadata"]["resourceVersion"]:
-        ctx.wake(KIND.resource, state.key)  # somebody else wrote or deleted it meanwhile
+        ctx.wake(KIND.resource, state.key)  # changed concurrently
     before = state.secrets
     created = before.fresh if before is not None else None
     state = state.after(credentials=replace(state.credentials, live=result))
@@ -183,7 +168,7 @@ async def _write(ctx: ReconcileContext, state: ClientState, manifest: JsonObject
 
 
 def _record_rotation(state: ClientState, before: Secrets, created: NewSecret | None) -> ClientState:
-    """That a new secret is stored; the stored one is the moment of rotation."""
+    """Count and report a rotation once the new value is stored."""
     if created is None or created.value == before.stored or created.trigger is Trigger.DECLARED:
         return state
     metrics.rotated(state.key, created.trigger, "success")
@@ -202,11 +187,8 @@ async def _remove(ctx: ReconcileContext, state: ClientState, name: str) -> Clien
     return state.after(credentials=replace(kept, live=live, former=former)).with_events(message)
 
 
-# --- our own object
-
-
 async def _annotate(ctx: ReconcileContext, state: ClientState, name: str, text: str | None) -> None:
-    """What a person wrote there since the pass looked stays, and has woken the next one."""
+    """Patch an annotation, unless a user changed it since it was observed."""
     meta = (ctx.cache.get(KIND.resource, state.key) or {"metadata": {}})["metadata"]
     if (meta.get("annotations") or {}).get(name) == state.annotations[name]:
         body = {"metadata": {"resourceVersion": meta["resourceVersion"], "annotations": {name: text}}}
@@ -225,7 +207,7 @@ async def _without_request(ctx: ReconcileContext, state: ClientState, plan: Remo
 
 
 async def _set_group_finalizer(ctx: ReconcileContext, state: ClientState, *, held: bool) -> ClientState:
-    """The list is guarded by the resourceVersion, so that finalizers of others are neither lost nor brought back."""
+    """Patch with a resourceVersion, so that other finalizers are neither lost nor restored."""
     stored_object = ctx.cache.get(KIND.resource, state.key)
     meta = (stored_object or {"metadata": {}})["metadata"]
     others = [item for item in meta.get("finalizers") or () if item != GROUP_FINALIZER]

@@ -1,8 +1,4 @@
-"""The policy of the client secret and the credentials Secret, in the order that never locks an application out.
-
-Enters: a snapshot. Leaves: the next plan, or what holds it up. Pure. What to do about secrets is `secret_steps`; here it becomes plans, beside
-the Secret of Kubernetes, its former name and the requests of people. Source: seed 004, Client Secret; spec/pocketid.md 1.6, 3.11.
-"""
+"""Decision rules for the credentials Secret, ordered so that an application is never locked out."""
 
 from __future__ import annotations
 
@@ -33,21 +29,20 @@ from .steps import ignored_request, step, trigger
 
 
 def declared_secret_is_usable(state: ClientState) -> Decision:
-    """A fault is told; what the server and the Secret hold stays."""
     if state.declared is None or not state.declared.fault:
         return None
     return Waiting(Part.DECLARED.reason, state.declared.fault, after=state.settings.resync)
 
 
 def secret_is_ours(state: ClientState) -> Decision:
-    """Nothing is made that could not be stored: a Secret of somebody else is left alone."""
+    """Stop at a foreign Secret, before generating a value that could not be stored."""
     if not state.credentials.foreign or not state.client.spec.credentials.enabled:
         return None
     return fault_outcome(Fault("ForeignSecret", state.credentials.foreign), state)
 
 
 def discard_unstored_secret(state: ClientState) -> Decision:
-    """The Secret could not be written: nobody has seen the value, so it does not stay valid at the server."""
+    """Delete a new secret if the Secret write failed, because its value is lost."""
     secrets = state.secrets
     if Part.SECRET not in state.failures or secrets is None or secrets.made is None or secrets.mode is Mode.DECLARED:
         return None
@@ -58,21 +53,21 @@ def discard_unstored_secret(state: ClientState) -> Decision:
 
 
 def finish_rename(state: ClientState) -> Decision:
-    """The value moves as it is before it is replaced, so that no Secret of ours is left with one that is retired."""
+    """Move the value before replacing it, so that the old Secret never holds a retired value."""
     if state.credentials.former is None or state.secrets is None or state.secrets.fresh is not None:
         return None
     return credentials_are_written(state) or delete_former_secret(state)
 
 
 def request_is_accepted(state: ClientState) -> Decision:
-    """Before a secret is made for it: else every pass that fails before the request is removed would make another."""
+    """Accept the request before generating, or every interrupted reconcile would generate another secret."""
     if state.secrets is None or state.secrets.mode is not Mode.OWN or not regeneration.is_new(state.annotations):
         return None
     return AcceptRequest(regeneration.accepted(state.history))
 
 
 def lock_scheduled_rotation(state: ClientState) -> Decision:
-    """Clients that are due together have all seen the spacing pass: one after the other asks again."""
+    """Recheck the spacing under a lock, because clients that are due together all observed it as elapsed."""
     if (
         state.instance is None
         or not state.instance.min_spacing
@@ -84,7 +79,6 @@ def lock_scheduled_rotation(state: ClientState) -> Decision:
 
 
 def next_secret_step(state: ClientState) -> Decision:
-    """Make room, mint or push, discard, store, retire: one step."""
     client, secrets = state.found, state.secrets
     if client is None or secrets is None or client.is_public:
         return None
@@ -100,7 +94,6 @@ def next_secret_step(state: ClientState) -> Decision:
 
 
 def credentials_are_written(state: ClientState) -> Decision:
-    """The whole Secret as it should be, whether or not it holds a client secret; not asked of one that was written just now."""
     client = state.found
     if (
         client is None
@@ -122,7 +115,6 @@ def _plan_write(state: ClientState, client: Client, secrets: Secrets | None, his
 def render_inputs(
     state: ClientState, client: Client, secrets: Secrets | None, history: render.History
 ) -> render.RenderInputs:
-    """What the Secret is made from."""
     value = secrets.presented if secrets is not None else None
     return render.RenderInputs(
         client.id, state.binding.issuer, value, history, state.audiences, _mark(secrets, value, history)
@@ -130,7 +122,7 @@ def render_inputs(
 
 
 def _mark(secrets: Secrets | None, value: SecretText | None, history: render.History) -> str:
-    """The mark of a value that we made; it stays while it cannot be told which secret the value is. A declared one may be short and has none."""
+    """Return a generated value's mark, or the old one if its ID is unknown. Declared values may be weak and get none."""
     if secrets is None or not value or secrets.mode is Mode.DECLARED:
         return ""
     row = secrets.current if secrets.mode is Mode.OWN or secrets.fresh is not None else None
@@ -138,7 +130,7 @@ def _mark(secrets: Secrets | None, value: SecretText | None, history: render.His
 
 
 def delete_former_secret(state: ClientState) -> Decision:
-    """After a rename, once the value stands under the new name; and the Secret itself when it is switched off."""
+    """Delete the old Secret after a rename, or the current one if it is disabled."""
     enabled = state.client.spec.credentials.enabled
     unwanted = (state.credentials.former, None if enabled else state.credentials.live)
     for secret in unwanted:
@@ -148,7 +140,7 @@ def delete_former_secret(state: ClientState) -> Decision:
 
 
 def record_instance_rotation(state: ClientState) -> Decision:
-    """The last scheduled rotation of any client, from the Secret itself, so that a crash before this write loses nothing."""
+    """Copy the rotation time from the Secret, so that a crash before this write loses nothing."""
     if state.instance is None:
         return None
     known = state.instance_rotated or past_time(state.instance.last_rotated, state.now)
@@ -157,14 +149,13 @@ def record_instance_rotation(state: ClientState) -> Decision:
 
 
 def request_is_done(state: ClientState) -> Decision:
-    """A request to regenerate is taken away once it is followed, or with a word why it is not."""
+    """Remove the regeneration annotation once it was fulfilled or ignored."""
     if not regeneration.is_present(state.annotations):
         return None
     return RemoveAnnotation(REGENERATE, ignored_request(mode_of(state.client)) or "")
 
 
 def schedule_is_valid(state: ClientState) -> Decision:
-    """A schedule that cannot be read is told; everything else of the pass is done."""
     match state.secrets:
         case Secrets(rotation=Deferred(Deferral.WINDOW_ERROR, _, message)):
             return Waiting(Part.SECRET.reason, message, after=state.settings.resync)

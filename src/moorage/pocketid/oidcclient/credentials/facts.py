@@ -1,8 +1,4 @@
-"""The snapshot of a client's secrets: from the resource, its Secrets, and what the server lists; and what the status remembers of them.
-
-Enters: a snapshot with the client in it, the server's time. Leaves: Secrets for the secret engine; `status.clientSecret`, which is the one place
-that tells in every mode which secret of the server we made or pushed last. Pure.
-"""
+"""Derive the state of a client's secrets, and `status.clientSecret`, from the observed objects (ADR 0020)."""
 
 from __future__ import annotations
 
@@ -28,11 +24,9 @@ from .secrets import NewSecret, alive, newest, prefix, present
 from .state import Mode, Secrets, mode_of, stores
 
 GENERATED_LENGTH: Final = 32
-"""Characters of a secret that Pocket-ID draws."""
 
 
 def with_secrets(state: ClientState, client: Client, server_now: datetime) -> ClientState:
-    """The snapshot with what is known of the secrets, once the client is known."""
     resource, declared, mode = state.client, state.declared, mode_of(state.client)
     found = stored(resource, state.credentials.live, state.credentials.former)
     spec, status, instance = resource.spec, resource.status, state.instance
@@ -69,7 +63,7 @@ def with_secrets(state: ClientState, client: Client, server_now: datetime) -> Cl
 
 
 def rotation_of(state: ClientState, history: History, last: str | None, *, behind: bool = False) -> Verdict:
-    """Whether the secret is rotated now; `last` is the latest scheduled rotation of any client of the instance, `behind` as in Spacing."""
+    """Evaluate the schedule. `last` is the latest scheduled rotation of any client on the instance."""
     anchor = anchor_of(history.rotated_at, state.client.metadata.creation_timestamp or "", state.now)
     spacing = spacing_of(last, state.instance.min_spacing if state.instance else None, state.now)
     return due(
@@ -82,10 +76,10 @@ def rotation_of(state: ClientState, history: History, last: str | None, *, behin
 
 
 def _is_pending(state: ClientState, client: Client, *, settled: bool) -> bool:
-    """Whether the client was made by us, and its first secret is not stored yet: what stands in the Secret is of a client that is gone, or elsewhere.
+    """Whether the operator created the client and has not stored its first secret yet.
 
     Args:
-        settled: the stored value may be one of this client's; on the way to another instance that is all that tells.
+        settled: the stored value may belong to this client. During a move, that is the only evidence.
     """
     if state.client.status.initial_secret_pending:
         return True
@@ -99,10 +93,10 @@ def _mark(recorded: ClientSecretMark) -> str:
 
 
 def _is_repeated_push(state: ClientState, told: ClientSecretMark, value: SecretText | None, client: Client) -> bool:
-    """Whether the secret that we pushed last is proven to hold what is declared now, so that a push of it replaces nothing.
+    """Whether the last pushed secret provably has the declared value.
 
-    This process pushed it; or its revision was recorded, which is done once the value is stored, and the stored one is the declared one. A crash
-    between Secret and status leaves a younger secret, and proves nothing.
+    Either this process pushed it, or its revision is recorded and the stored value matches. A crash between the Secret
+    and status writes leaves a newer secret, which voids the second proof.
     """
     declared = state.declared.value if state.declared is not None else None
     if declared is None or told.source is None:
@@ -115,10 +109,10 @@ def _is_repeated_push(state: ClientState, told: ClientSecretMark, value: SecretT
 
 
 def _is_altered(value: SecretText | None, marks: Iterable[str], client: Client, server_now: datetime) -> bool:
-    """Whether it takes the place of a living secret that we marked, and is another text.
+    """Whether the stored value differs from the active secret that a mark identifies.
 
-    What begins like another secret is a person's own choice, unless it begins like the marked one, too, and that took the place of the other.
-    The Secret and the status have a mark: who edits the one has no hand in the other.
+    A value with another secret's prefix is the user's choice, unless the marked secret is newer and shares that prefix.
+    Both marks are checked, because a user who edits the Secret cannot edit the status.
     """
     if value is None:
         return False
@@ -136,9 +130,9 @@ def _is_altered(value: SecretText | None, marks: Iterable[str], client: Client, 
 
 
 def _is_certain(recorded: ClientSecretMark, mode: Mode, version: str, *, held: bool) -> bool:
-    """Whether the secret that the status tells of holds the valid value.
+    """Whether the secret recorded in the status holds the valid value.
 
-    A declared value of this very revision was pushed under it; one whose declaration was taken away stays in the Secret until it is replaced.
+    A formerly declared value stays valid until it is replaced.
     """
     if mode is Mode.DECLARED:
         return recorded.source == version
@@ -146,7 +140,7 @@ def _is_certain(recorded: ClientSecretMark, mode: Mode, version: str, *, held: b
 
 
 def _value_matches(value: SecretText | None, id: str, marks: Iterable[str], client: Client) -> bool:
-    """Whether the stored value is that of a secret: by its digest, or by its first characters where none was taken, as of a declared one."""
+    """Match the stored value to a secret by digest, or by prefix if no digest was recorded."""
     if value is None:
         return False
     proofs = {mark for mark in marks if mark.startswith(f"{id} {DIGEST}")}
@@ -155,14 +149,8 @@ def _value_matches(value: SecretText | None, id: str, marks: Iterable[str], clie
     return any(row.id == id and row.prefix == prefix(value) != "" for row in client.secrets)
 
 
-# --- what the status is to remember
-
-
 def status_mark(state: ClientState) -> ClientSecretMark | None:
-    """`status.clientSecret` after this pass; None when there is nothing to remember.
-
-    A declared secret counts as soon as it was pushed, one that we made once it is stored: what is not stored is taken back.
-    """
+    """Return the new `status.clientSecret`. A declared secret counts once pushed, a generated one once stored."""
     secrets, before = state.secrets, state.client.status.client_secret
     if secrets is None:
         return before
@@ -178,7 +166,7 @@ def status_mark(state: ClientState) -> ClientSecretMark | None:
             source = before.source if before is not None and before.id == current.id else None
             return ClientSecretMark(id=current.id, source=source, digest=_digest(current.id, value))
         case Secrets(mode=Mode.KEPT, overwritten=True, fresh=NewSecret()):
-            return None  # what is older here may be a person's, and ends with none of ours
+            return None  # older secrets may be a user's and must not be retired
         case Secrets(mode=Mode.KEPT, stored=SecretText() as value, fresh=NewSecret() as created) if (
             created.value == value
         ):
@@ -187,12 +175,12 @@ def status_mark(state: ClientState) -> ClientSecretMark | None:
 
 
 def _digest(id: str, value: SecretText) -> str | None:
-    """A digest of what the server draws, or is as long, can be guessed by nobody; a shorter value may be a person's."""
+    """Digest only values as long as generated ones. Shorter ones could be guessed from the digest."""
     return mark_of(id, value).partition(" ")[2] if len(value.reveal()) >= GENERATED_LENGTH else None
 
 
 def older_secret_is_due(state: ClientState, clients: Sequence[JsonObject]) -> bool:
-    """Whether another client of the instance could rotate now, and has gone longer without. Else the same ones would fill every short window."""
+    """Whether a client with an older secret could rotate now. Without this, the same clients would fill every window."""
     own = next((_renewed(obj) for obj in clients if key_of(obj) == state.key), EPOCH)
     return any(
         _renewed(obj) < own and _is_due(obj, state) for obj in clients if obj["spec"].get("clientSecretRotation")
@@ -200,19 +188,19 @@ def older_secret_is_due(state: ClientState, clients: Sequence[JsonObject]) -> bo
 
 
 def _renewed(obj: JsonObject) -> datetime:
-    """When Pocket-ID made the newest secret of a client. Not its anchor: whoever may annotate a Secret could set that back and take every turn."""
+    """Use Pocket-ID's creation time, because a user could backdate the Secret's annotation to win every slot."""
     held = (obj.get("status") or {}).get("secrets")
     return moment(held[-1]["created"] if held else None) or EPOCH
 
 
 def _is_due(obj: JsonObject, state: ClientState) -> bool:
-    """Only a client that is Ready as it is declared now can be counted on to take its turn."""
+    """Count only Ready, up-to-date clients, since others may never use their slot."""
     status, meta = obj["status"], obj["metadata"]
     if is_terminating(obj) or status.get("observedGeneration") != meta["generation"] or not conditions.is_ready(obj):
         return False
     try:
         client = KIND.parse(obj)
-    except ValueError:  # its own pass tells
+    except ValueError:  # its own reconcile reports this
         return False
     anchor = anchor_of(client.status.last_rotated_at, meta["creationTimestamp"], state.now)
     verdict = due(state.now, anchor, client.spec.client_secret_rotation, state.settings.zone, Spacing())

@@ -1,8 +1,4 @@
-"""Second looks at credentials Secrets, before a step that cannot be taken back; writes nothing.
-
-Enters: the world and a snapshot. Leaves: the clients of an instance, and when one of them last rotated; an error when the stored secret is not the one that the
-pass believes. Source: seed 004, Client Secret Rotation; spec/pocketid.md 3.11.7; ADR 0023.
-"""
+"""Recheck credentials Secrets before irreversible steps (ADR 0023)."""
 
 from __future__ import annotations
 
@@ -25,11 +21,7 @@ from .rotation import past_time
 
 
 async def confirm_stored(ctx: ReconcileContext, state: ClientState) -> None:
-    """Ask the API server itself: a write that it did not answer may be stored, and the cache behind.
-
-    Raises:
-        Conflict: applications read another secret than the snapshot says; the pass is run again.
-    """
+    """Raise `Conflict` if the stored secret changed. Bypass the cache, since an unanswered write may have succeeded."""
     key = Key(state.key.namespace, state.client.secret_name)
     live = await ctx.refresh(SECRETS, key)
     if stored(state.client, live).value != stored(state.client, state.credentials.live).value:
@@ -37,12 +29,12 @@ async def confirm_stored(ctx: ReconcileContext, state: ClientState) -> None:
 
 
 def last_rotation(ctx: ReconcileContext, instance: Key, now: datetime) -> str | None:
-    """The latest scheduled rotation of any client of an instance, as a status holds it; None when there was none."""
+    """Return the time of the latest scheduled rotation on an instance."""
     return max(_rotations(ctx, instance), key=lambda text: past_time(text, now) or EPOCH, default=None)
 
 
 def _rotations(ctx: ReconcileContext, instance: Key) -> Iterator[str | None]:
-    """By the instance, and by the Secrets themselves: a pass may have ended between its Secret and its word to the instance."""
+    """Read the Secrets too, because a reconcile may have stopped before updating the instance."""
     if (obj := ctx.cache.get(INSTANCE.resource, instance)) is not None:
         yield instance_info(obj).last_rotated
     for client in clients_of(ctx, instance):
@@ -53,5 +45,4 @@ def _rotations(ctx: ReconcileContext, instance: Key) -> Iterator[str | None]:
 
 
 def clients_of(ctx: ReconcileContext, instance: Key) -> list[JsonObject]:
-    """The resources that are bound to an instance, of all namespaces."""
     return [obj for obj in ctx.cache.list(KIND.resource) if bound_key(obj) == instance]

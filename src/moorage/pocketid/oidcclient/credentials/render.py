@@ -1,8 +1,7 @@
-"""The credentials Secret, whole: keys, labels, annotations, owner; and what a Secret of ours tells about the past.
+"""Render the credentials Secret, and read the stored value and its history.
 
-Enters: the client, what the pass found out, the live Secret. Leaves: the manifest that replaces it, or why it cannot be written. Pure. Data is
-replaced as a whole; of labels only ours are taken away again; annotations are exactly ours and the declared ones. A Secret that this client
-does not control is never read, written or deleted. Source: seed 004, Credentials Secret; spec/pocketid.md 1.6, 1.8, 1.9, 3.11.10.
+Data and annotations are replaced entirely, while labels set by others are kept. A Secret that the client does not own
+is never read, written or deleted.
 """
 
 from __future__ import annotations
@@ -30,11 +29,11 @@ from .secrets import Trigger
 ROTATED_AT: Final = f"{GROUP}/last-rotated-at"
 SCHEDULED_AT: Final = f"{GROUP}/last-scheduled-rotation-at"
 VALUE_KEY: Final = f"{GROUP}/client-secret-key"
-"""Name of the key that holds the client secret: a rename finds the value under it."""
+"""Names the data key with the client secret, so that the value survives a key rename."""
 LABELS: Final = f"{GROUP}/additional-labels"
-"""Names of the declared labels: those that are declared no more are taken away."""
+"""Lists the declared labels, so that they can be removed later."""
 MARK: Final = f"{GROUP}/client-secret-mark"
-"""Which secret of the server the value is, and by what that is known: four characters do not tell it, and a value may be cut or changed later."""
+"""Holds the secret's ID and digest. The server's four-character prefix cannot identify a value or detect edits."""
 DIGEST: Final = "digest:"
 _RESERVED_ANNOTATIONS: Final = frozenset({ROTATED_AT, SCHEDULED_AT, VALUE_KEY, LABELS, MARK})
 _LONGEST_KEY: Final = 253
@@ -51,14 +50,14 @@ _ENDPOINTS: Final = {
 
 @dataclass(frozen=True, slots=True)
 class History:
-    """When the secret was last made, and last made on schedule, and its mark: the texts of the annotations, which may be unreadable."""
+    """The raw rotation annotations, which may be malformed."""
 
     rotated_at: str | None = None
     scheduled_at: str | None = None
     mark: str = ""
 
     def after(self, trigger: Trigger, now: datetime) -> History:
-        """A declared value is no rotation: the anchor stays where it was."""
+        """Record a rotation. Pushing a declared value is not one."""
         if trigger is Trigger.DECLARED:
             return self
         return History(
@@ -68,16 +67,12 @@ class History:
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """What Secrets of ours hold: the client secret under whatever key and name it stands, and its history."""
-
     value: SecretText | None = None
     history: History = History()
 
 
 @dataclass(frozen=True, slots=True)
 class RenderInputs:
-    """What the pass found out. `value`: what is presented. `audiences`: the audience of each PocketIDAPI that could be read. `mark`: of the value."""
-
     client_id: str
     issuer: str
     value: SecretText | None
@@ -88,20 +83,12 @@ class RenderInputs:
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """Why the Secret is not written, in a sentence with the remedy."""
-
     reason: str
     message: str
 
 
-# --- what is there
-
-
 def stored(client: PocketIDOIDCClient, live: JsonObject | None, former: JsonObject | None = None) -> Stored:
-    """What is stored; of two Secrets that hold a value, the one made later.
-
-    `former` is the Secret of the name that `status.credentials` records, when the spec has another one now.
-    """
+    """Read the stored value, preferring the newer one if a rename left two Secrets."""
     ours = [item for item in (live, former) if item is not None and owned(item, client)]
     holding = [(item, value) for item in ours if (value := _value(item, client))]
     if holding:
@@ -111,12 +98,12 @@ def stored(client: PocketIDOIDCClient, live: JsonObject | None, former: JsonObje
 
 
 def owned(secret: JsonObject, client: PocketIDOIDCClient) -> bool:
-    """Whether the client is its controller; the label alone proves nothing."""
+    """Whether the client owns the Secret. The label alone is no proof."""
     return controlled_by(secret, client.metadata.uid) or _has_lost_owner(secret, client)
 
 
 def _has_lost_owner(secret: JsonObject, client: PocketIDOIDCClient) -> bool:
-    """Whether it is the Secret that we wrote last, whose owner a restore or an edit took away: nobody owns it, and it names our client."""
+    """Recognize the last written Secret after a restore or edit removed its owner reference."""
     recorded, id = client.status.credentials, client.status.client_id
     if owners_of(secret) or not _is_labelled(secret) or recorded is None or id is None:
         return False
@@ -129,7 +116,6 @@ def _is_labelled(secret: JsonObject) -> bool:
 
 
 def removable(secret: JsonObject, client: PocketIDOIDCClient) -> bool:
-    """Whether a Secret that is switched off, or left behind by a rename, may be deleted: label and owner are ours."""
     return _is_labelled(secret) and owned(secret, client)
 
 
@@ -139,7 +125,7 @@ def _value(secret: JsonObject, client: PocketIDOIDCClient) -> SecretText | None:
 
 
 def _value_key(secret: JsonObject, client: PocketIDOIDCClient) -> str:
-    """The key of the value: as the Secret says, else the status, else the spec; a key may have been given to something else since."""
+    """Prefer the recorded key name, because the spec may have reassigned it."""
     if name := _annotations(secret).get(VALUE_KEY):
         return name
     recorded = client.status.credentials
@@ -154,7 +140,7 @@ def _history(secret: JsonObject) -> History:
 
 
 def mark_of(id: str, value: SecretText) -> str:
-    """The mark of a value that the server made, as long and as random as a key: a digest tells nothing of it."""
+    """Combine a secret's ID and digest. Persist this only for long random values."""
     return f"{id} {DIGEST}{concealed_digest(value.reveal(), id.encode())}"
 
 
@@ -164,18 +150,14 @@ def _annotations(secret: JsonObject) -> Mapping[str, str]:
 
 
 def _decoded(text: str | None) -> SecretText | None:
-    """Bytes that are no text become characters that no client secret has, so that they match none."""
+    """Decode a value. Invalid bytes become replacement characters, which match no client secret."""
     if not text:
         return None
     raw = decode_value(text)
     return SecretText("\ufffd" if raw is None else raw.decode(errors="replace"))
 
 
-# --- what is wanted
-
-
 def render(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | None) -> JsonObject | Refused:
-    """The Secret that takes the place of `live`, or is created."""
     if live is not None and not owned(live, client):
         return Refused("ForeignSecret", foreign(client))
     data = _contents(client, inputs, live)
@@ -191,7 +173,6 @@ def render(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | 
 
 
 def differs(live: JsonObject | None, desired: JsonObject) -> bool:
-    """Whether the wanted Secret has to be written."""
     if live is None:
         return True
     mine, theirs = desired["metadata"], live["metadata"]
@@ -202,7 +183,6 @@ def differs(live: JsonObject | None, desired: JsonObject) -> bool:
 
 
 def recorded(client: PocketIDOIDCClient, inputs: RenderInputs) -> Credentials:
-    """`status.credentials` once the Secret is written."""
     desired = client.spec.credentials
     return Credentials(
         secret_name=client.secret_name,
@@ -212,7 +192,6 @@ def recorded(client: PocketIDOIDCClient, inputs: RenderInputs) -> Credentials:
 
 
 def foreign(client: PocketIDOIDCClient) -> str:
-    """That the wanted name is somebody else's, and the remedy."""
     return (
         f"Secret {client.secret_name} exists and does not belong to this client; it is left alone."
         " Set spec.secret.name to another name; if nobody needs that Secret, delete it"
@@ -236,7 +215,6 @@ def _metadata(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject
 
 
 def _labels(client: PocketIDOIDCClient, before: JsonObject) -> dict[str, str]:
-    """Labels of others stay; those that were declared and are no more go."""
     status = client.status.credentials
     declared = set(((before.get("annotations") or {}).get(LABELS) or "").split(","))
     declared |= set(status.labels if status and status.secret_name == client.secret_name else ())
@@ -260,7 +238,7 @@ def _desired_annotations(client: PocketIDOIDCClient, inputs: RenderInputs) -> di
 
 
 def _contents(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | None) -> dict[str, str] | Refused:
-    """The data; two values of one key, or a key that is too long, are an error and never a silent choice."""
+    """Build the data, refusing duplicate or overlong keys."""
     found: dict[str, str] = {}
     for key, value in (*_base_entries(client, inputs), *_apis(client, inputs, live)):
         if key in found or len(key) > _LONGEST_KEY:
@@ -291,7 +269,7 @@ def _array(items: tuple[str, ...]) -> str:
 
 
 def _apis(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | None) -> Iterator[tuple[str, str]]:
-    """A pair for each API; the pair without a suffix only while there is one audience to mean."""
+    """Yield audience and scopes for each API. Unsuffixed keys exist only if there is a single audience."""
     keys = client.spec.credentials.key_names
     granted = [entry for entry in client.spec.api_access or () if entry.delegates or entry.uses_client_credentials]
     scopes = _scopes(granted, client.metadata.namespace)
@@ -311,7 +289,6 @@ def _pair(resource: str, audience: str | None, scopes: str, desired: tuple[str, 
 
 
 def _scopes(granted: list[ApiAccess], namespace: str) -> dict[Key, tuple[str, ...]]:
-    """Client permissions by API, in the order of the spec; entries of one API are merged."""
     found: dict[Key, dict[str, None]] = {}
     for entry in granted:
         key = Key(entry.api_ref.namespace or namespace, entry.api_ref.name)
@@ -320,7 +297,7 @@ def _scopes(granted: list[ApiAccess], namespace: str) -> dict[Key, tuple[str, ..
 
 
 def _audience(key: Key, client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | None) -> str | None:
-    """The audience; while an API cannot be read, what the Secret said stays."""
+    """Keep the stored audience while the API cannot be resolved."""
     if (known := inputs.audiences.get(key)) is not None:
         return known
     name = f"{client.spec.credentials.key_names.resource}_{key.name}"

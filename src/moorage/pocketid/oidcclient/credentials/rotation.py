@@ -1,14 +1,8 @@
-"""When a client secret is rotated on schedule.
+"""Decide when a scheduled rotation is due.
 
-Enters: the time, the anchor (last rotation, else creation), the declaration, the operator's time zone, what the instance says. Leaves: rotate,
-deferred with its reason, or not due with the next time. Pure: it reads no clock, and a declaration that cannot be read is an answer,
-not an exception, so that the rest of the pass goes on.
-
-    trigger  interval: passed since the anchor (inclusive).  window alone: an opening began after the anchor
-    window   [opening, opening + closesAfter); the openings must not touch each other
-    spacing  of the instance; scheduled rotations only. Of those that are due the oldest secret has a head start
-
-Source: seed 004, Client Secret Rotation; spec/pocketid.md 1.7, 3.11.7 to 3.11.9.
+A rotation is due once the interval has passed or, without an interval, once a new window has opened. It then waits for
+an open window and the instance's minimum spacing. An invalid schedule yields `Deferred` instead of raising, so that the
+reconcile continues.
 """
 
 from __future__ import annotations
@@ -29,11 +23,11 @@ ZERO: Final = timedelta(0)
 _MAX_DURATION: Final = timedelta(days=36525)
 _MAX_CLOCK_SKEW: Final = timedelta(hours=1)
 HEAD_START: Final = timedelta(minutes=1)
-"""How long a turn is kept for an older secret at most: a client that never takes its turn holds up nobody for good."""
+"""The longest a slot is reserved for an older secret, so that a stuck client cannot block the others."""
 
 
 class Deferral(StrEnum):
-    """Why a rotation that is due does not happen now; the label of the metric."""
+    """Why a due rotation waits. The value is a metric label."""
 
     WINDOW_CLOSED = "window_closed"
     WINDOW_MISSED = "window_missed"
@@ -48,7 +42,7 @@ class Rotate:
 
 @dataclass(frozen=True, slots=True)
 class Deferred:
-    """Due, but not now. `until`: the earliest time at which it can happen; None when a person must mend the declaration, as `message` says."""
+    """A due rotation that must wait. `until` is None if the schedule is invalid."""
 
     reason: Deferral
     until: datetime | None
@@ -57,7 +51,7 @@ class Deferred:
 
 @dataclass(frozen=True, slots=True)
 class NotDue:
-    """Nothing to do. `next`: when it will be due and its window open; None when rotation is off."""
+    """`next` is the next rotation time, or None if rotation is disabled."""
 
     next: datetime | None
 
@@ -67,10 +61,7 @@ Verdict = Rotate | Deferred | NotDue
 
 @dataclass(frozen=True, slots=True)
 class Spacing:
-    """What the instance says: when any of its clients last rotated on schedule, and the least time between two such rotations.
-
-    `behind`: another client with an older secret is due as well.
-    """
+    """The instance's last rotation and minimum gap. `behind` means that an older secret is also due."""
 
     last: datetime | None = None
     least: timedelta = ZERO
@@ -79,7 +70,7 @@ class Spacing:
 
 @dataclass(frozen=True, slots=True)
 class Opening:
-    """The state of a window: whether it is open, and when it opens and closes next. An open one closes at `closes`."""
+    """Whether a window is open, and when it next opens and closes."""
 
     is_open: bool
     opens: datetime
@@ -88,22 +79,19 @@ class Opening:
 
 @dataclass(frozen=True, slots=True)
 class Window:
-    """A window that was understood."""
-
     schedule: cron.Schedule
     length: timedelta
 
     def current(self, now: datetime) -> datetime | None:
-        """The opening in which `now` lies, its end excluded."""
+        """Return the start of the opening that contains `now`. The end is exclusive."""
         began = self.schedule.next(now - self.length)
         return began if began <= now else None
 
     def first(self, moment: datetime) -> datetime:
-        """The first time, not before `moment`, at which it is open."""
+        """Return the first open time at or after `moment`."""
         return moment if self.current(moment) else self.schedule.next(moment)
 
     def gap(self, now: datetime) -> timedelta:
-        """Between the next two openings."""
         upcoming = self.schedule.after(now)
         first = next(upcoming)
         return next(upcoming) - first
@@ -140,11 +128,11 @@ def _evaluate(
 _SPACED: Final = (
     "waiting for another client's rotation; the instance's OIDCClientRotation.minSpacing has not passed yet"
 )
-"""One text for the whole wait, so that it is one event."""
+"""Constant, so that the whole wait emits one event."""
 
 
 def _reserved_until(now: datetime, start: datetime, window: Window | None, spacing: Spacing) -> datetime:
-    """The end of the head start. It begins when all gates are open, ends before the next turn, and leaves half of what remains of a window."""
+    """Return the end of the head start. It ends before the next slot and leaves half of the remaining window."""
     free = max(start, spacing.last + spacing.least) if spacing.last else start
     longest = min(HEAD_START, spacing.least)
     if window is None or (opened := window.current(now)) is None:
@@ -154,7 +142,7 @@ def _reserved_until(now: datetime, start: datetime, window: Window | None, spaci
 
 
 def _trigger(anchor: datetime, interval: timedelta | None, window: Window | None) -> datetime | None:
-    """From when on it is due; None for a declaration with neither, which admission refuses."""
+    """Return the time at which the rotation becomes due."""
     if interval is not None:
         return anchor + interval
     return None if window is None else window.schedule.next(anchor)
@@ -168,11 +156,7 @@ def _closed(now: datetime, window: Window, *, missed: bool) -> Deferred:
 
 
 def window_of(window: RotationWindow | None, zone: tzinfo, now: datetime) -> Window | None:
-    """The window as declared.
-
-    Raises:
-        InputError: cron, time zone or duration cannot be read, or openings would touch each other.
-    """
+    """Parse a window. Raise `InputError` if it is malformed or its openings touch."""
     if window is None:
         return None
     found = Window(cron.read(window.opens, zone), duration("window.closesAfter", window.closes_after))
@@ -185,7 +169,6 @@ def window_of(window: RotationWindow | None, zone: tzinfo, now: datetime) -> Win
 
 
 def opening(now: datetime, rotation: Rotation | None, zone: tzinfo) -> Opening | None:
-    """The state of the window for metrics; None without a window that can be read."""
     if rotation is None or not rotation.enabled:
         return None
     try:
@@ -199,11 +182,7 @@ def opening(now: datetime, rotation: Rotation | None, zone: tzinfo) -> Opening |
 
 
 def duration(field: str, text: str) -> timedelta:
-    """A duration in Go syntax.
-
-    Raises:
-        InputError: it is none; the error names the field.
-    """
+    """Parse a Go duration, or raise `InputError` naming the field."""
     try:
         found = timedelta(seconds=parse_duration(text))
     except (ValueError, OverflowError) as error:
@@ -214,7 +193,7 @@ def duration(field: str, text: str) -> timedelta:
 
 
 def span_of(text: str | None) -> timedelta:
-    """An overlap or a spacing; absent, negative and unreadable count as none: an old secret must not linger, a rotation not wait for ever."""
+    """Parse an overlap or spacing. Invalid values count as zero, so that nothing waits forever."""
     try:
         return ZERO if text is None else max(duration("", text), ZERO)
     except InputError:
@@ -222,26 +201,22 @@ def span_of(text: str | None) -> timedelta:
 
 
 def spacing_of(last: str | None, least: str | None, now: datetime) -> Spacing:
-    """What an instance says, from its status and its `OIDCClientRotation.minSpacing`."""
     return Spacing(past_time(last, now), span_of(least))
 
 
 def past_time(text: str | None, now: datetime) -> datetime | None:
-    """A time at which something was done; one that lies further ahead than clocks differ cannot be that.
-
-    Whoever may annotate one Secret could otherwise stop the rotations of all clients of its instance.
-    """
+    """Parse a time, ignoring one in the future. Otherwise one annotation could block all rotations on an instance."""
     found = moment(text)
     return None if found is None or found - now > _MAX_CLOCK_SKEW else found
 
 
 def anchor_of(rotated_at: str | None, created_at: str, now: datetime) -> datetime:
-    """The last rotation; a client without one, or with a time that cannot be, counts from its creation."""
+    """Return the last rotation time, falling back to the creation time."""
     return past_time(rotated_at, now) or moment(created_at) or cron.EPOCH
 
 
 def forward(recorded: datetime | None, observed: datetime | None) -> datetime | None:
-    """The time of the instance after one more scheduled rotation was seen; None when it stays as it is. It only moves forward."""
+    """Return the observed time if it is later than the recorded one."""
     if observed is None or (recorded is not None and observed <= recorded):
         return None
     return observed

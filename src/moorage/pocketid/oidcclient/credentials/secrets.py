@@ -1,15 +1,7 @@
-"""Which secret on the server is the stored one, and which may go: the plans, each a frozen value.
+"""Match values to the server's secrets, and choose which secrets to delete.
 
-Enters: a value, the secrets that the server lists, the server's time. Leaves: the secret that holds the value, or a plan to mint, push or
-delete. Pure. The server tells four characters of each secret and never its value; what cannot be told apart is left alone, unless the status
-has the id of the one that we made or pushed last (`secret_facts`):
-
-    could hold   active, and the prefix is that of the value or none (a secret that an upgrade carried over)
-    resolve      the only one with the prefix, else the only one without any, else unknown
-    at the cap   what cannot hold a protected value, oldest first; of declared ones before all others what begins like both its neighbours
-    retirement   all but the resolved one, oldest first, each once an overlap has passed since its own replacement was made
-
-Source: seed 004, Client Secret; spec/pocketid.md 3.11, 4.3.
+The server reveals only a four-character prefix, or none for a secret migrated by an upgrade. Ambiguous secrets are left
+alone unless the status records an ID.
 """
 
 from __future__ import annotations
@@ -26,13 +18,12 @@ from moorage.pocketid.rest.models import SECRET_CAP, ClientSecret, MadeSecret
 
 PREFIX_LENGTH: Final = 4
 MIN_LENGTH: Final = 16
-"""Fewest characters of a declared secret."""
 MINT_ATTEMPTS: Final = 3
 _ZERO: Final = timedelta(0)
 
 
 class Trigger(StrEnum):
-    """Why a secret is made; the label of the metric. `declared` is no rotation and is not counted as one."""
+    """Why a secret is created. The value is a metric label; `declared` does not count as a rotation."""
 
     INITIAL = "initial"
     MANUAL = "manual"
@@ -42,7 +33,7 @@ class Trigger(StrEnum):
 
 
 class Retired(StrEnum):
-    """Why a secret is deleted; the label of the metric."""
+    """Why a secret is deleted. The value is a metric label."""
 
     SUPERSEDED = "superseded"
     CAP = "cap"
@@ -50,7 +41,7 @@ class Retired(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Mint:
-    """Let the server make a secret."""
+    """Have the server generate a secret."""
 
     trigger: Trigger
 
@@ -64,14 +55,14 @@ class Push:
 
 @dataclass(frozen=True, slots=True)
 class Discard:
-    """Delete a mint whose first characters another secret has; nobody has seen its value."""
+    """Delete a new secret whose value was never stored."""
 
     id: str
 
 
 @dataclass(frozen=True, slots=True)
 class Delete:
-    """Delete these, in this order. One that is gone already is done; a failed delete ends the plan, and the next pass makes it anew."""
+    """Delete secrets in order, stopping at the first failure."""
 
     ids: tuple[str, ...]
     reason: Retired
@@ -79,7 +70,7 @@ class Delete:
 
 @dataclass(frozen=True, slots=True)
 class Store:
-    """Write the credentials Secret with this value, everything else in it included."""
+    """Write the credentials Secret with this value."""
 
     value: SecretText
     trigger: Trigger
@@ -87,26 +78,24 @@ class Store:
 
 @dataclass(frozen=True, slots=True)
 class Impossible:
-    """Only a person can go on; the message says how and holds no character of a secret."""
+    """No step is possible. The message explains why and contains no part of a secret."""
 
     message: str
 
 
 @dataclass(frozen=True, slots=True)
 class NewSecret:
-    """A secret made in this pass, or carried over because it could not be stored yet."""
+    """A newly created secret whose value is still known."""
 
     made: MadeSecret = field(repr=False)
     trigger: Trigger
 
     @property
     def id(self) -> str:
-        """Its id on the server."""
         return self.made.secret.id
 
     @property
     def value(self) -> SecretText:
-        """The value."""
         return self.made.value
 
 
@@ -114,28 +103,25 @@ ServerSecrets = Sequence[ClientSecret]
 
 
 def prefix(value: SecretText) -> str:
-    """What the server tells of a value; "" for one that is too short for it."""
     text = value.reveal()
     return text[:PREFIX_LENGTH] if len(text) > PREFIX_LENGTH else ""
 
 
 def alive(secret: ClientSecret, now: datetime) -> bool:
-    """Whether it authenticates at this time of the server."""
     return secret.is_active and (secret.expires_at is None or secret.expires_at > now)
 
 
 def could_hold(value: SecretText, secret: ClientSecret, now: datetime) -> bool:
-    """Whether it may be this value: it lives, and what is known of it does not differ. No secret holds what the server would refuse."""
+    """Whether the secret is active and could have this value."""
     return alive(secret, now) and _is_printable_ascii(value) and secret.prefix in ("", prefix(value))
 
 
 def present(value: SecretText, held: ServerSecrets, now: datetime) -> bool:
-    """Whether any secret may be this value; that it cannot be told which is no drift."""
     return any(could_hold(value, secret, now) for secret in held)
 
 
 def resolve(value: SecretText, held: ServerSecrets, now: datetime) -> ClientSecret | None:
-    """The secret that holds the value; None when that cannot be told, and then nothing is deleted."""
+    """Return the only secret with the value's prefix, or else the only one without a prefix. None if ambiguous."""
     candidates = [secret for secret in held if could_hold(value, secret, now)]
     exact = [secret for secret in candidates if secret.prefix]
     found = exact or candidates
@@ -143,7 +129,7 @@ def resolve(value: SecretText, held: ServerSecrets, now: datetime) -> ClientSecr
 
 
 def newest(held: ServerSecrets, id: str) -> ClientSecret | None:
-    """The secret of that id, if none was made after it."""
+    """Return the secret with this ID if it is the newest."""
     found = next((row for row in held if row.id == id), None)
     return found if found and all(row is found or row.created_at < found.created_at for row in held) else None
 
@@ -154,13 +140,12 @@ def _is_printable_ascii(value: SecretText) -> bool:
 
 
 def collides(created: ClientSecret, held: ServerSecrets, now: datetime) -> bool:
-    """Whether a living secret beside it has the same first characters."""
+    """Whether another active secret has the same prefix."""
     others = (secret for secret in held if secret.id != created.id and alive(secret, now))
     return bool(created.prefix) and any(secret.prefix == created.prefix for secret in others)
 
 
 def mint_plan(created: NewSecret, held: ServerSecrets, now: datetime) -> Discard | None:
-    """What becomes of a mint: kept, or discarded because it could not be told from another."""
     return Discard(created.id) if collides(created.made.secret, held, now) else None
 
 
@@ -172,12 +157,12 @@ def cap_plan(
     declared: SecretText | None = None,
     known: str = "",
 ) -> Delete | Impossible | None:
-    """Room for one more; expired secrets count.
+    """Free one slot under the server's cap, oldest first. Expired secrets count toward the cap.
 
     Args:
-        stored: the value that must stay valid: what cannot hold it goes, oldest first.
-        declared: a value that is pushed next, so those that could hold it may go, too, after all others; those that could be the stored one last.
-        known: id of a secret that is in use, whatever its value is; it is among the last.
+        stored: a value that must stay valid.
+        declared: a value about to be pushed. Its copies may then be deleted, and protected secrets as a last resort.
+        known: the ID of a secret in use, which is protected like `stored`.
     """
     excess = len(held) - SECRET_CAP + 1
     if excess <= 0:
@@ -198,13 +183,10 @@ def cap_plan(
 
 
 def _redundant(rows: ServerSecrets, known: str, now: datetime) -> list[str]:
-    """What goes before all others, the youngest first: what does not live, and what begins like the one before and the one after it.
+    """Return inactive secrets, then the middle copies of a repeatedly pushed value, newest first.
 
-    A value that was pushed again and again leaves such a row. The first of it tells since when the one before it is replaced, and the last is in
-    use. Only up to the known one: what is younger was not recorded.
-
-    Args:
-        rows: oldest first.
+    The first copy dates its predecessor's overlap and the last is in use. Secrets after `known` are unrecorded and are
+    not treated as copies. `rows` must be oldest first.
     """
     living = [row for row in rows if alive(row, now)]
     last = next((index for index, row in enumerate(living) if row.id == known), 0)
@@ -214,11 +196,9 @@ def _redundant(rows: ServerSecrets, known: str, now: datetime) -> list[str]:
 
 
 def retirement_plan(current: ClientSecret, held: ServerSecrets, overlap: timedelta, now: datetime) -> Delete | None:
-    """All but the current one, oldest first, each once its overlap has passed.
+    """Delete superseded secrets whose overlap has passed by the server's clock.
 
-    Args:
-        overlap: none retires at once, whatever the clocks say; so does what is younger than the current one.
-        now: the server's time in whole seconds, since `created_at` is its own.
+    Without an overlap, and for secrets newer than the current one, the clock is ignored.
     """
     times, at_once = retirements(current, held, overlap), overlap <= _ZERO
     ids = tuple(
@@ -230,10 +210,10 @@ def retirement_plan(current: ClientSecret, held: ServerSecrets, overlap: timedel
 
 
 def retirements(current: ClientSecret, held: ServerSecrets, overlap: timedelta) -> dict[str, datetime]:
-    """When each secret but the current one is deleted at the earliest, oldest first.
+    """Return the earliest deletion time of each secret except the current one.
 
-    Its overlap begins with its own replacement, which is the next secret that was made: measured from the current one, an overlap as long as the
-    interval would begin anew with every rotation and pile secrets up. What is younger than the current one was never stored, so it has none.
+    An overlap starts when the next secret was created. Counting from the current one would restart it at every rotation
+    and accumulate secrets. Secrets newer than the current one were never stored and get no overlap.
     """
     rows = oldest_first(held)
     at = next((index for index, secret in enumerate(rows) if secret.id == current.id), len(rows))
@@ -243,19 +223,11 @@ def retirements(current: ClientSecret, held: ServerSecrets, overlap: timedelta) 
 
 
 def oldest_first(held: ServerSecrets) -> list[ClientSecret]:
-    """By creation; those of one moment in the server's order."""
     return sorted(held, key=lambda secret: secret.created_at)
 
 
 def declared_secret_error(value: SecretText | None, source: str, secret_name: str, own_secret: str) -> str | None:
-    """Why a declared value cannot be used, without a character of it.
-
-    Args:
-        value: None when the Secret or its key is missing; `optional` changes nothing about that.
-        source: `<Secret>/<key>`.
-        secret_name: the Secret that is referred to.
-        own_secret: the credentials Secret.
-    """
+    """Explain why a declared value is unusable, without quoting it. A missing value is an error even if `optional`."""
     if secret_name == own_secret:
         return f"clientSecretRef names {source}, the credentials Secret of this client; refer to another Secret"
     if value is None:
@@ -269,5 +241,5 @@ def declared_secret_error(value: SecretText | None, source: str, secret_name: st
 
 
 def source_version(name: str, key: str, resource_version: str) -> str:
-    """How `status.clientSecretSourceVersion` names a declared value."""
+    """Format `status.clientSecretSourceVersion`."""
     return f"{name}/{key}@{resource_version}"

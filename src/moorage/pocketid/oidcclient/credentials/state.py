@@ -1,8 +1,4 @@
-"""What is known of a client's secrets in one pass: who owns the secret, what the server lists, what is stored, what must authenticate.
-
-Enters: parts of the client's snapshot (`secret_facts`). Leaves: a frozen value that `secret_steps` decides about; the caller puts the answer to a step into it
-(`minted`, `without`, `written`). Pure. Source: seed 004, Client Secret; spec/pocketid.md 1.6.1.
-"""
+"""The state of a client's secrets during one reconcile."""
 
 from __future__ import annotations
 
@@ -22,7 +18,7 @@ from .secrets import NewSecret, Trigger, alive, resolve
 
 
 class Mode(Enum):
-    """Who owns the secret. The value says why a request to regenerate is ignored; "" when it is not."""
+    """How the secret is managed. The value explains why a regeneration request is ignored in that mode."""
 
     OWN = ""
     DECLARED = "clientSecretRef declares the client secret"
@@ -32,7 +28,6 @@ class Mode(Enum):
 
 
 def mode_of(client: PocketIDOIDCClient) -> Mode:
-    """Who owns the secret of a client."""
     spec = client.spec
     if not spec.is_confidential:
         return Mode.NONE
@@ -44,24 +39,30 @@ def mode_of(client: PocketIDOIDCClient) -> Mode:
 
 
 def stores(client: PocketIDOIDCClient) -> bool:
-    """Whether the credentials Secret is to hold the client secret."""
     desired = client.spec.credentials
     return client.spec.is_confidential and desired.enabled and desired.store_client_secret
 
 
 @dataclass(frozen=True)
 class Secrets(Snapshot):
-    """The snapshot.
+    """The input to `steps.step`.
 
-    `held`: what the server lists. `server_now`: the Date of the server's answer, so that its own times are compared with its own clock.
-    `stored`: the value in the credentials Secret, wherever a rename left it. `made`: a secret made in this pass, with the client, or carried over
-    from a pass that could not store it; it must be dropped at the end of a pass that stored it. `declared`: the value behind clientSecretRef,
-    None when it has a fault. `changed`: its revision is not the recorded one. `asked`: the annotation. `pending`: the client was created by us
-    and its first secret is not stored yet: nobody was given any other, so those have no overlap. `discarded`: mints of this pass that collided.
-    `altered`: the stored value begins like the one that we stored, and is another. `marked`: the id of the secret that we made or pushed last, as
-    the status has it. `known`: the same, where it is certain to hold the valid value. `again`: it is proven to hold what is declared now.
-    `first`: the id of the first one with that value, as the status has it. `overwritten`: the Secret had a value of this client until one that we made
-    on the way to another instance took its place, and the way led back.
+    Args:
+        held: the secrets on the server.
+        server_now: the server's clock, for comparison with its timestamps.
+        stored: the value in the credentials Secret.
+        made: a newly created secret. It must not be carried past the reconcile that stores it.
+        declared: the value of `clientSecretRef`, if usable.
+        changed: its revision differs from the recorded one.
+        asked: regeneration was requested.
+        pending: the client is new and has no stored secret, so its other secrets need no overlap.
+        discarded: how many new secrets had a prefix collision.
+        altered: the stored value was edited.
+        marked: the ID of the last generated or pushed secret.
+        again: that secret provably has the declared value.
+        first: the ID of the first secret with that value.
+        known: same as `marked`, if it certainly holds the valid value.
+        overwritten: a move that was later reverted replaced the stored value.
     """
 
     derived = ("fresh", "valid", "presented", "current", "beginning")
@@ -88,7 +89,7 @@ class Secrets(Snapshot):
 
     @cached_property
     def fresh(self) -> NewSecret | None:
-        """What was made, if the server still holds it and it is of the kind that this mode makes."""
+        """The new secret, if it is still active and fits the mode."""
         created = self.made
         if created is None or (created.trigger is Trigger.DECLARED) != (self.mode is Mode.DECLARED):
             return None
@@ -96,21 +97,21 @@ class Secrets(Snapshot):
 
     @cached_property
     def valid(self) -> SecretText | None:
-        """The value that must authenticate: the declared one, the fresh one, the stored one."""
+        """The value that must authenticate."""
         if self.mode is Mode.DECLARED and self.declared is not None:
             return self.declared
         return self.fresh.value if self.fresh else self.stored
 
     @cached_property
     def presented(self) -> SecretText | None:
-        """What the credentials Secret is to hold under its key; None leaves the key out (spec 1.6.1)."""
+        """The value to write to the credentials Secret, or None to omit the key."""
         if self.mode in (Mode.NONE, Mode.OFF) or (self.mode is Mode.DECLARED and not self.stores):
             return None
         return self.valid or None
 
     @cached_property
     def current(self) -> ClientSecret | None:
-        """The secret on the server that holds the valid value; None when that cannot be told."""
+        """The server's secret with the valid value, or None if it cannot be identified."""
         if self.fresh is not None and self.fresh.value == self.valid:
             return next(item for item in self.held if item.id == self.fresh.id)
         if self.known:
@@ -119,26 +120,23 @@ class Secrets(Snapshot):
 
     @cached_property
     def beginning(self) -> ClientSecret | None:
-        """The first secret with the value that is pushed again; None for a value that is not."""
+        """The first copy of a repeatedly pushed value."""
         return (self.living(self.first) or self.living(self.marked)) if self.again else None
 
     @property
     def deferred(self) -> Deferred | None:
-        """The rotation that waits. A secret made in this pass for another cause has ended the wait, but mends no schedule."""
+        """The waiting rotation. Any new secret ends the wait, but an invalid schedule is still reported."""
         waits = self.rotation
         return waits if isinstance(waits, Deferred) and (self.made is None or waits.until is None) else None
 
     def living(self, id: str) -> ClientSecret | None:
-        """The secret of that id, if it authenticates."""
         return next((item for item in self.held if item.id == id and alive(item, self.server_now)), None)
 
     def minted(self, created: NewSecret) -> Secrets:
-        """After a mint or a push."""
         others = tuple(item for item in self.held if item.id != created.id)
         return self.after(held=(*others, created.made.secret), made=created, known="")
 
     def without(self, ids: Iterable[str]) -> Secrets:
-        """After a delete; a discarded mint is counted."""
         gone = set(ids)
         dropped = self.made is not None and self.made.id in gone
         return self.after(
@@ -148,5 +146,4 @@ class Secrets(Snapshot):
         )
 
     def written(self) -> Secrets:
-        """After the credentials Secret was written with what is presented."""
         return self.after(stored=self.presented, altered=False)

@@ -1,13 +1,9 @@
-"""What is done next about a client's secrets, read from top to bottom.
+"""Choose the next step for a client's secrets.
 
-Enters: a snapshot of the secrets. Leaves: the next plan, or None when nothing is left. Pure. The caller performs a plan, puts the answer into
-the snapshot (`minted`, `without`, `written`) and asks again, so that one pass is
+    free a slot -> generate or push -> discard a collision -> store -> retire
 
-    make room -> mint or push -> discard a collision -> store -> retire
-
-and a crash between any two is healed by the next pass: the stored value is found again among what the server holds, and what was made
-beside it is retired. Nothing is deleted before its replacement stands in the credentials Secret.
-Source: seed 004, Client Secret to Client Secret Overlap; spec/pocketid.md 1.6.1, 3.11.
+A secret is retired only after its replacement is stored. After a crash between any two steps, the next reconcile finds
+the stored value on the server and retires the rest.
 """
 
 from __future__ import annotations
@@ -51,15 +47,11 @@ Rule: TypeAlias = Callable[[Secrets], Decision]
 
 
 def step(secrets: Secrets) -> Decision:
-    """The next plan; None when nothing is left to do."""
     return first_result(RULES[secrets.mode], secrets)
 
 
-# --- rules
-
-
 def discard_collision(secrets: Secrets) -> Decision:
-    """Never two secrets that cannot be told apart; once stored, it is the others that give way."""
+    """Discard a new secret whose prefix is not unique, unless it is already stored."""
     created = secrets.fresh
     if created is None or created.value == secrets.stored:
         return None
@@ -67,13 +59,11 @@ def discard_collision(secrets: Secrets) -> Decision:
 
 
 def store_new_value(secrets: Secrets) -> Decision:
-    """Before anything is retired."""
     created = secrets.fresh
     return Store(created.value, created.trigger) if created and created.value != secrets.stored else None
 
 
 def generate_secret(secrets: Secrets) -> Decision:
-    """When there is a reason, and nothing was made in this pass."""
     if secrets.fresh is not None or (reason := trigger(secrets)) is None:
         return None
     if secrets.discarded >= MINT_ATTEMPTS:
@@ -84,10 +74,7 @@ def generate_secret(secrets: Secrets) -> Decision:
 
 
 def push_declared_value(secrets: Secrets) -> Decision:
-    """On a new revision, and when no secret of the server is known to hold it; what the server says it stored must be what was sent.
-
-    A value that is pushed once more may stand in two secrets then: the new one is known to work, so all others end as if they had been replaced.
-    """
+    """Push on a new revision, or if no secret is known to hold the value. Older copies then count as replaced."""
     if secrets.declared is None:
         return None
     if (created := secrets.fresh) is not None:
@@ -102,7 +89,6 @@ def push_declared_value(secrets: Secrets) -> Decision:
 
 
 def store_declared_value(secrets: Secrets) -> Decision:
-    """Unless the Secret is switched off or is not to hold it."""
     desired = secrets.declared
     return (
         Store(desired, Trigger.DECLARED)
@@ -112,14 +98,13 @@ def store_declared_value(secrets: Secrets) -> Decision:
 
 
 def retire_superseded(secrets: Secrets) -> Decision:
-    """Only beside a current one that is known, and only when the Secret holds it."""
     if (current := secrets.current) is None:
         return None
     return retirement_plan(current, secrets.held, secrets.overlap, secrets.server_now)
 
 
 def retire_duplicates(secrets: Secrets) -> Decision:
-    """A value that was pushed again replaced nothing. Its first secret stays while there is an older one, whose overlap began with it."""
+    """Delete copies of a repeated push. Keep the first while an older secret's overlap depends on its date."""
     begin, created = secrets.beginning, secrets.fresh
     if begin is None or created is None:
         return None
@@ -130,19 +115,19 @@ def retire_duplicates(secrets: Secrets) -> Decision:
 
 
 def retire_if_initial(secrets: Secrets) -> Decision:
-    """A secret that is not stored is managed elsewhere; until the first one is stored, all are ours."""
+    """Secrets are managed externally in this mode, except on a new client before the first one is stored."""
     return retire_superseded(secrets) if secrets.pending else None
 
 
 def retire_if_declared(secrets: Secrets) -> Decision:
-    """A declared value that cannot be used takes the place of none."""
+    """An unusable declared value replaces nothing."""
     return retire_superseded(secrets) if secrets.declared is not None else None
 
 
 def finish_earlier_overlaps(secrets: Secrets) -> Decision:
-    """An overlap that began ends, whoever manages the secret by now: what is older than the one that we made or pushed last.
+    """Retire secrets older than the operator's last one, even if the mode has changed.
 
-    What is younger is of others, and what could be the stored value stays.
+    Newer secrets belong to others, and any that could be the stored value are kept.
     """
     last, stored, now = secrets.living(secrets.marked), None if secrets.known else secrets.stored, secrets.server_now
     if last is None:
@@ -181,11 +166,8 @@ RULES: Final[Mapping[Mode, tuple[Rule, ...]]] = {
 }
 
 
-# --- reasons to make one, the first that holds
-
-
 def trigger(secrets: Secrets) -> Trigger | None:
-    """Why a secret is made now. Scheduled ones alone pass gates."""
+    """Return the first reason to generate a secret now."""
     return next((reason for reason, holds in TRIGGERS[secrets.mode] if holds(secrets)), None)
 
 
@@ -211,7 +193,6 @@ def _lost(secrets: Secrets) -> bool:
 
 
 def _exists(secrets: Secrets, value: SecretText) -> bool:
-    """Whether the server has it: the secret that it is known to be, else any that it could be."""
     return secrets.current is not None if secrets.known else present(value, secrets.held, secrets.server_now)
 
 
@@ -229,16 +210,13 @@ TRIGGERS: Final[Mapping[Mode, tuple[tuple[Trigger, Callable[[Secrets], bool]], .
 }
 
 
-# --- what people see
-
-
 def ignored_request(mode: Mode) -> str | None:
-    """Why a request to regenerate is taken away without effect; None when it has one."""
+    """Explain why a regeneration request has no effect in this mode."""
     return mode.value or None
 
 
 def summary(secrets: Secrets) -> tuple[SecretStatus, ...]:
-    """`status.secrets`: the secrets on the server, oldest first, without a character of them."""
+    """Build `status.secrets`, which reveals no part of any value."""
     current = secrets.current
     times = retirements(current, secrets.held, secrets.overlap) if current is not None else {}
     return tuple(
@@ -253,7 +231,7 @@ def summary(secrets: Secrets) -> tuple[SecretStatus, ...]:
 
 
 def next_retirement(secrets: Secrets) -> datetime | None:
-    """When the next secret is retired whose overlap has not passed yet, by the server's clock; None when none waits for that."""
+    """Return when the next overlap expires, by the server's clock."""
     if secrets.current is None or secrets.overlap <= ZERO:
         return None
     times = retirements(secrets.current, secrets.held, secrets.overlap).values()

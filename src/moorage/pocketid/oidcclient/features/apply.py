@@ -1,7 +1,4 @@
-"""Performs plans about what hangs on a client: logos, the SCIM provider, grants on APIs.
-
-Enters: a snapshot and a plan. Leaves: the snapshot with the answers. It decides nothing. Source: spec/pocketid.md 3.7, 3.9, 3.10, 4.4, 4.8, 4.9.
-"""
+"""Apply changes to a client's logos, SCIM provider and API grants."""
 
 from __future__ import annotations
 
@@ -32,11 +29,6 @@ NARROWED_FOR: Final = timedelta(hours=1)
 
 
 async def perform(ctx: ReconcileContext, state: ClientState, plan: FeaturePlan) -> ClientState:
-    """Perform it.
-
-    Raises:
-        PocketIDError: it was refused, or not answered.
-    """
     assert state.remote is not None
     assert state.found is not None
     remote, id = state.remote, state.found.id
@@ -69,11 +61,8 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: FeaturePlan) 
             return await _grant(ctx, state, remote, plan)
 
 
-# --- logos
-
-
 async def _push(ctx: ReconcileContext, state: ClientState, remote: PocketID, plan: PushLogo) -> ClientState:
-    """A refusal is remembered for a day; everything else of the write is committed, so it fails nothing."""
+    """Set a logo. A refused URL is skipped for a day and is not a failure, since the rest of the write commits."""
     assert state.found is not None
     cache = server_cache(ctx, remote.url)
     field = "logoUrl" if plan.side == "light" else "darkLogoUrl"
@@ -90,7 +79,6 @@ async def _push(ctx: ReconcileContext, state: ClientState, remote: PocketID, pla
 
 
 def _logo(state: ClientState, side: str, url: str | None) -> ClientState:
-    """What is applied now; the client as the server has it now is known by the readback."""
     found = state.lookup
     assert isinstance(found, Found)
     flag = "has_logo" if side == "light" else "has_dark_logo"
@@ -100,11 +88,7 @@ def _logo(state: ClientState, side: str, url: str | None) -> ClientState:
     )
 
 
-# --- grants
-
-
 def _first_grant(state: ClientState, api_id: str) -> Grant:
-    """A row that the server did not list: nothing is held, by whatever way."""
     need = next(item for item in state.apis.desired if item.api_id == api_id)
     return Grant(Api(api_id, need.name, need.audience), Access(), False)
 
@@ -112,7 +96,7 @@ def _first_grant(state: ClientState, api_id: str) -> Grant:
 async def _grant(
     ctx: ReconcileContext, state: ClientState, remote: PocketID, plan: SetGrant | RemoveGrant
 ) -> ClientState:
-    """The answer is what the server applied, which may be less than it was sent."""
+    """Record the grant that the server applied, which may be narrower than requested."""
     grants, found = state.apis.grants, state.found
     assert isinstance(grants, tuple)
     assert found is not None

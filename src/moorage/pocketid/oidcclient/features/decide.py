@@ -1,8 +1,4 @@
-"""The policy of what hangs on a client: the SCIM provider and grants on APIs. Each ends by itself and holds up nothing else.
-
-Enters: a snapshot. Leaves: the next plan, or why it cannot be as declared. Pure. The resource is the sole owner of what it manages: a grant
-that it does not declare is taken back, a token that is declared no more is cleared. Source: spec/pocketid.md 3.9, 3.10; seed 004.
-"""
+"""Decision rules for a client's SCIM provider, API grants and logos. Each fails independently."""
 
 from __future__ import annotations
 
@@ -25,18 +21,15 @@ from moorage.pocketid.oidcclient.state import ClientState
 from moorage.pocketid.rest.models import Access, Client, Grant
 from moorage.pocketid.types.client_access import Logo
 
-# --- SCIM
-
 
 def scim_is_known(state: ClientState) -> Decision:
-    """A token that cannot be read changes nothing, nor does a look that failed: that one is tried again soon."""
     if state.scim.fault:
         return Waiting(Part.SCIM.reason, state.scim.fault, after=state.settings.resync)
     return retry_failed_lookup(Part.SCIM.reason, state.scim.lookup)
 
 
 def scim_is_as_declared(state: ClientState) -> Decision:
-    """One provider with this endpoint and token, or none. What an earlier pass left untracked goes, too."""
+    """Create, update or delete the provider, including one that an interrupted reconcile left unrecorded."""
     scim, desired = state.scim, state.client.spec.scim
     if state.found is None or not scim.asked:
         return None
@@ -55,18 +48,14 @@ def scim_is_as_declared(state: ClientState) -> Decision:
 SCIM_RULES: Final[tuple[Rule, ...]] = (stop_on_failure(Part.SCIM), scim_is_known, scim_is_as_declared)
 
 
-# --- API access
-
-
 def grants_are_known(state: ClientState) -> Decision:
-    """A look that failed is not a fact."""
     return retry_failed_lookup(Part.ACCESS.reason, state.apis.grants)
 
 
 def grants_are_as_declared(state: ClientState) -> Decision:
-    """Every declared grant; a grant beyond them goes, unless a reference leads nowhere now: then it may be the one that is meant.
+    """Set declared grants and revoke the others.
 
-    One on an API that does not admit the client any more goes in any case.
+    While a reference is unresolved, only disallowed grants are revoked, since any other may be the intended one.
     """
     if not isinstance(state.apis.grants, tuple):
         return None
@@ -83,7 +72,7 @@ def grants_are_as_declared(state: ClientState) -> Decision:
 
 
 def desired_access(state: ClientState) -> dict[str, Access]:
-    """What is declared, by API; several entries of one API are one grant."""
+    """Merge the declared entries into one grant per API."""
     found: dict[str, Access] = {}
     for need in state.apis.desired:
         before = found.get(need.api_id, Access())
@@ -97,12 +86,11 @@ def desired_access(state: ClientState) -> dict[str, Access]:
 
 
 def apis_are_resolved(state: ClientState) -> Decision:
-    """A reference that leads nowhere is told; the other entries are granted all the same."""
     return fault_outcome(state.apis.faults[0], state) if state.apis.faults else None
 
 
 def nothing_is_narrowed(state: ClientState) -> Decision:
-    """The server takes less than it is sent without a word, such as client access of a client that is public."""
+    """Report grants that the server silently reduced, such as client access for a public client."""
     if not isinstance(state.apis.grants, tuple):
         return None
     held: dict[str, Grant] = {grant.api.id: grant for grant in state.apis.grants}
@@ -127,7 +115,7 @@ _NAME_PLACEHOLDER: Final = "{{name}}"
 
 
 def logo_url(state: ClientState, side: Side) -> str:
-    """The URL of a side: deprecated field as it is, own template, the operator's template; "" when there is none."""
+    """Use the deprecated field, then the resource's template, then the operator's. Empty if none is set."""
     spec, logo = state.client.spec, state.client.spec.logo or _LOGO
     as_is, own, default = {
         "light": (spec.logo_url, logo.logo_url, state.settings.light_logo),
@@ -141,7 +129,7 @@ def logo_url(state: ClientState, side: Side) -> str:
 
 
 def logos_are_current(state: ClientState) -> Decision:
-    """The next side that is not as it should be."""
+    """Update each logo. Only logos that this resource set are ever deleted."""
     client = state.found
     if client is None:
         return None

@@ -1,7 +1,4 @@
-"""Performs plans about the client itself at Pocket-ID.
-
-Enters: a snapshot and a plan. Leaves: the snapshot with what the server answered. It decides nothing. Source: spec/pocketid.md 3.4, 4.2, 4.12.
-"""
+"""Create, update and delete a client in Pocket-ID."""
 
 from __future__ import annotations
 
@@ -55,11 +52,6 @@ ClientPlan: TypeAlias = (
 
 
 async def perform(ctx: ReconcileContext, state: ClientState, plan: ClientPlan) -> ClientState:
-    """Perform it.
-
-    Raises:
-        PocketIDError: it was refused, or not answered.
-    """
     if isinstance(plan, LeaveInstance | FindAtInstance):
         return await _perform_at_instance(ctx, state, plan)
     assert state.remote is not None, "decide plans nothing without a client"
@@ -95,18 +87,14 @@ def _id(state: ClientState) -> str:
 
 
 def _with_fetched(state: ClientState, client: Client, cache: ServerCache) -> ClientState:
-    """The client as it is now; the first look of a pass is what secrets are judged by."""
     assert state.remote is not None
     if state.secrets is None:
         return with_secrets(state.with_client(client), client, cache.clock(state.remote, state.now))
     return state.with_client(client)
 
 
-# --- create, or adopt
-
-
 async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, plan: CreateClient) -> ClientState:
-    """An id that is taken is adopted: it is what the resource names. What hangs on the client is looked for at once, so that Ready means all of it."""
+    """Create the client, or adopt it if the ID is taken. Observe its features too, so that Ready covers them."""
     cache = server_cache(ctx, remote.url)
     lost = isinstance(state.lookup, Absent) and state.lookup.lost
     id, me = plan.body.get("id"), (state.client.metadata.uid, state.key)
@@ -146,7 +134,7 @@ async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, p
 
 
 def _lost(state: ClientState, remote: PocketID) -> ClientState:
-    """The recorded client is not there: somebody deleted it, or the instance was pointed at another server."""
+    """Report whether the client was deleted externally or the instance now points elsewhere."""
     id, bound = state.client.status.client_id, state.client.status.instance
     if bound is not None and bound.url not in ("", remote.url):
         message = (
@@ -159,13 +147,10 @@ def _lost(state: ClientState, remote: PocketID) -> ClientState:
 
 
 def _with_first_secret(state: ClientState, created: MadeSecret | None) -> ClientState:
-    """A newer server makes a secret with the client: it is the initial one, where one is made at all."""
+    """Use the secret that newer servers create along with the client."""
     if created is None or state.secrets is None:
         return state
     return state.after(secrets=state.secrets.minted(NewSecret(created, Trigger.INITIAL)))
-
-
-# --- change
 
 
 async def _update(state: ClientState, remote: PocketID, cache: ServerCache, plan: UpdateClient) -> ClientState:
@@ -183,7 +168,7 @@ async def _update(state: ClientState, remote: PocketID, cache: ServerCache, plan
 def _record_unsupported(
     state: ClientState, cache: ServerCache, plan: UpdateClient | CreateClient, client: Client
 ) -> ClientState:
-    """A member that did not come back is a feature that the server does not have; it is not sent again."""
+    """Treat fields missing from the response as unsupported, and stop sending them."""
     missing = dropped(plan.body, client.raw)
     ends = {path.rpartition(".")[2] for path in missing}
     found = dict.fromkeys((item for item in Feature if item.member in ends), state.now)
@@ -192,7 +177,7 @@ def _record_unsupported(
 
 
 async def _groups(state: ClientState, remote: PocketID, cache: ServerCache, plan: SetGroups) -> ClientState:
-    """The answer tells no groups: what was sent counts until the readback."""
+    """The response omits groups, so assume the request's until the readback."""
     assert state.found is not None
     await remote.update_oidc_client_allowed_groups(_id(state), plan.ids)
     client = replace(state.found, groups=tuple(GroupName(id, "") for id in plan.ids), group_count=len(plan.ids))
@@ -202,11 +187,7 @@ async def _groups(state: ClientState, remote: PocketID, cache: ServerCache, plan
     )
 
 
-# --- leave
-
-
 async def _delete(state: ClientState, remote: PocketID, cache: ServerCache, plan: DeleteClient) -> ClientState:
-    """One that is gone already is done."""
     try:
         await remote.delete_oidc_client(plan.id)
     except NotFound:
@@ -222,7 +203,6 @@ async def _delete(state: ClientState, remote: PocketID, cache: ServerCache, plan
 async def _perform_at_instance(
     ctx: ReconcileContext, state: ClientState, plan: LeaveInstance | FindAtInstance
 ) -> ClientState:
-    """What is done at another instance, or at that of a resource on its way out."""
     here = state.instance is not None and state.instance.key == plan.instance
     remote = state.remote if here else state.other_clients.get(plan.instance)
     if remote is None:
@@ -243,7 +223,6 @@ async def _perform_at_instance(
 
 
 async def _leave(state: ClientState, remote: PocketID, cache: ServerCache, plan: LeaveInstance) -> ClientState:
-    """The client on the other instance goes; gone already is done."""
     cache.clients.forget(plan.client_id)
     try:
         await remote.delete_oidc_client(plan.client_id)

@@ -1,7 +1,7 @@
-"""What a namespace that only uses an instance may not make of a client: its own, when others made it.
+"""Prevent untrusted namespaces from adopting clients they did not create (ADR 0020).
 
-Enters: a snapshot. Leaves: why it may not, or nothing. Pure. Who takes a client over ends its secret, sets its callback URLs and opens it. One of a
-metadata document is everybody's who uses the application: whoever has it decides on consent, access and groups for all of them.
+An adopter can replace the secret, redirect callbacks and lift restrictions. A metadata-document client is shared by all
+users of an application, so managing one always requires trust.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from .desired import has_ownership_marker, own_id
 
 
 def denial_reason(state: ClientState) -> str:
-    """Why the namespace of this client may not have what was found; "" when it may."""
+    """Explain why the namespace may not manage the client. Empty if it may."""
     found = state.found
     if (
         state.instance is None
@@ -39,17 +39,15 @@ def denial_reason(state: ClientState) -> str:
 
 
 def adopts(state: ClientState) -> bool:
-    """Whether the client was found, not made, and is ours from this pass on."""
     found = state.found
     return found is not None and state.adopted and not has_ownership_marker(state, found) and not denial_reason(state)
 
 
 def was_replaced(state: ClientState) -> bool:
-    """Whether the recorded client was deleted, and another one was made by hand under the same declared id: ids of secrets are drawn.
+    """Whether the recorded client was deleted and another was created with the same declared ID.
 
-    It has secrets, none of which we know, or none at all, and is called otherwise or leads elsewhere than what the status saw. Either alone is no proof: people
-    replace secrets, and edit settings, of the client that is ours. Where nobody looked for a while, what is not proven to be ours is another:
-    name and addresses are what the namespace chose.
+    This requires both unrecognized secrets and a changed name or URLs, since users also change either on an owned
+    client. If the ID is unproven, anything without proof counts as replaced: the namespace chose the name and URLs.
     """
     found, status = state.found, state.client.status
     if found is None or state.client.spec.client_id is None or is_proven(state, found, home=not state.moved):
@@ -66,10 +64,9 @@ def was_replaced(state: ClientState) -> bool:
 
 
 def is_proven(state: ClientState, client: Client, *, home: bool) -> bool:
-    """Whether it has what nobody else can have given it: a secret of an id or a time that we know, or its first name.
+    """Whether the client has the ownership marker, or a secret with a recorded ID or creation time.
 
-    Args:
-        home: it is looked at where the resource is at home, of which the status tells the times.
+    Times count only on the bound instance (`home`).
     """
     status, mark = state.client.status, state.client.status.client_secret
     if has_ownership_marker(state, client):
@@ -85,9 +82,10 @@ def is_proven(state: ClientState, client: Client, *, home: bool) -> bool:
 
 
 def _had_secrets(state: ClientState, found: Client) -> bool:
-    """Whether the recorded client had a secret of ours that can be missed; elsewhere than where all may be had also whether this one has and that one had none.
+    """Whether unrecognized secrets are evidence of replacement.
 
-    While the status has the first name, a secret may have been made since.
+    They are if the status recorded a current secret. In an untrusted namespace any secret is, unless the status still
+    shows the marker name, in which case the operator may have created it since.
     """
     status = state.client.status
     if status.client_secret is not None and any(row.current for row in status.secrets or ()):
@@ -97,7 +95,7 @@ def _had_secrets(state: ClientState, found: Client) -> bool:
 
 
 def _has_known_prefix(state: ClientState, found: Client) -> bool:
-    """Whether a secret begins like the stored or the declared value: nobody can guess how that of somebody else begins."""
+    """Whether a secret shares its prefix with the stored or declared value, which others cannot guess."""
     stored = render.stored(state.client, state.credentials.live, state.credentials.former)
     values = (stored.value, state.declared.value if state.declared else None)
     begins = {prefix(value) for value in values if value} - {""}
@@ -105,7 +103,6 @@ def _has_known_prefix(state: ClientState, found: Client) -> bool:
 
 
 def _is_ours(state: ClientState, found: Client) -> bool:
-    """By the recorded id, as long as it was seen at this server; by an id or a first name that follows from our uid."""
     if state.replaced:
         return False
     if (
@@ -119,9 +116,9 @@ def _is_ours(state: ClientState, found: Client) -> bool:
 
 
 def _matches_registration(state: ClientState, registration: Registration, found: Client) -> bool:
-    """Whether the status tells of this client from an instance that the selected one believes, at its address; at another it is one by a secret of ours.
+    """Whether this is the client recorded on a trusted previous instance, by address or by a known secret.
 
-    Whoever may create an instance has it name any address, with a key that may not even read what is there.
+    Trust is required because anyone who can create an instance can give it any address.
     """
     if (
         not registration.home

@@ -1,8 +1,4 @@
-"""The policy of the client itself: which instance, whose client, created or adopted. Until all of it holds nothing else is done.
-
-Enters: a snapshot. Leaves: the next plan, or what holds the pass up. Pure.
-Source: spec/pocketid.md 3.2 to 3.4, 3.12; case B74; decisions, Pocket-ID 3.
-"""
+"""Rules that bind, create or adopt a client. All must pass before its other parts are reconciled."""
 
 from __future__ import annotations
 
@@ -35,7 +31,6 @@ def instance_is_selected(state: ClientState) -> Decision:
 
 
 def no_conflict(state: ClientState) -> Decision:
-    """Two resources, one client: the later one is held back before it touches anything."""
     if not state.held_back:
         return None
     message = (
@@ -54,7 +49,7 @@ def client_is_available(state: ClientState) -> Decision:
 
 
 def id_is_path_safe(state: ClientState) -> Decision:
-    """What stands in front of a server may make `/api/oidc/clients/..` of it."""
+    """Reject IDs such as `..`, which a proxy could resolve as a path segment."""
     if not state.client.spec.is_path_traversal:
         return None
     message = (
@@ -65,13 +60,13 @@ def id_is_path_safe(state: ClientState) -> Decision:
 
 
 def spec_is_within_size(state: ClientState) -> Decision:
-    """An object that is older than the bound, or was written while nobody judged it."""
+    """Catch resources that predate the size limit or bypassed admission."""
     found = excess(state.client.spec)
     return None if found is None else Stalled(Part.IDENTITY.reason, f"{found.path} {found.why}")
 
 
 def sync_group_finalizer(state: ClientState) -> Decision:
-    """Our second finalizer stands while a group lists the client, and until the status says that all of them are gone."""
+    """Keep the finalizer while a group lists the client, and until the status records that all such groups vanished."""
     recorded = state.client.status.groups_vanished or state.terminating
     desired = bool(state.groups.listed_by) or (state.groups.vanished and not recorded)
     held = GROUP_FINALIZER in state.client.metadata.finalizers
@@ -81,14 +76,12 @@ def sync_group_finalizer(state: ClientState) -> Decision:
 
 
 def lookup_succeeded(state: ClientState) -> Decision:
-    """A failed look is not a fact."""
     if state.lookup is None:
         return Failed(Part.LOOKUP.reason, "Pocket-ID was not queried")
     return retry_failed_lookup(Part.LOOKUP.reason, state.lookup)
 
 
 def adoption_is_authorized(state: ClientState) -> Decision:
-    """A client that exists is not for every namespace that the instance admits."""
     reason = denial_reason(state)
     return Stalled("NotPermitted", reason) if reason else None
 
@@ -106,7 +99,6 @@ def adoption_weakens_nothing(state: ClientState) -> Decision:
 
 
 def name_is_unambiguous(state: ClientState) -> Decision:
-    """Adoption by name takes one client or none (B74)."""
     if not isinstance(state.lookup, Ambiguous):
         return None
     message = (
@@ -117,9 +109,9 @@ def name_is_unambiguous(state: ClientState) -> Decision:
 
 
 def client_exists(state: ClientState) -> Decision:
-    """Create it; a bad reference creates nothing, and a metadata document is registered by the application alone.
+    """Create the client once its references resolve. Metadata-document clients register themselves.
 
-    A recorded client that is lost is forgotten before, where a first secret is stored for a client that is new, and for no other.
+    With `storeClientSecret: false`, a lost ID is cleared first, because only a new client gets a stored secret.
     """
     if not isinstance(state.lookup, Absent):
         return None
@@ -138,7 +130,7 @@ def client_exists(state: ClientState) -> Decision:
 
 
 def id_is_recorded(state: ClientState) -> Decision:
-    """Before a client gets the name that people see: until then its first name says that it is ours, from then on its id."""
+    """Record the ID before the declared name replaces the ownership marker."""
     found = state.found
     if found is None or state.is_recorded or not has_ownership_marker(state, found):
         return None
@@ -146,7 +138,7 @@ def id_is_recorded(state: ClientState) -> Decision:
 
 
 def metadata_is_refreshed(state: ClientState) -> Decision:
-    """The request is taken away before the call, so that a document that fails is not fetched again and again."""
+    """Remove the annotation first, so that a failing document is not fetched repeatedly."""
     if state.annotations.get(REFRESH) == "true":
         reason = "" if state.is_document else "only a client with a metadata document has metadata to refresh"
         return RemoveAnnotation(REFRESH, reason)
@@ -163,5 +155,5 @@ CLIENT_RULES: Final[tuple[Rule, ...]] = (
 
 
 def read_back(state: ClientState) -> Decision:
-    """Ready is said of what the server has, not of what it was sent."""
+    """Confirm writes before reporting Ready."""
     return FetchClient() if isinstance(state.lookup, Found) and state.lookup.dirty else None

@@ -1,8 +1,7 @@
-"""The policy of a client's settings and groups: an overlay on what the server has, and a restriction that fails closed.
+"""Decision rules for a client's settings and allowed groups.
 
-Enters: a snapshot with the client as the server has it. Leaves: the next plan, or why it cannot be as declared. Pure. Groups are written
-before a restriction is switched on, so that nobody who may stay is logged out; nothing is ever opened because a reference leads nowhere.
-Source: spec/pocketid.md 3.5, 3.6; case B72; seed 004, Allowed User Groups.
+Groups are set before the restriction is enabled, so that permitted users stay logged in. An unresolved reference never
+lifts a restriction.
 """
 
 from __future__ import annotations
@@ -19,7 +18,6 @@ from .desired import differing, supports, unsent, update_body
 
 
 def groups_are_set(state: ClientState) -> Decision:
-    """The set itself, when it is known in full and the client is, or is to be, restricted."""
     client, groups = state.found, state.groups
     if client is None or not groups.restricted or client.group_ids is None:
         return None
@@ -30,7 +28,6 @@ def groups_are_set(state: ClientState) -> Decision:
 
 
 def groups_are_resolved(state: ClientState) -> Decision:
-    """A reference that leads nowhere changes nothing and is told."""
     if faults := state.groups.faults or state.groups.unready:
         return fault_outcome(faults[0], state)
     if state.groups.pending and not state.groups.ids:
@@ -47,7 +44,7 @@ def groups_are_resolved(state: ClientState) -> Decision:
 
 
 def delay_opening(state: ClientState) -> Decision:
-    """One apply is many writes: a client that goes from one group's list to another's stands in none between two of them."""
+    """Wait before lifting a restriction: a client that moves between two groups' lists is briefly in neither."""
     if not state.groups.opens_in:
         return None
     message = "no groups are listed any more: the client opens to all users in a few seconds unless a group is added"
@@ -55,7 +52,6 @@ def delay_opening(state: ClientState) -> Decision:
 
 
 def settings_are_current(state: ClientState) -> Decision:
-    """One write of everything that differs; a restriction waits for its groups."""
     client = state.found
     if client is None:
         return None
@@ -74,25 +70,23 @@ def settings_are_current(state: ClientState) -> Decision:
 
 
 def _without_groups(state: ClientState) -> bool:
-    """Whether a restriction would be switched on before its groups are in place."""
     client, groups = state.found, state.groups
     return client is not None and bool(groups.restricted) and client.group_ids != frozenset(groups.ids)
 
 
 def _not_applied(what: str, part: Part, state: ClientState) -> Decision:
-    """Told once what was written and read back is still otherwise."""
+    """Report a write that the readback does not reflect."""
     if isinstance(state.lookup, Found) and state.lookup.dirty:
         return None
     return Waiting(part.reason, f"Pocket-ID did not apply {what}", after=state.settings.resync)
 
 
 def keys_are_public(state: ClientState) -> Decision:
-    """Identities stay as they are while their keys cannot be read."""
     return fault_outcome(state.identities, state) if isinstance(state.identities, Fault) else None
 
 
 def server_has_the_features(state: ClientState) -> Decision:
-    """What the server would drop silently is told, not sent."""
+    """Report fields that the server would silently drop."""
     if state.client.spec.backchannel_logout_url and not supports(state, Feature.BACKCHANNEL_LOGOUT):
         return _unsupported(state, "backchannelLogoutUrl", Feature.BACKCHANNEL_LOGOUT)
     if unsent(state):
@@ -101,7 +95,6 @@ def server_has_the_features(state: ClientState) -> Decision:
 
 
 def _unsupported(state: ClientState, field: str, feature: Feature) -> Waiting:
-    """By what its version says, or by what it answered: then it is tried again, later where the version says that it can."""
     version = state.instance.version if state.instance else None
     needed = f"spec.{field} needs Pocket-ID {'.'.join(map(str, feature.since[:2]))}"
     match version.supports(feature) if version else Support.BY_READBACK:

@@ -1,9 +1,4 @@
-"""Federated identities as the server takes them, and whether two lists of them are the same.
-
-Enters: declared identities with the contents of the keys they refer to; the server's own list. Leaves: members of the write DTO, or a
-fault that names the entry and never shows a key. Pure. The server re-encodes keys, so they are compared by their known members.
-Source: spec/pocketid.md 1.3, 4.2; seed 004, Public Keys.
-"""
+"""Resolve and compare federated identities. Errors name the entry but never quote a key."""
 
 from __future__ import annotations
 
@@ -18,19 +13,18 @@ from moorage.pocketid.oidcclient.state import Fault
 from moorage.pocketid.types.client_access import FederatedIdentity, PublicKey
 
 KNOWN: Final = ("kty", "crv", "x", "y", "n", "e", "kid", "alg", "use")
-"""Members of a JWK that make it the key it is."""
+"""The JWK members to compare, because the server re-encodes keys."""
 _TEXTS: Final = ("issuer", "subject", "audience", "jwks")
 
 Contents = Mapping[tuple[str, str, str], bytes | None]
-"""What references hold, by (`ConfigMap` or `Secret`, name, key); None when object or key is missing."""
+"""Referenced data by (kind, name, key); None if missing."""
 
 
 class _Unusable(Exception):
-    """A key that cannot be used; its text names members, never values."""
+    """An unusable key. The message names members, never values."""
 
 
 def source_of(entry: PublicKey) -> tuple[str, str, str] | None:
-    """Where a key is kept; None for an inline one."""
     if entry.value_from is None:
         return None
     if (ref := entry.value_from.config_map_key_ref) is not None:
@@ -40,7 +34,6 @@ def source_of(entry: PublicKey) -> tuple[str, str, str] | None:
 
 
 def resolved(identities: Sequence[FederatedIdentity], contents: Contents) -> tuple[JsonObject, ...] | Fault:
-    """The identities as members of a write, or the first fault."""
     found = []
     for index, identity in enumerate(identities):
         try:
@@ -107,11 +100,7 @@ def _document(path: str, text: bytes) -> Iterator[JsonObject]:
 
 
 def _public(path: str, key: Any) -> JsonObject:
-    """A JWK that holds nothing private; everything else is the server's to judge.
-
-    Raises:
-        _Unusable: it is none, or holds private or symmetric material.
-    """
+    """Reject private or symmetric key material. The server validates the rest."""
     if not isinstance(key, dict) or not key:
         raise _Unusable(f"{path}: is not a JWK, which must be a JSON object")
     if private := sorted(PRIVATE & _names(key)):
@@ -123,14 +112,13 @@ def _public(path: str, key: Any) -> JsonObject:
 
 
 def _names(value: Any) -> set[str]:
-    """Names of members at any depth, in lower case: the server reads them without regard to case."""
+    """Return member names at any depth, lowercased because the server ignores case."""
     if isinstance(value, dict):
         return {str(name).lower() for name in value}.union(*(_names(item) for item in value.values()))
     return set().union(*map(_names, value)) if isinstance(value, list) else set()
 
 
 def same_identities(desired: Sequence[JsonObject], there: Sequence[JsonObject]) -> bool:
-    """Whether both say the same, whatever the server's encoding of keys."""
     return [_canonical(item) for item in desired] == [_canonical(item) for item in there]
 
 

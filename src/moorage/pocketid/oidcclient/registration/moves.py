@@ -1,7 +1,4 @@
-"""What the status is to say of a client that is on its way to another instance, so that whatever is made there is known and can be left again.
-
-Enters: a snapshot. Leaves: an entry of `status.moving`, or nothing. Pure. It is written before anything is made. Source: spec/pocketid.md 3.3, 7.2.
-"""
+"""Move a client between instances. `status.moving` records every registration that may need cleaning up."""
 
 from __future__ import annotations
 
@@ -17,9 +14,9 @@ from .desired import own_id
 
 
 def move_destination(state: ClientState) -> MoveRecord | None:
-    """What the status is to say of the instance that the client is on its way to; None when it goes nowhere.
+    """Return the `status.moving` entry for the selected instance.
 
-    An id that a person chose tells of a client only once it was seen there and is ours: before, it may be anybody's.
+    A declared ID is recorded only once the client is found there and owned, since it could be someone else's.
     """
     instance = state.binding.instance
     if not state.left_behind or instance is None or state.held_back or denial_reason(state):
@@ -34,7 +31,7 @@ def move_destination(state: ClientState) -> MoveRecord | None:
 
 
 def move_is_recorded(state: ClientState) -> Decision:
-    """What is made at another instance is known before it is made: whatever becomes of the move, it is left like any other."""
+    """Record the destination before creating a client there, so that an abandoned move can be cleaned up."""
     destination = move_destination(state)
     if destination is None or destination == state.move_record or state.created:
         return None
@@ -43,7 +40,7 @@ def move_is_recorded(state: ClientState) -> Decision:
 
 
 def clean_up_other_instances(state: ClientState) -> Decision:
-    """The selector moved: what we made elsewhere goes last, so that there is no moment without a client and a stored secret that works."""
+    """Delete old registrations last, so that a working client and secret always exist."""
     registration = next(iter(state.to_leave), None)
     if registration is None:
         return None
@@ -55,7 +52,7 @@ def clean_up_other_instances(state: ClientState) -> Decision:
 
 
 def orphaned(state: ClientState) -> list[Event]:
-    """What a move left behind and nobody can be asked to delete, or nobody can tell from the client of somebody else."""
+    """Report clients left by a move whose instance is gone or whose owner is uncertain."""
     found = []
     for registration in state.registrations:
         if isinstance(registration.lookup, Ambiguous):

@@ -1,8 +1,6 @@
-"""Looks for the client at the server; writes nothing.
+"""Find a client in Pocket-ID by recorded ID, declared ID or exact name.
 
-Enters: a snapshot with its REST client, the shared lists. Leaves: what the look came to. By the recorded id, by the declared id, else by the
-exact name. What the list, which is of a moment ago, does not have is asked for once more before it counts as gone.
-Source: spec/pocketid.md 3.4, 3.9, 3.10; case B74.
+A recorded client missing from the shared list is fetched directly before it counts as deleted.
 """
 
 from __future__ import annotations
@@ -27,11 +25,10 @@ from .authorization import is_proven, was_replaced
 from .desired import derived_id, has_ownership_marker, own_id
 
 MAX_AGE_FOR_NAME_LOOKUP: Final = 10.0
-"""Seconds that a list may be old when a client is looked up by its name: what it lacks is created."""
+"""Seconds. Kept short because a name missing from the list triggers a create."""
 
 
 async def find_client(state: ClientState, remote: PocketID, cache: ServerCache) -> Lookup:
-    """The client, its absence, or a look that failed."""
     try:
         found = await _find(state, remote, cache)
         if (
@@ -48,25 +45,20 @@ async def find_client(state: ClientState, remote: PocketID, cache: ServerCache) 
 
 
 def _must_be_fresh(state: ClientState, client: Client) -> bool:
-    """Groups are in no list; and what says that a client is ours is not taken from a list of a moment ago, nor a readback that is still owed."""
+    """Lists omit groups, and are too stale for ownership decisions or a pending readback."""
     unrecognized = was_replaced(state.after(lookup=Found(client)))
     owed = any(item.reason == Part.LOOKUP.reason for item in state.client.status.conditions)
     return unrecognized or owed or state.groups.restricted is not False or has_ownership_marker(state, client)
 
 
 def unknown(error: PocketIDError) -> Unknown:
-    """A look that failed, and when to try again."""
     if isinstance(error, RateLimited):
         return Unknown(str(error), error.wait)
     return Unknown(str(error))
 
 
 async def fetch(remote: PocketID, cache: ServerCache, id: str) -> Client:
-    """The client as it is now, noted in the shared list.
-
-    Raises:
-        NotFound: there is none; the list forgets it.
-    """
+    """Fetch a client and update the shared list, also on `NotFound`."""
     try:
         client = await remote.get_oidc_client(id)
     except NotFound:
@@ -85,7 +77,7 @@ async def _find(state: ClientState, remote: PocketID, cache: ServerCache) -> Loo
         if id in listed:
             return Found(listed[id])
         if id != known and not state.client.spec.is_document:
-            continue  # a create tells whether the id is taken
+            continue  # the create reveals whether the ID is taken
         try:
             return Found(await fetch(remote, cache, id), fresh=True)
         except NotFound:
@@ -98,13 +90,9 @@ async def _find(state: ClientState, remote: PocketID, cache: ServerCache) -> Loo
 async def find_at_instance(
     state: ClientState, registration: Registration | None, remote: PocketID, cache: ServerCache
 ) -> Found | Ambiguous | Absent:
-    """What is there of the resource, at a former instance or at the one that it is bound to: found is what only our own create can have made, and nobody else has by now.
+    """Find this resource's client on a previous instance, or on the bound one if `registration` is None.
 
-    Args:
-        place: the former instance; None: the present one, of a resource on its way out.
-
-    Raises:
-        PocketIDError: nobody answered.
+    Only a provably owned client is `Found`; a possible match is `Ambiguous`.
     """
     needs_proof = state.is_unproven if registration is None else registration.unproven
     id = registration.id if registration is not None else state.known_id
@@ -137,7 +125,6 @@ async def find_at_instance(
 
 
 def _matches_spec(state: ClientState, client: Client) -> bool:
-    """Whether it has what the resource declares to know it by, as its own would, and so would that of anybody else."""
     declared = state.client.spec.client_id
     if declared is not None:
         return client.id == declared
@@ -147,10 +134,7 @@ def _matches_spec(state: ClientState, client: Client) -> bool:
 
 
 async def _find_by_name(state: ClientState, remote: PocketID, cache: ServerCache, *, lost: bool) -> Lookup:
-    """The one client of exactly that name; those of metadata documents are not meant.
-
-    The list is younger than the resource: who makes a client by hand and declares it at once means that one.
-    """
+    """Use a list newer than the resource, so that a client created manually just before is adopted."""
     result = moment(state.client.metadata.creation_timestamp)
     age = MAX_AGE_FOR_NAME_LOOKUP if result is None else (state.now - result).total_seconds()
     await cache.clients.get(remote.reader, remote.outline_oidc_clients, state.now, min(MAX_AGE_FOR_NAME_LOOKUP, age))
@@ -166,13 +150,12 @@ async def _find_by_name(state: ClientState, remote: PocketID, cache: ServerCache
 
 
 async def observe_features(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> ClientState:
-    """What only a read of its own shows; nothing for a client without such features, and for one made just now nobody is asked."""
+    """Read the SCIM provider and grants, if the client uses them and is not new."""
     cache = server_cache(ctx, remote.url)
     return state.after(scim=await _scim(ctx, state, remote), apis=await _apis(state, remote, cache))
 
 
 async def _apis(state: ClientState, remote: PocketID, cache: ServerCache) -> Apis:
-    """What the client holds; asked when its access is ours, or a document's client is looked at."""
     if not (state.client.owns_access or state.is_document):
         return state.apis
     assert isinstance(state.lookup, Found)
@@ -184,7 +167,7 @@ async def _apis(state: ClientState, remote: PocketID, cache: ServerCache) -> Api
 
 
 def _narrowed(state: ClientState, client: Client, cache: ServerCache) -> dict[str, tuple[Access, Access]]:
-    """What was sent for this client and came out as less, as long as the client is of the same kind: it is not sent again for a while."""
+    """Return recently narrowed grants, unless the client has switched between public and confidential."""
     return {
         api: (item.sent, item.granted)
         for (id, api), item in cache.narrowed.items()
@@ -193,7 +176,6 @@ def _narrowed(state: ClientState, client: Client, cache: ServerCache) -> dict[st
 
 
 async def _scim(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> Scim:
-    """The provider; asked when one is declared, was made by us, or may be left from a pass that was cut short."""
     if state.is_without_scim:
         return Scim()
     assert isinstance(state.lookup, Found)
@@ -206,7 +188,7 @@ async def _scim(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> 
 
 
 async def _token(ctx: ReconcileContext, state: ClientState) -> tuple[SecretText, str]:
-    """The bearer token, or why there is none; without a reference it is empty."""
+    """Return the bearer token and an error message. Both are empty without a reference."""
     ref = state.client.spec.scim.token_secret_ref if state.client.spec.scim else None
     if ref is None:
         return SecretText(""), ""
