@@ -229,8 +229,8 @@ async def test_a_service_of_one_machine_mode_is_judged_by_its_address() -> None:
         ("ftp://127.0.0.1/", "not an http or https URL"),
         ("file:///etc/passwd", "not an http or https URL"),
         ("https://", "not an http or https URL"),
-        ("https://[::1", "no URL"),
-        ("https://127.0.0.1:99999/", "no URL"),
+        ("https://[::1", "not a URL"),
+        ("https://127.0.0.1:99999/", "not a URL"),
         ("https://127.0.0.1:6379/", "port 6379"),
         ("https://user:word@127.0.0.1/", "user information"),
         ("https://word@127.0.0.1/", "user information"),
@@ -255,7 +255,7 @@ async def test_a_redirect_is_a_failure_and_is_not_followed(status: str) -> None:
     async with web() as inner:
         location = f"Location: http://127.0.0.1:{inner.port}/"
         async with web(whole(b"", location, status=status)) as server:
-            assert "answered 30" in await fails(f"http://127.0.0.1:{server.port}/")
+            assert "returned 30" in await fails(f"http://127.0.0.1:{server.port}/")
         assert not inner.connections
 
 
@@ -263,7 +263,7 @@ async def test_a_redirect_is_a_failure_and_is_not_followed(status: str) -> None:
 async def test_an_error_is_a_failure(status: str) -> None:
     """Its body is not looked at."""
     async with web(whole(b"{}", status=status)) as server:
-        assert f"answered {status[:3]}" in await fails(f"http://127.0.0.1:{server.port}/")
+        assert f"returned {status[:3]}" in await fails(f"http://127.0.0.1:{server.port}/")
 
 
 @pytest.mark.case("S6")
