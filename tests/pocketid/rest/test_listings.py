@@ -90,7 +90,7 @@ async def test_what_is_noted_while_the_list_is_fetched_counts_more() -> None:
 async def test_a_list_that_was_let_go_has_no_names() -> None:
     """Nothing is kept for it in memory."""
     listing = await kept(ONE)
-    listing.let_go()
+    listing.evict()
 
     assert listing.named("shop") == ()
 

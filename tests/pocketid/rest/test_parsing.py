@@ -52,6 +52,7 @@ _READERS = [
     parsing.client_of,
     parsing.grant_of,
     parsing.group_of,
+    parsing.group_name_of,
     parsing.holder_of,
     parsing.made_api_key_of,
     parsing.made_client_of,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import Final, TypeAlias
+from typing import Final, TypeAlias, cast
 
 from moorage.core.outcome import Done, Outcome, Waiting
 from moorage.pocketid.types.instance import KEY_TOKEN
@@ -31,10 +31,10 @@ def _decisions(state: InstanceState) -> Iterator[Decision]:
     if deployed is not None:
         yield claims_are_retained(state, deployed)
     if state.instance.metadata.deletion_timestamp:
-        yield first_result(DELETION, state)
+        yield cast(Decision, first_result(DELETION, state))
     if deployed is not None:
         yield from (rule(state, deployed) for rule in STARTUP_RULES)
-    yield first_result(RULES, state)
+    yield cast(Decision, first_result(RULES, state))
     if deployed is not None:
         yield from (rule(state, deployed) for rule in POST_START_RULES)
 

@@ -22,6 +22,7 @@ from .models import (
     ClientSecret,
     Grant,
     Group,
+    GroupName,
     Holder,
     MadeApiKey,
     MadeClient,
@@ -93,6 +94,10 @@ def made_secret_of(response: Any) -> MadeSecret:
 
 def scim_provider_of(body: Any) -> ScimProvider:
     return _parse(ScimProvider, body)
+
+
+def group_name_of(body: Any) -> GroupName:
+    return _parse(GroupName, body)
 
 
 def group_of(body: Any) -> Group:

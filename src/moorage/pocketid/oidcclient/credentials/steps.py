@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from datetime import datetime
-from typing import Final, TypeAlias
+from typing import Final, TypeAlias, cast
 
 from moorage.core.secret import SecretText
 from moorage.core.timestamps import format_timestamp
@@ -47,7 +47,7 @@ Rule: TypeAlias = Callable[[Secrets], Decision]
 
 
 def step(secrets: Secrets) -> Decision:
-    return first_result(RULES[secrets.mode], secrets)
+    return cast(Decision, first_result(RULES[secrets.mode], secrets))
 
 
 def discard_collision(secrets: Secrets) -> Decision:

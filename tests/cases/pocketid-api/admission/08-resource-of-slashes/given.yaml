@@ -1,4 +1,4 @@
-asserts: more than slashes
+asserts: only of slashes
 object:
   apiVersion: pocketid.internal/v1alpha1
   kind: PocketIDAPI

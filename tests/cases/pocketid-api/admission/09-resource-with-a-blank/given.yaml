@@ -1,4 +1,4 @@
-asserts: blanks
+asserts: whitespace
 object:
   apiVersion: pocketid.internal/v1alpha1
   kind: PocketIDAPI

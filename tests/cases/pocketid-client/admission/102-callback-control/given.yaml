@@ -1,5 +1,5 @@
 case: B73
-asserts: blanks or control
+asserts: whitespace or control
 object:
   apiVersion: pocketid.internal/v1alpha1
   kind: PocketIDOIDCClient

@@ -1,4 +1,4 @@
-asserts: is that of secret.keys.tokenUrl
+asserts: collides with secret.keys.tokenUrl
 object:
   apiVersion: pocketid.internal/v1alpha1
   kind: PocketIDOIDCClient

@@ -1,5 +1,5 @@
 case: A4
-asserts: 'publicKeys[1].value: Forbidden: holds private or symmetric key material (d)'
+asserts: 'publicKeys[1].value: Forbidden: contains private or symmetric key material (d)'
 object:
   apiVersion: pocketid.internal/v1alpha1
   kind: PocketIDOIDCClient

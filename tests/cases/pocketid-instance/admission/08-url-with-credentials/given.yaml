@@ -1,4 +1,4 @@
-asserts: must not hold credentials
+asserts: must not contain credentials
 object:
   apiVersion: pocketid.internal/v1alpha1
   kind: PocketIDInstance
