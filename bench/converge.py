@@ -21,7 +21,7 @@ from bench.servers import ours
 from bench.table import Row
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.backend.render import Projected, project
-from moorage.keystone.backend.render_inputs import Materials
+from moorage.keystone.backend.render_inputs import RenderInputs
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
@@ -105,7 +105,7 @@ async def _projected(client: Client, side: str, count: int) -> None:
     files: dict[str, bytes] = {}
     bind = {"username": b"cn=svc,dc=corp", "password": b"bind-password"}
     for number in range(count):
-        found = project(BACKEND.parse(backend(side, f"{number:08d}")), Materials({"bind": bind}))
+        found = project(BACKEND.parse(backend(side, f"{number:08d}")), RenderInputs({"bind": bind}))
         assert isinstance(found, Projected), found
         files |= found.files
     await _secret(client, side, "keystone-domains", files)

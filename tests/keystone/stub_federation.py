@@ -2,7 +2,7 @@
 
 It reproduces documented semantics only: remote ids unique in the whole Keystone (409) and of 64 characters at most (400), a domain that must
 exist and never changes, a mapping that must exist for its protocol, the remote id attribute told by the list of protocols alone, assignments that
-go with their group, role or project, deletion of a domain with everything in it. tests/keystone/identity/test_semantics.py holds it against Keystone.
+go with their group, role or project, deletion of a domain with everything in it. tests/openstack/identity/test_semantics.py holds it against Keystone.
 """
 
 from __future__ import annotations

@@ -29,7 +29,7 @@ from moorage.core.meta import JsonObject, Key
 from moorage.keystone.backend import CONTROLLER, KIND
 from moorage.keystone.backend.ldap import probe as directory
 from moorage.keystone.backend.observe_files import decoded, mounted_secret
-from moorage.keystone.service.controller import room
+from moorage.keystone.service.controller import build_controller
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET
 from moorage.runtime.context import ReconcileContext
@@ -51,7 +51,7 @@ class Site:
     @asynccontextmanager
     async def operator(self) -> AsyncIterator[ReconcileContext]:
         async with cached_world(
-            self.cluster.client, [room(), CONTROLLER], resolver=ToStub(self.cluster.stub.port)
+            self.cluster.client, [build_controller(), CONTROLLER], resolver=ToStub(self.cluster.stub.port)
         ) as world:
             world.clock = lambda: datetime.now(UTC) + timedelta(minutes=self.minutes)
             yield world
@@ -61,9 +61,9 @@ class Site:
         if world is None:
             async with self.operator() as restarted:
                 return await self.reconcile(restarted)
-        await passes(room(), world, self.cluster.key)
+        await passes(build_controller(), world, self.cluster.key)
         while await self.cluster.node(world):
-            await passes(room(), world, self.cluster.key)
+            await passes(build_controller(), world, self.cluster.key)
         await passes(CONTROLLER, world, KEY, told=self.cluster.told)
         return conditions(await self.backend())
 
@@ -101,7 +101,7 @@ class Site:
 
 @pytest.fixture
 async def site(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Site]:
-    monkeypatch.setattr(directory, "PATIENCE", 30)
+    monkeypatch.setattr(directory, "WAIT_SECONDS", 30)
     spec = {"networkPolicy": {"ingress": [{"podSelector": {}}]}}
     with corp(tmp_path / "slapd") as slapd:
         async with served(tmp_path / "api") as client, machine(client, KEY.namespace, spec=spec) as cluster:
@@ -218,7 +218,7 @@ async def test_the_mounted_password_is_read_back_exactly(site: Site, password: s
 
 async def test_a_change_waits_for_a_slow_probe(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     release, woken, bind = threading.Event(), asyncio.Event(), ldap3.Connection.bind
-    monkeypatch.setattr(directory, "PATIENCE", 0)
+    monkeypatch.setattr(directory, "WAIT_SECONDS", 0)
     monkeypatch.setattr(ldap3.Connection, "bind", lambda *args, **options: release.wait(30) and bind(*args, **options))
     await site.edit(users={"filter": "(uid=u1)"})
     async with site.operator() as world:

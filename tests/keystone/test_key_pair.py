@@ -9,14 +9,14 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
-from moorage.keystone.key_pair import CERTIFICATE, KEY, Pair, make_pair, not_after, read_pair
+from moorage.keystone.key_pair import CERTIFICATE, KEY, Pair, generate_pair, not_after, read_pair
 
 NOW = datetime(2026, 11, 29, 12, 0, tzinfo=UTC)
 
 
 @pytest.fixture(scope="module")
 def pair() -> Pair:
-    return make_pair("keystone-saml-sp", NOW)
+    return generate_pair("keystone-saml-sp", NOW)
 
 
 def data(pair: Pair) -> dict[str, bytes]:
@@ -38,7 +38,7 @@ def test_a_fresh_pair_reads_back(pair: Pair) -> None:
 
 def test_a_long_name_still_makes_a_certificate() -> None:
     """X.520 allows 64 characters."""
-    assert b"BEGIN CERTIFICATE" in make_pair("k" * 253, NOW).certificate
+    assert b"BEGIN CERTIFICATE" in generate_pair("k" * 253, NOW).certificate
 
 
 @pytest.mark.case("C10")
@@ -59,7 +59,7 @@ def test_a_pair_that_cannot_serve_is_named_without_a_value(pair: Pair, change: d
 
 @pytest.mark.case("C10")
 def test_a_key_of_another_certificate_is_refused(pair: Pair) -> None:
-    assert read_pair({CERTIFICATE: pair.certificate, KEY: make_pair("other", NOW).key}) == (
+    assert read_pair({CERTIFICATE: pair.certificate, KEY: generate_pair("other", NOW).key}) == (
         "tls.key does not belong to tls.crt"
     )
 

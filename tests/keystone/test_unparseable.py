@@ -7,11 +7,11 @@ from datetime import UTC, datetime
 
 import pytest
 from tests.keystone.backend.scene import KEY, conditions, scene
-from tests.keystone.backend.test_rivals import look
+from tests.keystone.backend.test_conflicts import look
 from tests.keystone.backend.waiting import settle
 from tests.keystone.service import given
 from tests.keystone.service.machine import machine, served
-from tests.keystone.service.test_federated_passes import THREE, data, deployment, files, names
+from tests.keystone.service.test_federated_reconcile import THREE, data, deployment, files, names
 
 from moorage.core.meta import Key
 from moorage.keystone.backend.admission import ADMISSION

@@ -21,9 +21,9 @@ def _secret_warnings(result: LintResult, placed: Iterable[Placed]) -> Iterable[F
     """Report problems with the input's Secrets on the backends that reference them."""
     if not any(obj["kind"] == "KeystoneIdentityBackend" for obj in result.admitted):
         return
-    from moorage.keystone.secret_warnings import doubts
+    from moorage.keystone.secret_warnings import find_secret_warnings
 
-    for key, why in doubts(result.admitted, result.others):
+    for key, why in find_secret_warnings(result.admitted, result.others):
         file, document = next(
             (file, document)
             for file, document, obj in placed

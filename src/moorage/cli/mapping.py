@@ -47,13 +47,13 @@ def try_login(file: str, claims: str | None, claim: tuple[str, ...], name: str |
     from moorage.app.mapping import load_rules
     from moorage.keystone.backend.federation.mapping_trial import try_backend, try_rules
     from moorage.keystone.mapping.claim_files import claims_of
-    from moorage.keystone.mapping.regex_budget import Patience
+    from moorage.keystone.mapping.regex_budget import RegexBudget
 
     if file == "-" == claims:
         raise InputError("-", "rules and claims cannot both come from standard input", "Put one of them into a file")
     given = claims_of(claims, claim or ())
     found = load_rules(file, name)
-    search = Patience().search
+    search = RegexBudget().search
     trial = try_rules(found, given, search) if isinstance(found, list) else try_backend(found, given, search)
     if output is Output.json:
         click.echo(json.dumps(_wire(trial), ensure_ascii=False))

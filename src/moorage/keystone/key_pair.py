@@ -23,8 +23,8 @@ from cryptography.x509.oid import NameOID
 CERTIFICATE: Final = "tls.crt"
 KEY: Final = "tls.key"
 _BITS: Final = 2048
-_EARLY: Final = timedelta(hours=1)
-_LIFE: Final = timedelta(days=3652)
+_BACKDATE: Final = timedelta(hours=1)
+_VALIDITY: Final = timedelta(days=3652)
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +35,7 @@ class Pair:
     key: bytes = field(repr=False)
 
 
-def make_pair(name: str, now: datetime) -> Pair:
+def generate_pair(name: str, now: datetime) -> Pair:
     """Generate an RSA-2048 key and a self-signed certificate, valid from an hour ago for ten years."""
     key = rsa.generate_private_key(public_exponent=65537, key_size=_BITS)
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name[:64])])
@@ -45,8 +45,8 @@ def make_pair(name: str, now: datetime) -> Pair:
         .issuer_name(subject)
         .public_key(key.public_key())
         .serial_number(x509.random_serial_number())
-        .not_valid_before(now - _EARLY)
-        .not_valid_after(now + _LIFE)
+        .not_valid_before(now - _BACKDATE)
+        .not_valid_after(now + _VALIDITY)
         .add_extension(x509.BasicConstraints(ca=False, path_length=None), critical=True)
     )
     certificate = builder.sign(key, hashes.SHA256()).public_bytes(Encoding.PEM)

@@ -18,14 +18,14 @@ from moorage.keystone.backend.federation.metadata import source_of
 from moorage.keystone.backend.federation.metadata_cache import Source
 from moorage.keystone.backend.federation.sidecar import PAIR_SUFFIX
 from moorage.keystone.backend.render import secret_names
-from moorage.keystone.backend.render_inputs import Data, Document, Fault, Materials
+from moorage.keystone.backend.render_inputs import Data, Document, Fault, RenderInputs
 from moorage.keystone.service import manifests
-from moorage.keystone.service.backends import Attached
+from moorage.keystone.service.backends import AttachedBackend
 from moorage.keystone.service.domains import data_of
 from moorage.keystone.service.federation import pods
 from moorage.keystone.service.federation.secrets import PASSPHRASE_SECRET, STAGED_SECRET
 from moorage.keystone.service.network import Serving, network_policy
-from moorage.keystone.service.render import Inputs, Wanted, base_children, bundles, wanted, workload
+from moorage.keystone.service.render import DesiredState, Inputs, base_children, bundles, desired_state, workload
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.service import KIND as KEYSTONE
@@ -51,7 +51,7 @@ class Rendered:
 
 
 @dataclass(frozen=True, slots=True)
-class Beside:
+class References:
     """Referenced Secrets and ConfigMaps by kind and key, and metadata documents by URL."""
 
     objects: Mapping[tuple[str, Key], JsonObject] = field(repr=False)
@@ -80,16 +80,16 @@ def render(
     keystones = {_key(obj): obj for obj in objects if obj["kind"] == KEYSTONE.kind}
     for key in keystones:
         held = {("Secret", Key(key.namespace, name)): obj for name, obj in placeholders.secrets(key).items()} | held
-    beside = Beside(held, documents or {}, now or datetime.now(UTC))
+    references = References(held, documents or {}, now or datetime.now(UTC))
     backends = [obj for obj in objects if obj["kind"] == BACKEND.kind]
     children: list[JsonObject] = []
     files: dict[tuple[str, str, str], bytes] = {}
     skipped = [_orphan(obj) for obj in backends if _parent(obj) not in keystones]
     for key, obj in sorted(keystones.items()):
         keystone = KEYSTONE.parse(_identified(obj))
-        inputs = _inputs(keystone, [item for item in backends if _parent(item) == key], beside)
-        found = wanted(inputs)
-        skipped += [Skipped(BACKEND.kind, Key(key.namespace, left.name), left.why) for left in found.left]
+        inputs = _inputs(keystone, [item for item in backends if _parent(item) == key], references)
+        found = desired_state(inputs)
+        skipped += [Skipped(BACKEND.kind, Key(key.namespace, left.name), left.why) for left in found.excluded]
         faults = list(_faults(found))
         skipped += [Skipped(KEYSTONE.kind, key, why) for why in faults]
         if not faults:
@@ -108,13 +108,13 @@ def _without_pair(child: JsonObject) -> JsonObject:
     return {**child, "data": {name: base64.b64encode(plain[name]).decode() for name in child["data"]}}
 
 
-def _faults(found: Wanted) -> Iterator[str]:
+def _faults(found: DesiredState) -> Iterator[str]:
     for value in (found.connection, found.password, found.config):
         if isinstance(value, SecretFault | ConfigFault):
             yield str(value)
 
 
-def _children(inputs: Inputs, found: Wanted) -> Iterator[JsonObject]:
+def _children(inputs: Inputs, found: DesiredState) -> Iterator[JsonObject]:
     keystone, sidecar = inputs.keystone, found.sidecar
     for ensured in (*base_children(keystone, found), *workload(keystone, found)):
         yield ensured.manifest
@@ -123,7 +123,7 @@ def _children(inputs: Inputs, found: Wanted) -> Iterator[JsonObject]:
     if found.federation.sp is not None:
         yield manifests.sp_metadata(keystone, found.federation.sp)
     yield manifests.db_sync(keystone, found.mounts.config)
-    serving = Serving((pods.PORT,), sidecar.elsewhere) if sidecar else Serving()
+    serving = Serving((pods.PORT,), sidecar.forwards_saml) if sidecar else Serving()
     for manifest in (
         network_policy(keystone, inputs.backends, serving),
         manifests.trust_flush(keystone, found.mounts.config),
@@ -132,40 +132,40 @@ def _children(inputs: Inputs, found: Wanted) -> Iterator[JsonObject]:
             yield manifest
 
 
-def _inputs(keystone: Keystone, backends: Iterable[JsonObject], beside: Beside) -> Inputs:
+def _inputs(keystone: Keystone, backends: Iterable[JsonObject], references: References) -> Inputs:
     namespace, name, spec = keystone.metadata.namespace, keystone.metadata.name, keystone.spec
     policy = spec.policy_overrides.config_map_ref if spec.policy_overrides else None
     return Inputs(
         keystone=keystone,
-        database=beside.secret(namespace, spec.database.secret_ref.name if spec.database.secret_ref else None),
-        admin=beside.secret(namespace, spec.bootstrap.admin_password_secret_ref.name),
-        policy=beside.objects.get(("ConfigMap", Key(namespace, policy.name))) if policy else None,
-        backends=tuple(_attached(item, keystone.public_base, beside) for item in backends),
-        passphrase=beside.secret(namespace, name + PASSPHRASE_SECRET),
-        pair=beside.secret(namespace, name + PAIR_SUFFIX),
-        staged=beside.secret(namespace, name + STAGED_SECRET),
+        database=references.secret(namespace, spec.database.secret_ref.name if spec.database.secret_ref else None),
+        admin=references.secret(namespace, spec.bootstrap.admin_password_secret_ref.name),
+        policy=references.objects.get(("ConfigMap", Key(namespace, policy.name))) if policy else None,
+        backends=tuple(_attached(item, keystone.public_base, references) for item in backends),
+        passphrase=references.secret(namespace, name + PASSPHRASE_SECRET),
+        pair=references.secret(namespace, name + PAIR_SUFFIX),
+        staged=references.secret(namespace, name + STAGED_SECRET),
     )
 
 
-def _attached(obj: JsonObject, base: str, beside: Beside) -> Attached:
+def _attached(obj: JsonObject, base: str, references: References) -> AttachedBackend:
     ready = {**true("DomainReady", "DomainProvisioned").to_wire(), "lastTransitionTime": "1970-01-01T00:00:00Z"}
     backend = BACKEND.parse({**_identified(obj), "status": {"conditions": [ready]}})
     space = backend.metadata.namespace
-    secrets = {name: data_of(beside.secret(space, name)) for name in secret_names(backend)}
-    return Attached(backend, Materials(secrets, base, _document(backend, secrets, beside)))
+    secrets = {name: data_of(references.secret(space, name)) for name in secret_names(backend)}
+    return AttachedBackend(backend, RenderInputs(secrets, base, _document(backend, secrets, references)))
 
 
 def _document(
-    backend: KeystoneIdentityBackend, secrets: Mapping[str, Data | None], beside: Beside
+    backend: KeystoneIdentityBackend, secrets: Mapping[str, Data | None], references: References
 ) -> Document | Fault | None:
-    source = source_of(backend, secrets, beside.now)
+    source = source_of(backend, secrets, references.now)
     if not isinstance(source, Source):
         return source
-    content = beside.documents.get(source.url)
+    content = references.documents.get(source.url)
     if content is None:
         why = f"the operator would fetch {source.url}: give it by --document {source.url}=FILE"
         return Fault("MetadataUnavailable", why)
-    return source.read(content, beside.now)
+    return source.read(content, references.now)
 
 
 def _orphan(obj: JsonObject) -> Skipped:

@@ -42,10 +42,10 @@ def secrets(keystone: Key) -> Mapping[str, JsonObject]:
 
 def without_pair(files: Mapping[str, bytes]) -> dict[str, bytes]:
     """Mask the placeholder key pair. A user-supplied pair is kept."""
-    return {name: _blotted(content) for name, content in files.items()}
+    return {name: _masked(content) for name, content in files.items()}
 
 
-def _blotted(content: bytes) -> bytes:
+def _masked(content: bytes) -> bytes:
     certificate, key = _pair()
     if content in (certificate, key):
         return TEXT.encode()

@@ -19,7 +19,7 @@ _KEY: Final = "ca.crt"
 _DOCUMENT: Final = "idp-metadata.xml"
 
 
-def doubts(admitted: Iterable[JsonObject], others: Iterable[JsonObject]) -> Iterator[tuple[Key, str]]:
+def find_secret_warnings(admitted: Iterable[JsonObject], others: Iterable[JsonObject]) -> Iterator[tuple[Key, str]]:
     """Yield each warning with the key of the backend that references the Secret."""
     secrets = {_key(obj): obj for obj in others if obj["kind"] == "Secret"}
     for obj in admitted:

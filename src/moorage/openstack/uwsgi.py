@@ -13,7 +13,7 @@ from .types import Deployment, Uwsgi
 
 DEFAULT_HARAKIRI: Final = 60
 """Request timeout in seconds. Without one, a hanging backend (such as an ldaps handshake) blocks a worker forever."""
-MERCY: Final = 2
+WORKER_GRACE_SECONDS: Final = 2
 """Seconds that uWSGI workers get after SIGTERM. The same amount is kept in reserve."""
 _PYTHON: Final = ("python3", "-I", "-S", "-c")
 _PAUSE: Final = """\
@@ -49,7 +49,7 @@ def command(profile: ServiceProfile, server: Uwsgi, pods: Deployment, *, socket:
         argv += ["--shared-import", profile.preload_module]
     argv += ["--hook-master-start", "unix_signal:15 gracefully_kill_them_all"]  # die-on-term would drop requests
     argv += ["--skip-atexit-teardown"]  # Python's teardown hangs until the worker is killed
-    argv += ["--worker-reload-mercy", str(min(MERCY, max(1, pods.grace - pods.pre_stop)))]
+    argv += ["--worker-reload-mercy", str(min(WORKER_GRACE_SECONDS, max(1, pods.grace - pods.pre_stop)))]
     argv += ["--log-master", "--log-format", f"{client} {_LOG_FORMAT}", "--add-header", "Connection: close"]
     argv += ["--harakiri", str(server.harakiri or DEFAULT_HARAKIRI)]
     return [*argv, f"--pyargv=--config-dir={profile.config_dir}"]
@@ -57,5 +57,5 @@ def command(profile: ServiceProfile, server: Uwsgi, pods: Deployment, *, socket:
 
 def drain_hook(pods: Deployment, port: int, wait_script: str = _WAIT_FOR_CONNECTIONS) -> list[str]:
     """Build the preStop command. `wait_script` runs after the pause, and must finish by the time in its variable `end`."""
-    limit = max(0, pods.grace - pods.pre_stop - 2 * MERCY)
+    limit = max(0, pods.grace - pods.pre_stop - 2 * WORKER_GRACE_SECONDS)
     return [*_PYTHON, _PAUSE + wait_script, str(pods.pre_stop), str(limit), str(port)]

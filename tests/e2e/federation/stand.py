@@ -29,12 +29,12 @@ from tests.real.ports import free_address, free_port
 from moorage.core.meta import JsonObject
 from moorage.keystone import KINDS
 from moorage.keystone.backend.oidc import metadata as metadata_oidc
-from moorage.keystone.backend.render_inputs import Data, Document, Fault, Materials
+from moorage.keystone.backend.render_inputs import Data, Document, Fault, RenderInputs
 from moorage.keystone.backend.saml import metadata as metadata_saml
-from moorage.keystone.key_pair import make_pair
+from moorage.keystone.key_pair import generate_pair
 from moorage.keystone.service import conf
-from moorage.keystone.service.backends import Attached
-from moorage.keystone.service.federation.projection import Federation, Ground, project_all
+from moorage.keystone.service.backends import AttachedBackend
+from moorage.keystone.service.federation.projection import Federation, SidecarSettings, project_all
 from moorage.render.ini import render_ini
 
 GATEWAY = "127.0.0.40"
@@ -53,7 +53,7 @@ class Stand(Site):
     """Whether Keystone has a provider, `hidden`, that the sidecar does not know: made by the first test that needs it."""
 
 
-def attached(documents: Sequence[JsonObject], base: str) -> Attached:
+def attached(documents: Sequence[JsonObject], base: str) -> AttachedBackend:
     """A backend whose domain is ready, and what it is made from, as the operator would have read it."""
     manifest = copy.deepcopy(documents[-1])
     ready = {
@@ -75,23 +75,23 @@ def attached(documents: Sequence[JsonObject], base: str) -> Attached:
     elif (saml := backend.spec.saml) is not None and saml.idp_metadata.secret_ref is not None:
         content = (secrets[saml.idp_metadata.secret_ref.name] or {})["idp-metadata.xml"]
         found = metadata_saml.parse(content, saml.idp_entity_id, now=datetime.now(UTC))
-        pair = make_pair("keystone-saml-sp", datetime.now(UTC))
+        pair = generate_pair("keystone-saml-sp", datetime.now(UTC))
         secrets["keystone-saml-sp"] = {"tls.crt": pair.certificate, "tls.key": pair.key}
-    return Attached(backend, Materials(secrets, base, found))
+    return AttachedBackend(backend, RenderInputs(secrets, base, found))
 
 
 def projected(wanted: Mapping[str, Sequence[JsonObject]], base: str, origin: str) -> Federation:
     """The sidecar's files for these backends."""
-    ground = Ground(base, image=True, dashboards=(origin,), passphrase="p" * 43)
+    ground = SidecarSettings(base, image=True, dashboards=(origin,), passphrase="p" * 43)
     found = project_all([attached(documents, base) for documents in wanted.values()], ground)
-    assert not found.left, found.left
+    assert not found.excluded, found.excluded
     return found
 
 
 def _keystone_conf(folder: Path, base: str, origin: str, found: Federation) -> str:
     """The sections that federation needs, and the file that they name, put where they say."""
     *_, manifest = manifests.site(base, origin)
-    declared, facts = KIND["Keystone"].parse(manifest), conf.Facts(federation=found.facts)
+    declared, facts = KIND["Keystone"].parse(manifest), conf.ConfigInputs(federation=found.facts)
     said = conf.sections(declared, facts)
     place = folder / "etc" / "keystone.conf.d"
     place.mkdir(parents=True)

@@ -7,20 +7,20 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
-from tests.e2e.federation import troubles
+from tests.e2e.federation import login_failures
 from tests.e2e.federation.stand import Stand
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
 PAGE = Path(__file__).parents[3] / "docs" / "guides" / "cannot-log-in.md"
 OF_KEYSTONE = (
-    troubles.disabled, troubles.other_issuer, troubles.foreign_dashboard, troubles.no_rule, troubles.no_local_user,
-    troubles.no_domain_of_the_user, troubles.groups_without_domain, troubles.no_role, troubles.unknown_group, troubles.semicolon,
-    troubles.out_of_range, troubles.group_by_id, troubles.no_protocol,
+    login_failures.disabled, login_failures.other_issuer, login_failures.foreign_dashboard, login_failures.no_rule, login_failures.no_local_user,
+    login_failures.no_domain_of_the_user, login_failures.groups_without_domain, login_failures.no_role, login_failures.unknown_group, login_failures.semicolon,
+    login_failures.out_of_range, login_failures.group_by_id, login_failures.no_protocol,
 )  # fmt: skip
 OF_SIDECAR = (
-    troubles.unknown_path, troubles.shared_protocol, troubles.token_of_another, troubles.no_introspection, troubles.second_provider,
-    troubles.script, troubles.provider_down, troubles.foreign_logout, troubles.late_answer, troubles.lost_cookie, troubles.bad_signature,
-    troubles.used_answer, troubles.expired_answer, troubles.encrypted, troubles.too_many_claims,
+    login_failures.unknown_path, login_failures.shared_protocol, login_failures.token_of_another, login_failures.no_introspection, login_failures.second_provider,
+    login_failures.script, login_failures.provider_down, login_failures.foreign_logout, login_failures.late_answer, login_failures.lost_cookie, login_failures.bad_signature,
+    login_failures.used_answer, login_failures.expired_answer, login_failures.encrypted, login_failures.too_many_claims,
 )  # fmt: skip
 """In the order of the page's rows."""
 PLACES = ("WWW-Authenticate",)
@@ -43,7 +43,7 @@ def _quoted(cell: str) -> Iterator[str]:
 
 @pytest.mark.parametrize(("who", "at", "trouble"), ROWS, ids=[f"{who}-{trouble.__name__}" for who, _, trouble in ROWS])
 async def test_a_row_of_the_page_is_what_people_and_logs_show(
-    site: Stand, who: str, at: int, trouble: troubles.Trouble
+    site: Stand, who: str, at: int, trouble: login_failures.Trouble
 ) -> None:
     """Status and text of the first column, the log's words of the third."""
     seen, _, said, _ = _rows(who)[at]

@@ -13,7 +13,7 @@ from tests.e2e.databases.site import load
 from tests.e2e.one_machine.machine import Machine
 from tests.e2e.unanswered import AUTH, asked, backend, containers, documents, projected
 
-from moorage.keystone.service.federation.proxy import ABSENT
+from moorage.keystone.service.federation.proxy import HEALTH_CHECK_PATH
 from moorage.kube import resources
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -45,7 +45,7 @@ async def test_attach_and_detach_never_fail_a_login_of_the_administrator(keyston
         assert await asked(keystone, "") == 200
         assert await asked(keystone, AUTH.format("acme"), Accept="application/json") == 401
         assert await asked(keystone, AUTH.format("nobody"), Accept="application/json") == 403
-        assert await asked(keystone, ABSENT.removeprefix("/v3")) == 404
+        assert await asked(keystone, HEALTH_CHECK_PATH.removeprefix("/v3")) == 404
         assert await asked(keystone, AUTH.format("beta"), Accept="application/json") == 403
         await keystone.apply([backend("beta")])
         await projected(keystone, "beta")

@@ -11,10 +11,10 @@ from datetime import datetime
 from typing import Any
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.federation.desired import Share, marker, wanted_of
-from moorage.keystone.backend.federation.state import CreateMapping, ObjectPlan, Objects, OpenProvider
+from moorage.keystone.backend.federation.desired import Assignment, desired_objects_of, marker
+from moorage.keystone.backend.federation.state import CreateMapping, EnableProvider, FederationObjects, ObjectPlan
 from moorage.keystone.backend.render_inputs import Document
-from moorage.keystone.backend.state import Aside, domain_id_of
+from moorage.keystone.backend.state import StatusDetails, domain_id_of
 from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.types.backend import KIND
 from moorage.openstack.identity.access import Grant, Scope
@@ -32,7 +32,7 @@ SAML = {
     "idpMetadata": {"url": "https://idp.example.org/saml/metadata"},
     "identityProviderName": "acme",
 }
-PLANS: dict[str, ObjectPlan] = {"provider": OpenProvider("acme"), "mapping": CreateMapping("acme-mapping", ())}
+PLANS: dict[str, ObjectPlan] = {"provider": EnableProvider("acme"), "mapping": CreateMapping("acme-mapping", ())}
 """What failed, by the word that a case uses."""
 APPLIED = {
     "identityProviders": [{"name": "acme", "mapping": "acme-mapping", "protocols": ["openid"]}],
@@ -74,24 +74,26 @@ def applied_of(case: JsonObject) -> JsonObject:
     return {} if applied is None else {"applied": applied}
 
 
-def aside_of(case: JsonObject) -> Aside:
+def aside_of(case: JsonObject) -> StatusDetails:
     """What is shown besides."""
     given = case.get("aside", {})
     times = {name: datetime.fromisoformat(given[name]) for name in ("fetched", "valid_until") if name in given}
     document = Document(b"", stale=given.get("stale", False), why=given.get("why", ""), **times) if times else None
-    return Aside(document, given.get("spMetadata", ""), given.get("spEnds", ""), tuple(given.get("cautions", ())))
+    return StatusDetails(
+        document, given.get("spMetadata", ""), given.get("spEnds", ""), tuple(given.get("cautions", ()))
+    )
 
 
-def objects_of(case: JsonObject, obj: JsonObject) -> Objects | None:
+def objects_of(case: JsonObject, obj: JsonObject) -> FederationObjects | None:
     """What Keystone holds; None when it was not asked."""
     if case.get("objects", {}) is None or case.get("lookup", {}) is None or "unknown" in case.get("lookup", {}):
         return None
     given, backend = case.get("objects", {}), KIND.parse(obj)
-    wanted = wanted_of(backend)
+    wanted = desired_objects_of(backend)
     assert wanted is not None
     groups = given.get("groups", GROUPS)
     resolved, missing = {}, []
-    for share in wanted.shares:
+    for share in wanted.assignments:
         role, scope = ROLES.get(share.role, ""), _scope(share)
         if role and scope.id:
             resolved[share] = Grant(groups.get(share.group, ""), role, scope)
@@ -100,7 +102,7 @@ def objects_of(case: JsonObject, obj: JsonObject) -> Objects | None:
     providers = given.get("providers", {"acme": {}})
     protocols = given.get("protocols", {"acme": {"openid" if case["type"] == "OIDC" else "mapped": {}}})
     mappings = given.get("mappings", {"acme-mapping": "declared"})
-    return Objects(
+    return FederationObjects(
         providers={name: _provider(name, backend, wanted.remote_id, fields) for name, fields in providers.items()},
         protocols={
             name: tuple(_protocol(id, name, wanted.attribute, item) for id, item in protocols.get(name, {}).items())
@@ -118,13 +120,13 @@ def objects_of(case: JsonObject, obj: JsonObject) -> Objects | None:
     )
 
 
-def _scope(share: Share) -> Scope:
+def _scope(share: Assignment) -> Scope:
     if share.project is None:
         return Scope("domain", DOMAIN)
     return Scope("project", PROJECTS.get((share.project.domain, share.project.name), ""))
 
 
-def _grants(given: JsonObject, resolved: dict[Share, Grant]) -> list[Grant]:
+def _grants(given: JsonObject, resolved: dict[Assignment, Grant]) -> list[Grant]:
     return [] if given.get("grants") == [] else [grant for grant in resolved.values() if grant.group]
 
 

@@ -23,7 +23,7 @@ from moorage.keystone.backend import CONTROLLER, KIND
 from moorage.keystone.backend.federation.metadata import source_of
 from moorage.keystone.backend.observe_files import VOLUMES, decoded
 from moorage.keystone.backend.render import Projected, project, secret_names
-from moorage.keystone.backend.render_inputs import Document, Fault, Materials
+from moorage.keystone.backend.render_inputs import Document, Fault, RenderInputs
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
 from moorage.kube.errors import AlreadyExists, NotFound
@@ -102,7 +102,7 @@ class Scene:
         patch = {"spec": {"template": {"spec": {"volumes": volumes or None}}}}
         await self.client.patch(DEPLOYMENTS, KEYSTONE_KEY, patch)
 
-    async def _materials(self, backend: Any) -> Materials:
+    async def _materials(self, backend: Any) -> RenderInputs:
         """What both rooms make the files from."""
         secrets = {}
         for name in secret_names(backend):
@@ -110,7 +110,7 @@ class Scene:
                 secrets[name] = decoded(await self.client.get(SECRETS, Key(NAMESPACE, name)))
         document = source_of(backend, secrets, datetime.now(UTC))
         assert isinstance(document, Document | Fault | None), "what is fetched is no matter of these tests"
-        return Materials(secrets, "http://keystone.openstack.svc.cluster.local:5000", document)
+        return RenderInputs(secrets, "http://keystone.openstack.svc.cluster.local:5000", document)
 
     async def _volume(self, name: str, files: Mapping[str, bytes]) -> JsonObject:
         bundle = Bundle(f"keystone-{name}", files)

@@ -10,12 +10,12 @@ from moorage.core.meta import JsonObject
 from moorage.keystone.backend.render import Fault, Projected
 from moorage.keystone.backend.state import (
     BackendState,
-    Directory,
     Failure,
     Hold,
     KeystoneFacts,
     Lookup,
     Mount,
+    ProbeResult,
     UpdateDomain,
 )
 from moorage.keystone.types.backend import FINALIZER, KIND
@@ -68,16 +68,16 @@ def snapshot(case: JsonObject) -> BackendState:
     return BackendState(
         backend=KIND.parse(obj),
         keystone=None if keystone is None else KeystoneFacts(**{**KEYSTONE, **keystone}),
-        wanted=Fault(**fault) if fault else Projected({}, "0" * 8),
+        desired=Fault(**fault) if fault else Projected({}, "0" * 8),
         mount=Mount(**{**MOUNT, **case.get("mount", {})}),
         admin_fault=case.get("adminFault", ""),
         lookup=_lookup(case.get("lookup", {"own": {}, "named": {}})),
         objects=objects_of(case, obj) if "type" in case else None,
-        aside=federated_snapshots.aside_of(case),
-        directory=Directory(**case["directory"]) if "directory" in case else None,
-        hold=Hold(case["held"], Directory(**case["directory"])) if "held" in case else None,
-        leaving=case.get("leaving", 0.0),
-        happened=tuple(Event(**item) for item in case.get("happened", ())),
+        details=federated_snapshots.aside_of(case),
+        directory=ProbeResult(**case["directory"]) if "directory" in case else None,
+        hold=Hold(case["held"], ProbeResult(**case["directory"])) if "held" in case else None,
+        deletion_age=case.get("leaving", 0.0),
+        events=tuple(Event(**item) for item in case.get("happened", ())),
         failure=_failure(case),
     )
 
@@ -104,5 +104,5 @@ def _domain(given: JsonObject | None) -> Domain | None:
 def shown(answer: Any) -> JsonObject:
     """A plan or an outcome as a case shows it."""
     if isinstance(answer, Finalized):
-        return {"Released": [asdict(event) for event in answer.events]}
+        return {"Finalized": [asdict(event) for event in answer.events]}
     return {type(answer).__name__: asdict(answer)}

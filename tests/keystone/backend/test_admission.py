@@ -17,7 +17,7 @@ from moorage.keystone.backend.federation.admission import check_provider_name
 from moorage.keystone.backend.ldap.options import KNOWN, WRITABLE
 from moorage.keystone.backend.ldap.variant import OPTIONS, OWNED, denial
 from moorage.keystone.backend.render import Fault, Projected, project
-from moorage.keystone.backend.render_inputs import Materials
+from moorage.keystone.backend.render_inputs import RenderInputs
 from moorage.keystone.types.backend import KIND
 from moorage.schema.fielderror import FieldError
 from moorage.schema.review import Review
@@ -84,9 +84,9 @@ def test_the_denylist_is_the_seeds() -> None:
 VALID: dict[str, Any] = folders.given(folders.ROOT / "admission" / "09-immutable-base")["object"]
 
 
-def bound(password: bytes = b"s3cret") -> Materials:
+def bound(password: bytes = b"s3cret") -> RenderInputs:
     """The bind Secret of VALID."""
-    return Materials(
+    return RenderInputs(
         {VALID["spec"]["ldap"]["bindCredentialsSecretRef"]["name"]: {"username": b"cn=svc", "password": password}}
     )
 

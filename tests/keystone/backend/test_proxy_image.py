@@ -14,7 +14,7 @@ from moorage.runtime.reconciler import Reconciler
 from moorage.runtime.spec import Event
 
 from .scene import BACKENDS, KEY, KEYSTONE_KEY, PROXY, Scene, conditions, scene
-from .test_federated_walk import attached, message, rolled
+from .test_federated_reconcile import attached, message, rolled
 from .waiting import fresh, settle
 
 

@@ -17,8 +17,8 @@ from moorage.core.invisible import has_unseen
 from moorage.keystone.backend.ldap.options import KNOWN
 from moorage.keystone.backend.ldap.variant import ca_key, conf_key
 from moorage.keystone.backend.render import Fault, Projected, project
-from moorage.keystone.backend.render_inputs import Data, Document, Materials
-from moorage.keystone.key_pair import make_pair
+from moorage.keystone.backend.render_inputs import Data, Document, RenderInputs
+from moorage.keystone.key_pair import generate_pair
 from moorage.keystone.types.backend import KIND
 
 from . import folders
@@ -31,10 +31,10 @@ def render(case: dict[str, Any]) -> Projected | Fault:
         name: data and {key: value.encode() for key, value in data.items()} for name, data in secrets_of(case).items()
     }
     if "pair" in case:
-        pair = make_pair("test", datetime(2026, 1, 1, tzinfo=UTC))
+        pair = generate_pair("test", datetime(2026, 1, 1, tzinfo=UTC))
         secrets[case["pair"]] = {"tls.crt": pair.certificate, "tls.key": pair.key}
     return project(
-        KIND.parse(case["object"]), Materials(secrets, case.get("base", ""), document_of(case.get("document")))
+        KIND.parse(case["object"]), RenderInputs(secrets, case.get("base", ""), document_of(case.get("document")))
     )
 
 

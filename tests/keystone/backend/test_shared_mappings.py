@@ -12,7 +12,7 @@ from moorage.keystone.types.backend import ADOPT
 from moorage.runtime.spec import Event
 
 from .scene import BACKENDS, ISSUER, KEY, RULES, Scene, conditions, scene
-from .test_federated_walk import attached, message, paths, rolled
+from .test_federated_reconcile import attached, message, paths, rolled
 from .waiting import settle
 
 THEIRS: list[dict[str, Any]] = [{"remote": [{"type": "HTTP_OIDC_SUB"}], "local": [{"user": {"name": "{0}"}}]}]

@@ -11,7 +11,7 @@ from urllib.error import HTTPError
 import pytest
 from tests.real.keystone import PASSWORD, Keystone
 
-from moorage.keystone.mapping.engine import NO_ANSWER, login
+from moorage.keystone.mapping.engine import BAD_GATEWAY, login
 
 A, G = {"type": "HTTP_OIDC_SUB"}, {"type": "HTTP_OIDC_GROUPS"}
 NAMED = {"user": {"name": "{0}"}}
@@ -56,7 +56,7 @@ class Api:
         except HTTPError as error:
             return error.code, error.headers, json.loads(error.read() or b"null")
         except RemoteDisconnected:
-            return NO_ANSWER, {}, "no answer"
+            return BAD_GATEWAY, {}, "no answer"
 
 
 @pytest.fixture(scope="module")

@@ -10,10 +10,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from moorage.keystone.mapping.engine import process
-from moorage.keystone.mapping.matching import TooSlow, found
-from moorage.keystone.mapping.regex_budget import Patience
-from moorage.keystone.mapping.regex_exponential import endless
-from moorage.keystone.mapping.regex_polynomial import SLOW, power
+from moorage.keystone.mapping.matching import TooSlow, unlimited_search
+from moorage.keystone.mapping.regex_budget import RegexBudget
+from moorage.keystone.mapping.regex_exponential import is_exponential
+from moorage.keystone.mapping.regex_polynomial import SLOW_DEGREE, degree
 
 ENDLESS = {
     r"^(a+)+$": "a",
@@ -48,16 +48,16 @@ QUICK = [
 @pytest.mark.parametrize(("pattern", "pump"), ENDLESS.items(), ids=list(ENDLESS))
 def test_an_endless_expression_is_found_and_its_search_is_given_up(pattern: str, pump: str) -> None:
     """The structure says so, and the search indeed does not end; the sentence names the expression."""
-    assert endless(pattern)
+    assert is_exponential(pattern)
     with pytest.raises(TooSlow, match=r"takes more than 0\.05 s of the processor") as told:
-        Patience(0.05, 0.2).search(re.compile(pattern), pump * 200 + "\x00")
+        RegexBudget(0.05, 0.2).search(re.compile(pattern), pump * 200 + "\x00")
     assert repr(pattern) in str(told.value)
 
 
 @pytest.mark.parametrize("pattern", QUICK)
 def test_an_expression_that_ends_is_left_alone(pattern: str) -> None:
     """Those that people write, and such as only look like the others."""
-    assert not endless(pattern)
+    assert not is_exponential(pattern)
 
 
 SLOW_ONES = {
@@ -92,17 +92,17 @@ AT_MOST_SQUARE = {
 def test_a_slow_expression_is_found_and_its_search_takes_too_long(pattern: str) -> None:
     """Three thousand repetitions are no unusual list of groups; their cube is hours of a worker of Keystone."""
     grows, pump = SLOW_ONES[pattern]
-    assert (endless(pattern), power(pattern)) == (False, grows)
-    assert grows >= SLOW
+    assert (is_exponential(pattern), degree(pattern)) == (False, grows)
+    assert grows >= SLOW_DEGREE
     with pytest.raises(TooSlow):
-        Patience(0.2, 1.0).search(re.compile(pattern), pump * 3000 + "\x00")
+        RegexBudget(0.2, 1.0).search(re.compile(pattern), pump * 3000 + "\x00")
 
 
 @pytest.mark.parametrize("pattern", [*QUICK, *AT_MOST_SQUARE])
 def test_an_expression_that_grows_at_most_by_the_square_is_left_alone(pattern: str) -> None:
     """Those that people write."""
-    assert power(pattern) < SLOW
-    assert power(pattern) == AT_MOST_SQUARE.get(pattern, power(pattern))
+    assert degree(pattern) < SLOW_DEGREE
+    assert degree(pattern) == AT_MOST_SQUARE.get(pattern, degree(pattern))
 
 
 PIECES = st.recursive(
@@ -122,16 +122,16 @@ PIECES = st.recursive(
 @given(PIECES, st.text("ab", min_size=1, max_size=3))
 def test_what_is_called_harmless_ends(pattern: str, pump: str) -> None:
     """Whatever a small expression looks like: a search over 24 repetitions of any text ends unless the structure says otherwise."""
-    if not endless(pattern):
-        Patience(20.0, 20.0).search(re.compile(pattern), pump * 24 + "\x00")
+    if not is_exponential(pattern):
+        RegexBudget(20.0, 20.0).search(re.compile(pattern), pump * 24 + "\x00")
 
 
 @settings(max_examples=300, deadline=None)
 @given(PIECES, st.text("ab", min_size=1, max_size=3))
 def test_what_is_called_at_most_square_ends_over_long_values(pattern: str, pump: str) -> None:
     """Two hundred repetitions: their square is nothing, their cube would be seconds."""
-    if not endless(pattern) and power(pattern) < SLOW:
-        Patience(1.0, 1.0).search(re.compile(pattern), pump * 200 + "\x00")
+    if not is_exponential(pattern) and degree(pattern) < SLOW_DEGREE:
+        RegexBudget(1.0, 1.0).search(re.compile(pattern), pump * 200 + "\x00")
 
 
 @settings(max_examples=300, deadline=None)
@@ -141,8 +141,8 @@ def test_any_text_is_judged_or_is_no_expression(text: str) -> None:
     from moorage.keystone.mapping.matching import NotAPattern
 
     try:
-        endless(text)
-        power(text)
+        is_exponential(text)
+        degree(text)
     except NotAPattern:
         with pytest.raises((re.error, OverflowError, RecursionError)):
             re.compile(text)
@@ -150,7 +150,7 @@ def test_any_text_is_judged_or_is_no_expression(text: str) -> None:
 
 def test_patience_ends_for_all_searches_together() -> None:
     """A hundred slow expressions take no longer than the time for all; quick ones before are not counted against them."""
-    patience = Patience(0.05, 0.12)
+    patience = RegexBudget(0.05, 0.12)
     assert patience.search(re.compile("^a$"), "a")
     told = []
     for _ in range(100):
@@ -166,12 +166,12 @@ def test_a_search_that_is_given_up_names_rule_entry_and_expression() -> None:
     slow = {"type": "HTTP_OIDC_GROUPS", "any_one_of": ["^(a+)+$"], "regex": True}
     rules = [{"remote": [{"type": "HTTP_OIDC_SUB"}, slow], "local": [{"user": {"name": "{0}"}}]}]
     claims = {"HTTP_OIDC_SUB": "x", "HTTP_OIDC_GROUPS": "a" * 40 + "!"}
-    mapped = process(rules, claims, Patience(0.05, 0.2).search)
+    mapped = process(rules, claims, RegexBudget(0.05, 0.2).search)
     assert mapped.failure is not None
     assert (mapped.failure.kind, mapped.failure.code) == ("Unusable", 502)
     assert "rule 0, remote[1] HTTP_OIDC_GROUPS: '^(a+)+$' against" in mapped.failure.message
     del claims["HTTP_OIDC_SUB"]
-    unmatched = process(rules, claims, Patience(0.05, 0.2).search).failure
+    unmatched = process(rules, claims, RegexBudget(0.05, 0.2).search).failure
     assert unmatched is not None
     assert unmatched.kind == "Unmatched"
 
@@ -180,4 +180,4 @@ def test_a_search_that_is_given_up_names_rule_entry_and_expression() -> None:
 @given(st.sampled_from(QUICK), st.text(max_size=20))
 def test_a_patient_search_finds_what_the_plain_one_finds(pattern: str, value: str) -> None:
     """The limit changes no answer."""
-    assert Patience().search(re.compile(pattern), value) == found(re.compile(pattern), value)
+    assert RegexBudget().search(re.compile(pattern), value) == unlimited_search(re.compile(pattern), value)

@@ -3,12 +3,12 @@
 import pytest
 
 from moorage.keystone.backend.ldap import probe
-from moorage.keystone.backend.state import Directory
+from moorage.keystone.backend.state import ProbeResult
 
 
 @pytest.fixture(autouse=True)
 def unreachable_directories(monkeypatch: pytest.MonkeyPatch) -> None:
-    async def refused(_target: probe.Target) -> Directory:
-        return Directory("False", "AddressUnreachable", "Connection refused")
+    async def refused(_target: probe.Target) -> ProbeResult:
+        return ProbeResult("False", "AddressUnreachable", "Connection refused")
 
     monkeypatch.setattr(probe, "refused", refused)

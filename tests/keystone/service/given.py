@@ -20,10 +20,10 @@ from moorage.core import conditions
 from moorage.core.meta import JsonObject, owner_reference
 from moorage.core.outcome import Outcome
 from moorage.keystone.backend.render import secret_names
-from moorage.keystone.backend.render_inputs import Document, Materials
+from moorage.keystone.backend.render_inputs import Document, RenderInputs
 from moorage.keystone.key_pair import CERTIFICATE, KEY, Pair
 from moorage.keystone.service import manifests
-from moorage.keystone.service.backends import Attached
+from moorage.keystone.service.backends import AttachedBackend
 from moorage.keystone.service.decide import decide
 from moorage.keystone.service.domains import data_of
 from moorage.keystone.service.federation import secrets as federation_secrets
@@ -31,9 +31,9 @@ from moorage.keystone.service.keys import repository as keys
 from moorage.keystone.service.plan import (
     Action,
     CommitKeys,
-    MakeKeys,
-    MakePair,
-    MakePassphrase,
+    GenerateKeys,
+    GeneratePair,
+    GeneratePassphrase,
     Plan,
     Probe,
     Project,
@@ -41,9 +41,9 @@ from moorage.keystone.service.plan import (
     StageKeys,
     Step,
     SwitchPair,
-    Tell,
+    Warn,
 )
-from moorage.keystone.service.render import PASSPHRASE, Inputs, wanted
+from moorage.keystone.service.render import PASSPHRASE, Inputs, desired_state
 from moorage.keystone.service.state import Health, KeystoneState
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND, Keystone
@@ -170,7 +170,7 @@ def inputs(given: dict[str, Any]) -> Inputs:
         document = federated.document(parsed)
         if isinstance(document, Document):
             document = replace(document, **stale)
-        attached.append(Attached(parsed, Materials(held, keystone.public_base, document)))
+        attached.append(AttachedBackend(parsed, RenderInputs(held, keystone.public_base, document)))
     return Inputs(
         keystone=keystone,
         database=secrets.get(spec["database"].get("secretRef", {}).get("name", "")),
@@ -206,11 +206,11 @@ def snapshot(given: dict[str, Any]) -> KeystoneState:
     found = inputs(given)
     now = time(given.get("now", NOW))
     stored = conditions.from_wire(given.get("stored"))
-    seen = KeystoneState(inputs=found, wanted=wanted(found), now=now, stored=stored)
+    seen = KeystoneState(inputs=found, desired=desired_state(found), now=now, stored=stored)
     if given.get("world") == "settled":
         past = inputs({**given, **given.get("before", {})})
         before = KeystoneState(
-            inputs=past, wanted=wanted(past), now=time(BORN), health=Health(True, "APIHealthy", "", time(BORN))
+            inputs=past, desired=desired_state(past), now=time(BORN), health=Health(True, "APIHealthy", "", time(BORN))
         )
         before, _ = settle(before)
         seen = replace(seen, live=before.live, done=_LOOKED_AT)
@@ -263,19 +263,19 @@ def imagine(seen: KeystoneState, plan: Plan) -> KeystoneState:
     """What an ideal server answers to a plan."""
     written: dict[tuple[str, str], JsonObject | None] = {}
     health = seen.health
-    notes = [Event("Normal", item.reason, item.message, True) for item in plan.actions if isinstance(item, Tell)]
+    notes = [Event("Normal", item.reason, item.message, True) for item in plan.actions if isinstance(item, Warn)]
     for action in plan.actions:
         if isinstance(action, Probe):
             health = Health(True, "APIHealthy", "", seen.now)
         else:
             _act(seen, action, written)
-    return replace(_informed(seen.after(plan.step, written)), health=health, notes=(*seen.notes, *notes))
+    return replace(_informed(seen.after(plan.step, written)), health=health, events=(*seen.events, *notes))
 
 
 def _informed(seen: KeystoneState) -> KeystoneState:
     """As `apply` does it."""
-    found = federation_secrets.renewed(seen)
-    return seen if found is seen.inputs else replace(seen, inputs=found, wanted=wanted(found))
+    found = federation_secrets.refreshed_inputs(seen)
+    return seen if found is seen.inputs else replace(seen, inputs=found, desired=desired_state(found))
 
 
 def _act(seen: KeystoneState, action: Action, written: dict[tuple[str, str], JsonObject | None]) -> None:
@@ -285,7 +285,7 @@ def _act(seen: KeystoneState, action: Action, written: dict[tuple[str, str], Jso
             written[_id(manifest)] = _stored(manifest, old)
         case Remove(resource, live):
             written[resource.kind, live["metadata"]["name"]] = None
-        case MakeKeys(name):
+        case GenerateKeys(name):
             made = seen.keystone.instance.secret(name.removeprefix(f"{seen.name}-"), keys.initial(key(0), key(1)))
             written[_id(made)] = _stored(made, None)
         case StageKeys(name, most, repository):
@@ -301,17 +301,17 @@ def _act(seen: KeystoneState, action: Action, written: dict[tuple[str, str], Jso
             done["metadata"]["resourceVersion"] = str(int(done["metadata"]["resourceVersion"]) + 1)
             written["Secret", done["metadata"]["name"]] = done
             written["Secret", staging["metadata"]["name"]] = None
-        case MakePassphrase(name):
+        case GeneratePassphrase(name):
             made = seen.keystone.instance.secret(name.removeprefix(f"{seen.name}-"), {PASSPHRASE: "made"})
             written[_id(made)] = _stored(made, None)
-        case MakePair(name):
+        case GeneratePair(name):
             pair = Pair(federated.CRT.encode(), federated.PRIVATE.encode())
             made = manifests.key_pair(seen.keystone, name.removeprefix(f"{seen.name}-"), pair)
             written[_id(made)] = _stored(made, None)
         case SwitchPair(present, staged):
             written["Secret", present["metadata"]["name"]] = {**present, "data": staged["data"]}
             written["Secret", staged["metadata"]["name"]] = None
-        case Project() | Prune() | Probe() | Tell():
+        case Project() | Prune() | Probe() | Warn():
             return
 
 
@@ -362,15 +362,15 @@ def _described(action: Action) -> str:
             return f"Prune {resource.kind} {base} keep {keep}"
         case StageKeys(name, most, _):
             return f"StageKeys {name} at most {most}"
-        case MakeKeys(name):
-            return f"MakeKeys {name}"
+        case GenerateKeys(name):
+            return f"GenerateKeys {name}"
         case CommitKeys(repository, _, _):
             return f"CommitKeys {repository['metadata']['name']}"
-        case MakePassphrase(name) | MakePair(name):
+        case GeneratePassphrase(name) | GeneratePair(name):
             return f"{type(action).__name__} {name}"
         case SwitchPair(present, _):
             return f"SwitchPair {present['metadata']['name']}"
-        case Tell(reason, message):
-            return f"Tell {reason}: {message}"
+        case Warn(reason, message):
+            return f"Warn {reason}: {message}"
         case Probe(url, database):
             return f"Probe {url} ({database})"

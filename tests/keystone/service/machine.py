@@ -25,7 +25,7 @@ from tests.real.furnished import furnished
 
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.http.sessions import Sessions
-from moorage.keystone.service.controller import room
+from moorage.keystone.service.controller import build_controller
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND
 from moorage.kube.client import Client
@@ -133,7 +133,7 @@ class Machine:
     async def drive(self, fence: Fence | None = None) -> None:
         """Passes and the node's work in turn, until neither changes anything. A fresh process: empty memory."""
         guard = fence or Fence()
-        ours = room()
+        ours = build_controller()
         async with cached_world(self.client, [ours], guard) as world:
             await world.http.close()
             world.http = Sessions(resolver=ToStub(self.stub.port))

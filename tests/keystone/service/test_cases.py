@@ -15,7 +15,7 @@ from moorage.keystone.service.admission import ADMISSION
 from moorage.keystone.service.decide import decide
 from moorage.keystone.service.network import network_policy
 from moorage.keystone.service.plan import Plan, Project
-from moorage.keystone.service.render import base_children, bundles, wanted, workload
+from moorage.keystone.service.render import base_children, bundles, desired_state, workload
 from moorage.keystone.service.report import report
 from moorage.keystone.types.service import KIND
 from moorage.render.bundle import Bundle
@@ -44,7 +44,7 @@ def test_admission(folder: Path, update_cases: bool) -> None:
 def test_render(folder: Path, update_cases: bool) -> None:
     """Configuration, domain files, and every child that is made from them."""
     found = given.inputs(given.load(folder / "given.yaml"))
-    keystone, made = found.keystone, wanted(found)
+    keystone, made = found.keystone, desired_state(found)
     got: dict[str, str] = {}
     if not isinstance(made.config, Bundle):
         got["fault.yaml"] = text({"config": str(made.config)})

@@ -16,7 +16,7 @@ from oslo_config import cfg
 from tests.keystone.service import given
 
 from moorage.keystone.service.catalogue import unknown_options
-from moorage.keystone.service.conf import Facts, FederationFacts, config_files, overridden, owned, sections
+from moorage.keystone.service.conf import ConfigInputs, FederationConfig, config_files, overridden, owned, sections
 from moorage.openstack.oslo import ConfigFault
 
 _line = st.text(st.characters(min_codepoint=32, max_codepoint=0x2FF, exclude_categories=("Cc", "Cs")), max_size=40)
@@ -42,7 +42,7 @@ def test_extra_config_reads_back_as_it_was_given(tmp_path: Path, value: str) -> 
     """`$`, `%`, quotes and edge blanks included."""
     keystone = given.keystone({"extraConfig": {"token": {"expiration": value}}})
     try:
-        files = config_files(keystone, Facts())
+        files = config_files(keystone, ConfigInputs())
     except ConfigFault:
         assert any(char in value for char in "\x7f\x85\u2028\u2029")
         return
@@ -52,9 +52,9 @@ def test_extra_config_reads_back_as_it_was_given(tmp_path: Path, value: str) -> 
 def test_owned_keys_read_back(tmp_path: Path) -> None:
     """All that the operator sets, read by oslo.config, with the logging file in the same folder."""
     keystone = given.keystone({"logging": {"format": "json"}, "cache": {"servers": ["m:11211"]}})
-    ours = owned(keystone, Facts(domains=True))
+    ours = owned(keystone, ConfigInputs(domains=True))
     conf = read(
-        tmp_path / "conf", config_files(keystone, Facts(domains=True)), {s: [*keys] for s, keys in ours.items()}
+        tmp_path / "conf", config_files(keystone, ConfigInputs(domains=True)), {s: [*keys] for s, keys in ours.items()}
     )
     for section, keys in ours.items():
         for key, value in keys.items():
@@ -66,7 +66,7 @@ def test_trusted_dashboards_are_several_values(tmp_path: Path) -> None:
     """One line an origin; oslo.config gives the list."""
     urls = ["https://a.acme.test/", "https://b.acme.test/$x"]
     keystone = given.keystone({"federation": {"trustedDashboards": urls}})
-    files = config_files(keystone, Facts())
+    files = config_files(keystone, ConfigInputs())
     conf = read(tmp_path / "conf", files, {"federation": ["trusted_dashboard"]}, multi=True)
     assert conf.federation.trusted_dashboard == urls
 
@@ -80,24 +80,29 @@ def test_later_wins() -> None:
             "policyOverrides": {"rules": {"a": "!"}},
         }
     )
-    found = sections(keystone, Facts())
+    found = sections(keystone, ConfigInputs())
     assert found["token"] == {"provider": "fernet", "extra": "mine"}
     assert found["oslo_policy"]["policy_file"] == "/etc/keystone/keystone.conf.d/policy.yaml"
 
 
 def test_receipts_have_a_repository() -> None:
     """Unset, the worker dies at load (spec/keystone.md 3.2)."""
-    assert sections(given.keystone(), Facts())["fernet_receipts"] == {"key_repository": "/etc/keystone/fernet-keys"}
+    assert sections(given.keystone(), ConfigInputs())["fernet_receipts"] == {
+        "key_repository": "/etc/keystone/fernet-keys"
+    }
 
 
 def test_domain_options_come_and_go() -> None:
     """Only a projected LDAP domain switches domain drivers on."""
-    assert "domain_config_dir" not in sections(given.keystone(), Facts())["identity"]
-    assert sections(given.keystone(), Facts(domains=True))["identity"]["domain_config_dir"] == "/etc/keystone/domains"
+    assert "domain_config_dir" not in sections(given.keystone(), ConfigInputs())["identity"]
+    assert (
+        sections(given.keystone(), ConfigInputs(domains=True))["identity"]["domain_config_dir"]
+        == "/etc/keystone/domains"
+    )
 
 
-FEDERATED = Facts(
-    federation=FederationFacts({"openid": "HTTP_OIDC_ISS", "saml2": "HTTP_MELLON_IDP", "plugged": "HTTP_X"})
+FEDERATED = ConfigInputs(
+    federation=FederationConfig({"openid": "HTTP_OIDC_ISS", "saml2": "HTTP_MELLON_IDP", "plugged": "HTTP_X"})
 )
 
 
@@ -112,8 +117,8 @@ def test_federation_options_come_and_go(tmp_path: Path) -> None:
     assert conf.auth.methods == "external,password,token,oauth1,mapped,application_credential,openid,saml2"
     assert (conf.openid.remote_id_attribute, conf.saml2.remote_id_attribute) == ("HTTP_OIDC_ISS", "HTTP_MELLON_IDP")
     assert conf.federation.sso_callback_template.removeprefix("/etc/keystone/keystone.conf.d/") in files
-    assert set(config_files(keystone, Facts())) | {"sso_callback_template.html"} == set(files)
-    assert not {"auth", "federation"} & set(sections(keystone, Facts()))
+    assert set(config_files(keystone, ConfigInputs())) | {"sso_callback_template.html"} == set(files)
+    assert not {"auth", "federation"} & set(sections(keystone, ConfigInputs()))
 
 
 def test_the_callback_page_is_filled_in_as_keystone_does() -> None:
@@ -128,7 +133,7 @@ def test_the_callback_page_is_filled_in_as_keystone_does() -> None:
 def test_a_trusted_dashboard_is_written_as_keystone_compares_it() -> None:
     """One line each, the host in lower case, path and final slash as they are."""
     trusted = ["https://Dash.Example.org/auth/websso/", "https://dash.example.org/Auth"]
-    text = config_files(given.keystone({"federation": {"trustedDashboards": trusted}}), Facts())[
+    text = config_files(given.keystone({"federation": {"trustedDashboards": trusted}}), ConfigInputs())[
         "keystone.conf"
     ].decode()
     lines = [line for line in text.splitlines() if line.startswith("trusted_dashboard")]
@@ -143,7 +148,7 @@ def test_overrides_are_named() -> None:
     keystone = given.keystone(
         {"extraConfig": {"token": {"provider": "x", "expiration": "1"}, "trust": {"enabled": "x"}}}
     )
-    assert overridden(keystone, Facts()) == ("[token] provider",)
+    assert overridden(keystone, ConfigInputs()) == ("[token] provider",)
 
 
 def test_the_paste_file_keeps_the_order_of_filters() -> None:
@@ -153,7 +158,7 @@ def test_the_paste_file_keeps_the_order_of_filters() -> None:
         {"name": "two", "filterFactory": "a:b", "position": "before"},
     ]
     parser = configparser.RawConfigParser()
-    parser.read_string(config_files(given.keystone({"middleware": filters}), Facts())["api-paste.ini"].decode())
+    parser.read_string(config_files(given.keystone({"middleware": filters}), ConfigInputs())["api-paste.ini"].decode())
     expected = "two cors sizelimit http_proxy_to_wsgi url_normalize request_id one admin_service"
     assert parser["pipeline:public_api"]["pipeline"] == expected
 
@@ -161,14 +166,16 @@ def test_the_paste_file_keeps_the_order_of_filters() -> None:
 @for_all(st.dictionaries(_line.filter(str.strip), _line.filter(str.strip), min_size=1, max_size=5))
 def test_policy_rules_are_yaml_whatever_they_hold(rules: dict[str, str]) -> None:
     """Names and rules come back as they were given."""
-    files = config_files(given.keystone({"policyOverrides": {"rules": rules}}), Facts())
+    files = config_files(given.keystone({"policyOverrides": {"rules": rules}}), ConfigInputs())
     assert yaml.safe_load(files["policy.yaml"]) == rules
 
 
 def test_no_secret_is_in_the_configuration() -> None:
     """The connection is a placeholder; the real one comes by environment."""
     host = {"host": "db", "database": "keystone", "secretRef": {"name": "keystone-db"}}
-    text = json.dumps({n: c.decode() for n, c in config_files(given.keystone({"database": host}), Facts()).items()})
+    text = json.dumps(
+        {n: c.decode() for n, c in config_files(given.keystone({"database": host}), ConfigInputs()).items()}
+    )
     assert "p@ss" not in text
     assert "mysql+pymysql://placeholder" in text
 
@@ -176,7 +183,7 @@ def test_no_secret_is_in_the_configuration() -> None:
 def test_the_catalogue_knows_what_the_operator_writes() -> None:
     """Every owned option is known, so that a user may override it."""
     keystone = given.keystone({"cache": {"servers": ["m:1"]}})
-    ours = owned(keystone, Facts(domains=True))
+    ours = owned(keystone, ConfigInputs(domains=True))
     assert unknown_options(given.keystone({"extraConfig": ours})) == ()
     bad = {"token": {"expirations": "1"}}
     assert unknown_options(given.keystone({"extraConfig": bad})) == ("[token] expirations",)

@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 from tests.keystone.service import given
 from tests.keystone.service.machine import Machine, machine, served
-from tests.keystone.service.test_federated_passes import THREE, backends, data, deployment, detach, names
+from tests.keystone.service.test_federated_reconcile import THREE, backends, data, deployment, detach, names
 from tests.keystone.service.test_federation import GROUND, backend
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.service.backends import Attached
+from moorage.keystone.service.backends import AttachedBackend
 from moorage.keystone.service.federation.projection import CONFIG_VOLUME, project_all
 from moorage.keystone.service.state import mounted
 from moorage.keystone.types.backend import FINALIZER
@@ -102,7 +102,7 @@ async def test_the_last_one_that_leaves_rolls_the_pods_once(client: Client) -> N
         assert _containers(live) == ["keystone"]
 
 
-def _saying(item: Attached, type_: str, reason: str) -> Attached:
+def _saying(item: AttachedBackend, type_: str, reason: str) -> AttachedBackend:
     """The backend with one condition False."""
     status = item.backend.status
     said = status.conditions[0].model_copy(update={"type": type_, "status": "False", "reason": reason})

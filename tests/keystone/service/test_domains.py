@@ -12,9 +12,9 @@ from tests.keystone.service import given
 from tests.real.certificates import Authority
 
 from moorage.keystone.backend.ca_bundles import readable
-from moorage.keystone.backend.render_inputs import Materials
-from moorage.keystone.service.backends import Attached
-from moorage.keystone.service.domains import AUTHORITIES, BUDGET, project_all
+from moorage.keystone.backend.render_inputs import RenderInputs
+from moorage.keystone.service.backends import AttachedBackend
+from moorage.keystone.service.domains import CA_BUNDLE_KEY, MAX_SECRET_BYTES, project_all
 from moorage.keystone.service.network import ldap_ports
 from moorage.keystone.types.backend import KIND as BACKEND
 
@@ -32,8 +32,8 @@ _short = st.fixed_dictionaries(
 _backends = st.lists(_short, max_size=8, unique_by=lambda item: item["name"])
 
 
-def attached(short: dict[str, Any]) -> Attached:
-    return Attached(BACKEND.parse(given.backend(short)), Materials({"bind": _BIND, "big": _BIG}))
+def attached(short: dict[str, Any]) -> AttachedBackend:
+    return AttachedBackend(BACKEND.parse(given.backend(short)), RenderInputs({"bind": _BIND, "big": _BIG}))
 
 
 @settings(deadline=None)
@@ -51,16 +51,16 @@ def test_every_backend_is_attached_or_left_with_a_reason(shorts: list[dict[str, 
     """Nobody is forgotten; only terminating ones are silent, and only they."""
     found = project_all(map(attached, shorts))
     alive = {short["name"] for short in shorts if not short["deleting"]}
-    assert {*found.attached} | {left.name for left in found.left} == alive
-    assert not {*found.attached} & {left.name for left in found.left}
-    assert all(left.why for left in found.left)
+    assert {*found.attached} | {left.name for left in found.excluded} == alive
+    assert not {*found.attached} & {left.name for left in found.excluded}
+    assert all(left.why for left in found.excluded)
 
 
 @settings(deadline=None)
 @for_all(_backends)
 def test_a_bad_backend_takes_nothing_from_its_siblings(shorts: list[dict[str, Any]]) -> None:
     """Without those that are at fault the same files come out."""
-    faulty = {left.name for left in project_all(map(attached, shorts)).left if left.fault}
+    faulty = {left.name for left in project_all(map(attached, shorts)).excluded if left.fault}
     rest = [short for short in shorts if short["name"] not in faulty]
     assert project_all(map(attached, shorts)).files == project_all(map(attached, rest)).files
 
@@ -73,7 +73,7 @@ def test_no_two_backends_write_one_domain(shorts: list[dict[str, Any]]) -> None:
     domains = {short["name"]: short["domain"].lower() for short in shorts}
     served = [domains[name] for name in found.attached]
     assert len(served) == len(set(served))
-    for left in found.left:
+    for left in found.excluded:
         if "is claimed by backend" in left.why:
             assert list(domains.values()).count(domains[left.name]) > 1
 
@@ -84,7 +84,7 @@ def test_a_terminating_backend_holds_its_domain_while_its_file_is_there() -> Non
     served = {"name": "a", "domain": "corp", "conditions": ["ConfigProjected"]}
     old, new = attached({**served, "deleting": True}), attached({"name": "b", "domain": "Corp"})
     assert project_all([old, new]).attached == ()
-    assert [left.why for left in project_all([old, new]).left] == [
+    assert [left.why for left in project_all([old, new]).excluded] == [
         'domain "Corp" is claimed by backend a too, which is being deleted: change or delete one of the two'
     ]
     assert project_all([attached(served), attached({"name": "0", "domain": "corp", "deleting": True})]).attached == (
@@ -100,12 +100,12 @@ ROOT, OTHER, BROKEN = (
 SECRETS = {"bind": _BIND, "one": {"ca.crt": ROOT}, "other": {"ca.crt": OTHER}, "broken": {"ca.crt": BROKEN}}
 
 
-def directory(name: str, ca: str = "", url: str = "", **extra: str) -> Attached:
+def directory(name: str, ca: str = "", url: str = "", **extra: str) -> AttachedBackend:
     """A backend that speaks TLS, with an authority of its own or the image's."""
     obj = given.backend({"name": name, "domain": name, **({"ca": ca} if ca else {})})
     obj["spec"]["ldap"]["url"] = url or f"ldaps://{name}.example.org"
     obj["spec"]["extraOptions"] = extra
-    return Attached(BACKEND.parse(obj), Materials(SECRETS))
+    return AttachedBackend(BACKEND.parse(obj), RenderInputs(SECRETS))
 
 
 def test_one_authority_stands_where_its_domain_looks_for_it() -> None:
@@ -120,21 +120,21 @@ def test_the_authorities_of_all_directories_stand_wherever_one_is_looked_for() -
         [directory("a", "one"), directory("b", "other"), directory("c", "broken"), directory("d", "one")]
     )
     assert {path: key for path, key in found.paths.items() if path != key} == dict.fromkeys(
-        ("a-ca.pem", "b-ca.pem", "c-ca.pem", "d-ca.pem"), AUTHORITIES
+        ("a-ca.pem", "b-ca.pem", "c-ca.pem", "d-ca.pem"), CA_BUNDLE_KEY
     )
-    assert readable(found.files[AUTHORITIES]) == tuple(sorted((*readable(ROOT), *readable(OTHER))))
-    assert (found.files["a-ca.pem"], found.trusts_the_system) == (ROOT, False)
+    assert readable(found.files[CA_BUNDLE_KEY]) == tuple(sorted((*readable(ROOT), *readable(OTHER))))
+    assert (found.files["a-ca.pem"], found.uses_system_cas) == (ROOT, False)
 
 
 def test_a_public_authority_beside_a_private_one_is_told_to_the_library_before_anybody_logs_in() -> None:
     """Each of the two is set by another domain, and the first one would count."""
     found = project_all([directory("a", "one"), directory("b")])
     assert b"tls_cacertdir = /etc/ssl/certs\n" in found.files["keystone.b.conf"]
-    assert found.trusts_the_system
-    assert found.paths["a-ca.pem"] == AUTHORITIES
-    assert not project_all([directory("a"), directory("b")]).trusts_the_system
-    assert project_all([directory("a", "one"), directory("b", tls_cacertdir="/etc/ssl/certs")]).trusts_the_system
-    assert project_all([directory("a", "one"), directory("b", tls_cacertdir="")]).trusts_the_system
+    assert found.uses_system_cas
+    assert found.paths["a-ca.pem"] == CA_BUNDLE_KEY
+    assert not project_all([directory("a"), directory("b")]).uses_system_cas
+    assert project_all([directory("a", "one"), directory("b", tls_cacertdir="/etc/ssl/certs")]).uses_system_cas
+    assert project_all([directory("a", "one"), directory("b", tls_cacertdir="")]).uses_system_cas
 
 
 def test_a_directory_that_need_not_prove_itself_is_not_served_beside_one_that_must() -> None:
@@ -142,7 +142,7 @@ def test_a_directory_that_need_not_prove_itself_is_not_served_beside_one_that_mu
     careless = directory("a", "one", tls_req_cert="never")
     found = project_all([careless, directory("b", "one")])
     assert found.attached == ("b",)
-    assert [(left.name, left.fault, "backend b" in left.why) for left in found.left] == [("a", True, True)]
+    assert [(left.name, left.fault, "backend b" in left.why) for left in found.excluded] == [("a", True, True)]
     assert project_all([careless, directory("c", "nowhere")]).attached == ("a",)
     assert project_all([careless, directory("d", "one", tls_req_cert="never")]).attached == ("a", "d")
 
@@ -162,14 +162,14 @@ def test_who_would_leave_a_worker_without_the_authorities_of_a_sibling_is_not_se
     for sibling in (directory("b", "one"), directory("b"), directory("b", tls_req_cert="never")):
         found = project_all([directory("a", **odd), sibling])
         assert found.files == project_all([sibling]).files
-        assert [(left.name, left.fault, "backend b" in left.why) for left in found.left] == [("a", True, True)]
-    assert not project_all([directory("a", **odd), directory("b", **odd), directory("c", url="ldap://x")]).left
+        assert [(left.name, left.fault, "backend b" in left.why) for left in found.excluded] == [("a", True, True)]
+    assert not project_all([directory("a", **odd), directory("b", **odd), directory("c", url="ldap://x")]).excluded
 
 
 def test_a_list_or_a_folder_that_changes_nothing_of_what_is_trusted_is_served() -> None:
     """Keystone goes by the first address, and passes over a folder beside a bundle."""
     harmless = [directory("a", url="ldaps://x,ldap://y"), directory("b", "one", tls_cacertdir="/opt/own")]
-    assert not project_all([*harmless, directory("c", tls_cacertdir="/etc/ssl/certs/"), directory("d", "one")]).left
+    assert not project_all([*harmless, directory("c", tls_cacertdir="/etc/ssl/certs/"), directory("d", "one")]).excluded
 
 
 def test_what_does_not_fit_is_left_and_the_smaller_one_after_it_is_not() -> None:
@@ -177,8 +177,8 @@ def test_what_does_not_fit_is_left_and_the_smaller_one_after_it_is_not() -> None
     many = [attached({"name": f"b{i}", "ca": "big"}) for i in range(5)]
     found = project_all([*many, attached({"name": "c"})])
     assert found.attached == ("b0", "b1", "b2", "b3", "c")
-    assert sum(map(len, found.files.values())) <= BUDGET
-    assert [left.fault for left in found.left] == [True]
+    assert sum(map(len, found.files.values())) <= MAX_SECRET_BYTES
+    assert [left.fault for left in found.excluded] == [True]
 
 
 def test_the_bundle_of_all_counts_as_it_is_written() -> None:
@@ -194,10 +194,10 @@ def test_the_bundle_of_all_counts_as_it_is_written() -> None:
         obj = given.backend(
             {"name": f"b{number:02}", "domain": f"d{number:02}", "ca": f"ca{number}", "url": "ldaps://a.example.org"}
         )
-        items.append(Attached(BACKEND.parse(obj), Materials(materials)))
+        items.append(AttachedBackend(BACKEND.parse(obj), RenderInputs(materials)))
     found = project_all(items)
-    assert sum(map(len, found.files.values())) <= BUDGET
-    assert found.files[AUTHORITIES].count(b"BEGIN") == len(found.attached) == 40
+    assert sum(map(len, found.files.values())) <= MAX_SECRET_BYTES
+    assert found.files[CA_BUNDLE_KEY].count(b"BEGIN") == len(found.attached) == 40
 
 
 def test_ports_of_directories() -> None:

@@ -18,7 +18,7 @@ BOUND = 2
 
 def hook(port: int, bound: int) -> float:
     """Seconds that it lasts."""
-    argv = draining.behind(keystone().spec, port)
+    argv = draining.uwsgi_hook(keystone().spec, port)
     began = time.monotonic()
     subprocess.run([sys.executable, *argv[1:-3], "0", str(bound), str(port)], env=HERE, check=True, timeout=60)
     return time.monotonic() - began

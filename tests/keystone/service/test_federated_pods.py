@@ -10,7 +10,7 @@ from tests.keystone.service import federated, given
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.service import manifests
-from moorage.keystone.service.render import wanted, workload
+from moorage.keystone.service.render import desired_state, workload
 from moorage.openstack import workloads
 from moorage.openstack.pods import SECURITY_CONTEXT
 
@@ -28,7 +28,7 @@ def deployments(*backends: dict[str, Any], spec: JsonObject | None = None) -> di
     found = given.inputs(
         {"keystone": {"metadata": {"name": "keystone"}, "spec": keystone.spec.to_wire()}, "backends": backends}
     )
-    children = [item.manifest for item in workload(found.keystone, wanted(found))]
+    children = [item.manifest for item in workload(found.keystone, desired_state(found))]
     return {c["metadata"]["name"]: c["spec"]["template"]["spec"] for c in children if c["kind"] == "Deployment"}
 
 

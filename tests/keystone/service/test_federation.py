@@ -29,29 +29,31 @@ from moorage.keystone.backend.federation.sidecar import (
     websso_path,
 )
 from moorage.keystone.backend.precedence import precedence
-from moorage.keystone.backend.render_inputs import Document, Fault, Materials
-from moorage.keystone.key_pair import Pair, make_pair
-from moorage.keystone.service.backends import Attached
-from moorage.keystone.service.conf import FederationFacts, trusted_dashboard
-from moorage.keystone.service.domains import BUDGET
+from moorage.keystone.backend.render_inputs import Document, Fault, RenderInputs
+from moorage.keystone.key_pair import Pair, generate_pair
+from moorage.keystone.service.backends import AttachedBackend
+from moorage.keystone.service.conf import FederationConfig, trusted_dashboard
+from moorage.keystone.service.domains import MAX_SECRET_BYTES
 from moorage.keystone.service.domains import project_all as domains_of
-from moorage.keystone.service.federation.projection import Federation, Ground, project_all
+from moorage.keystone.service.federation.projection import Federation, SidecarSettings, project_all
 from moorage.keystone.service.federation.sp_metadata import sp_metadata
 from moorage.keystone.types.backend import KIND
 
 BASE = "https://ks.example.org"
 AUTHORITIES = {name: Authority(name).pem for name in "ab"}
-GROUND = Ground(BASE, image=True, dashboards=("https://Dash.example.org/auth/websso/",), passphrase="pass-phrase")
+GROUND = SidecarSettings(
+    BASE, image=True, dashboards=("https://Dash.example.org/auth/websso/",), passphrase="pass-phrase"
+)
 NOW = datetime(2026, 1, 1, tzinfo=UTC)
 
 
 @cache
 def pair(name: str = "one") -> Pair:
     """A key pair, one for each name."""
-    return make_pair(name, NOW)
+    return generate_pair(name, NOW)
 
 
-def backend(name: str, kind: str = "OIDC", **fields: Any) -> Attached:
+def backend(name: str, kind: str = "OIDC", **fields: Any) -> AttachedBackend:
     """A backend whose domain is ready; fields go into its provider block, those of `spec` and `status` beside."""
     spec: dict[str, Any] = {
         "keystoneRef": {"name": "keystone"},
@@ -104,12 +106,12 @@ def backend(name: str, kind: str = "OIDC", **fields: Any) -> Attached:
         "keystone-saml-sp": {"tls.crt": pair().certificate, "tls.key": pair().key},
     }
     parsed = KIND.parse({**head, "metadata": metadata, "spec": spec, "status": status})
-    return Attached(parsed, Materials(secrets, base, document))
+    return AttachedBackend(parsed, RenderInputs(secrets, base, document))
 
 
-def without(item: Attached, fault: str = "MetadataUnavailable") -> Attached:
+def without(item: AttachedBackend, fault: str = "MetadataUnavailable") -> AttachedBackend:
     """The backend, its metadata not to be had."""
-    return replace(item, materials=replace(item.materials, document=Fault(fault, "the metadata could not be fetched")))
+    return replace(item, inputs=replace(item.inputs, document=Fault(fault, "the metadata could not be fetched")))
 
 
 def conf(found: Federation) -> str:
@@ -117,7 +119,7 @@ def conf(found: Federation) -> str:
 
 
 def reasons(found: Federation) -> dict[str, str]:
-    return {left.name: left.why for left in found.left}
+    return {left.name: left.why for left in found.excluded}
 
 
 # --- golden
@@ -166,7 +168,7 @@ SHORT = st.fixed_dictionaries(
 MANY = st.lists(SHORT, max_size=6, unique_by=lambda item: item["name"])
 
 
-def built(short: dict[str, Any]) -> Attached:
+def built(short: dict[str, Any]) -> AttachedBackend:
     found = backend(**{name: value for name, value in short.items() if name != "bad"})
     return without(found) if short["bad"] and short["kind"] != "LDAP" else found
 
@@ -186,8 +188,8 @@ def test_every_backend_is_attached_or_left_with_a_reason(shorts: list[dict[str, 
     """Nobody is forgotten; only terminating ones are silent, and only they."""
     found = project_all(map(built, shorts), GROUND)
     alive = {short["name"] for short in shorts if not short["deleting"] and short["kind"] != "LDAP"}
-    assert {*found.attached} | {left.name for left in found.left} == alive
-    assert not {*found.attached} & {left.name for left in found.left}
+    assert {*found.attached} | {left.name for left in found.excluded} == alive
+    assert not {*found.attached} & {left.name for left in found.excluded}
     assert found.total == len(alive)
 
 
@@ -196,7 +198,7 @@ def test_every_backend_is_attached_or_left_with_a_reason(shorts: list[dict[str, 
 @for_all(MANY)
 def test_a_bad_backend_takes_nothing_from_its_siblings(shorts: list[dict[str, Any]]) -> None:
     """What it alone is guilty of: without it, the same backends are served from the same files."""
-    faulty = {left.name for left in project_all(map(built, shorts), GROUND).left if left.fault}
+    faulty = {left.name for left in project_all(map(built, shorts), GROUND).excluded if left.fault}
     rest = [short for short in shorts if short["name"] not in faulty]
     whole, less = project_all(map(built, shorts), GROUND), project_all(map(built, rest), GROUND)
     assert whole.attached == less.attached
@@ -248,7 +250,7 @@ def test_who_is_served_stays_and_the_newcomer_is_left_out_and_told(what: str, ne
     assert set(reasons(found)) == {newcomer}
     assert word in reasons(found)[newcomer]
     assert old in reasons(found)[newcomer]
-    assert all(left.fault for left in found.left)
+    assert all(left.fault for left in found.excluded)
     assert found.attached == ((old, "third") if third else (old,))
     own = {key: content for key, content in found.files.items() if key.startswith(f"{old}.")}
     assert own == {k: c for k, c in project_all([items[0]], GROUND).files.items() if k.startswith(f"{old}.")}
@@ -344,7 +346,7 @@ def test_without_an_image_every_backend_waits_and_there_is_no_sidecar() -> None:
     """No image is ever chosen by itself."""
     found = project_all([backend("a"), backend("c", "SAML")], replace(GROUND, image=False))
     assert (found.files, found.attached, found.facts) == ({}, (), None)
-    assert {left.reason for left in found.left} == {"FederationProxyImageMissing"}
+    assert {left.reason for left in found.excluded} == {"FederationProxyImageMissing"}
 
 
 @pytest.mark.case("B22", "C10")
@@ -353,12 +355,12 @@ def test_an_oidc_backend_waits_for_the_passphrase_and_a_saml_one_does_not() -> N
     both = [backend("a"), backend("c", "SAML")]
     missing = project_all(both, replace(GROUND, passphrase=None))
     broken = project_all(both, replace(GROUND, passphrase=Fault("PassphraseUnusable", "no key")))
-    assert (missing.needs_passphrase, missing.attached, [left.fault for left in missing.left]) == (
+    assert (missing.needs_passphrase, missing.attached, [left.fault for left in missing.excluded]) == (
         True,
         ("c",),
         [False],
     )
-    assert (broken.needs_passphrase, broken.attached, [left.reason for left in broken.left]) == (
+    assert (broken.needs_passphrase, broken.attached, [left.reason for left in broken.excluded]) == (
         False, ("c",), ["PassphraseUnusable"],
     )  # fmt: skip
     assert not project_all([both[1]], replace(GROUND, passphrase=None)).needs_passphrase
@@ -386,7 +388,9 @@ def test_a_sidecar_that_is_no_longer_declared_goes_after_the_last_backend_is_clo
     undeclared = replace(GROUND, image=False, running=True)
     found = project_all([backend("a", conditions=["DomainReady", "FederationObjectsReady"])], undeclared)
     assert (found.attached, "Require all denied" in conf(found)) == ((), True)
-    assert [(left.reason, "stays until" in left.why) for left in found.left] == [("FederationProxyImageMissing", True)]
+    assert [(left.reason, "stays until" in left.why) for left in found.excluded] == [
+        ("FederationProxyImageMissing", True)
+    ]
     assert project_all([backend("a")], undeclared).files == {}
 
 
@@ -477,7 +481,7 @@ def test_keystone_is_told_the_remote_id_of_each_protocol_once() -> None:
     both = project_all(
         [backend("a", protocolID="mapped"), backend("c", "SAML", remoteIDAttribute="HTTP_X_IDP")], GROUND
     )
-    assert both.facts == FederationFacts({"openid": "HTTP_OIDC_ISS", "mapped": "HTTP_X_IDP"})
+    assert both.facts == FederationConfig({"openid": "HTTP_OIDC_ISS", "mapped": "HTTP_X_IDP"})
     assert trusted_dashboard("HTTPS://Dash.Example.org/Auth/WebSSO") == "https://dash.example.org/Auth/WebSSO"
 
 
@@ -492,7 +496,7 @@ def test_private_authorities_are_one_file() -> None:
     """All bundles of the served OIDC backends, and the directive that names them."""
     first, second = (backend(name, caBundleSecretRef={"name": f"ca-{name}"}) for name in "ab")
     items = [
-        replace(item, materials=replace(item.materials, secrets={**item.materials.secrets, f"ca-{item.name}": {"ca.crt": AUTHORITIES[item.name]}}))
+        replace(item, inputs=replace(item.inputs, secrets={**item.inputs.secrets, f"ca-{item.name}": {"ca.crt": AUTHORITIES[item.name]}}))
         for item in (first, second)
     ]  # fmt: skip
     found = project_all([*items, backend("c")], GROUND)
@@ -523,11 +527,11 @@ def test_what_does_not_fit_is_left_and_the_smaller_one_after_it_is_not() -> None
     for i in range(6):
         item = backend(f"b{i}")
         content = large.replace("{}", f"b{i}").encode()
-        many.append(replace(item, materials=replace(item.materials, document=Document(content))))
+        many.append(replace(item, inputs=replace(item.inputs, document=Document(content))))
     found = project_all([*many, backend("c")], GROUND)
     assert found.attached == ("b0", "b1", "b2", "b3", "c")
-    assert sum(map(len, found.files.values())) <= BUDGET
-    assert {left.reason for left in found.left} == {"TooLarge"}
+    assert sum(map(len, found.files.values())) <= MAX_SECRET_BYTES
+    assert {left.reason for left in found.excluded} == {"TooLarge"}
 
 
 def test_an_edit_of_one_backend_of_fifty_leaves_the_files_of_the_others() -> None:

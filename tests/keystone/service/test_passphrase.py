@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from moorage.keystone.service.render import ground
+from moorage.keystone.service.render import sidecar_settings
 
 from . import given
 
@@ -14,7 +14,7 @@ def test_a_passphrase_starting_with_exec_is_refused():
     case.setdefault("secrets", []).append(
         {"name": "keystone-oidc-crypto-passphrase", "data": {"passphrase": "exec:/bin/echo hidden"}}
     )
-    fault = ground(given.inputs(case)).passphrase
+    fault = sidecar_settings(given.inputs(case)).passphrase
     assert fault.reason == "PassphraseUnavailable"
     assert "exec:" in fault.message
     assert "hidden" not in fault.message

@@ -19,7 +19,7 @@ from moorage.keystone.service import manifests
 from moorage.keystone.service.decide import decide
 from moorage.keystone.service.keys import repository
 from moorage.keystone.service.plan import Plan
-from moorage.keystone.service.render import wanted, workload
+from moorage.keystone.service.render import desired_state, workload
 from moorage.keystone.types.service import PROFILE
 from moorage.openstack import uwsgi
 from moorage.openstack.database import connection_url
@@ -32,7 +32,7 @@ HOST = {"database": {"host": "db.acme.test", "database": "keystone", "secretRef"
 def objects(case: dict[str, Any]) -> list[JsonObject]:
     """Every child with a pod template that a given.yaml calls for."""
     found = given.inputs(case)
-    keystone, made = found.keystone, wanted(found)
+    keystone, made = found.keystone, desired_state(found)
     config = made.mounts.config
     children = [item.manifest for item in workload(keystone, made) if item.resource.kind == "Deployment"]
     children += [manifests.db_sync(keystone, config), manifests.bootstrap(keystone, config, "u.1")]

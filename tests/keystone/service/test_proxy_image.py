@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from tests.keystone.service import federated, given
 from tests.keystone.service.machine import Machine, machine, served
-from tests.keystone.service.test_federated_passes import SPEC, backends, deployment, files
+from tests.keystone.service.test_federated_reconcile import SPEC, backends, deployment, files
 
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.types.backend import KIND as BACKEND

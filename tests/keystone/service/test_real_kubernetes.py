@@ -8,7 +8,7 @@ import pytest
 from tests.crashpoints import Fence
 from tests.keystone.service import given
 from tests.keystone.service.machine import Machine, established, machine
-from tests.keystone.service.test_federated_passes import THREE, affinity, annotate, oidc, saml
+from tests.keystone.service.test_federated_reconcile import THREE, affinity, annotate, oidc, saml
 from tests.real.kubernetes import kubernetes
 
 from moorage.core.meta import Key

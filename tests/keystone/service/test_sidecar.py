@@ -25,7 +25,7 @@ from tests.real.ports import free_address, free_port
 from yarl import URL
 
 from moorage.keystone.backend.federation.sidecar import spellings
-from moorage.keystone.service.federation.projection import Federation, Ground, project_all
+from moorage.keystone.service.federation.projection import Federation, SidecarSettings, project_all
 
 GATEWAY, SIDECAR = "127.0.55.40", free_address(5050)
 DASHBOARD = "https://dash.example.test/auth/websso/"
@@ -48,9 +48,11 @@ def projected(idp: FakeIdp, base: str) -> Federation:
     absent = manifests.oidc("late", {**manifests.discovery("https://late.example.test/realms/x")}, "", bearer=False)
     absent[-1]["spec"]["mappings"][0]["remote"].append({"type": PENDING})
     late = attached(absent, base)
-    late = type(late)(late.backend.model_copy(update={"status": type(late.backend.status)()}), late.materials)
-    found = project_all([*wanted, late], Ground(base, image=True, dashboards=(DASHBOARD,), passphrase="p${PATH}" * 6))
-    assert [left.name for left in found.left] == ["late"], found.left
+    late = type(late)(late.backend.model_copy(update={"status": type(late.backend.status)()}), late.inputs)
+    found = project_all(
+        [*wanted, late], SidecarSettings(base, image=True, dashboards=(DASHBOARD,), passphrase="p${PATH}" * 6)
+    )
+    assert [left.name for left in found.excluded] == ["late"], found.excluded
     return found
 
 

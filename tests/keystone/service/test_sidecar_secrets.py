@@ -27,8 +27,8 @@ from tests.real.gateway import gateway
 from tests.real.ports import free_port
 
 from moorage.keystone.backend.oidc import metadata as metadata_oidc
-from moorage.keystone.service.backends import Attached
-from moorage.keystone.service.federation.projection import Ground, project_all
+from moorage.keystone.service.backends import AttachedBackend
+from moorage.keystone.service.federation.projection import SidecarSettings, project_all
 
 GATEWAY, SIDECAR, PROVIDER = "127.0.56.40", "127.0.56.50", "127.0.56.10"
 ALL = string.ascii_letters + string.digits + string.punctuation + " "
@@ -62,7 +62,7 @@ class Stand(Site):
     sent: list[tuple[str, str, str]] = field(kw_only=True)
 
 
-def backend(idp: FakeIdp, base: str, realm: str, method: str) -> Attached:
+def backend(idp: FakeIdp, base: str, realm: str, method: str) -> AttachedBackend:
     """A backend of a realm; the Secret was made from a file, so a line end follows."""
     issuer = idp.issuer(realm)
     found = attached(manifests.oidc(realm, discovery(issuer), idp.authority.pem.decode(), bearer=realm in "a"), base)
@@ -70,8 +70,8 @@ def backend(idp: FakeIdp, base: str, realm: str, method: str) -> Attached:
     document = metadata_oidc.parse(json.dumps(whole).encode(), issuer)
     assert found.backend.spec.oidc is not None
     name = found.backend.spec.oidc.client_secret_ref.name
-    secrets = {**found.materials.secrets, name: {"clientSecret": SECRETS[realm].encode() + b"\n"}}
-    return Attached(found.backend, replace(found.materials, secrets=secrets, document=document))
+    secrets = {**found.inputs.secrets, name: {"clientSecret": SECRETS[realm].encode() + b"\n"}}
+    return AttachedBackend(found.backend, replace(found.inputs, secrets=secrets, document=document))
 
 
 def noting(idp: FakeIdp, sent: list[tuple[str, str, str]]) -> Callable[[Request], Answer]:
@@ -101,9 +101,10 @@ def stand(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFacto
         sent: list[tuple[str, str, str]] = []
         idp.url = stack.enter_context(served(folder / "idp", "idp", authority, noting(idp, sent), host=PROVIDER))
         found = project_all(
-            [backend(idp, base, name, request.param) for name in SECRETS], Ground(base, image=True, passphrase=ALL)
+            [backend(idp, base, name, request.param) for name in SECRETS],
+            SidecarSettings(base, image=True, passphrase=ALL),
         )
-        assert not found.left, found.left
+        assert not found.excluded, found.excluded
         (folder / "run").mkdir()
         behind = stack.enter_context(echo(folder / "run" / "keystone.sock"))
         files = {f"{CONFIG}/{name}": content for name, content in placed(found.files, found.mounts).items()}

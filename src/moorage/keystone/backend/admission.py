@@ -103,12 +103,12 @@ def validate(review: Review) -> Verdict:
 def _findings(obj: JsonObject, review: Review) -> Iterator[Finding]:
     backend = KIND.parse(obj)
     return chain(
-        _shape(backend.spec),
+        _check_schema_rules(backend.spec),
         ldap.check(backend.spec),
         oidc.check(backend, creating=review.operation == "CREATE"),
         saml.check(backend),
-        _reach(backend.spec, review.parent),
-        _conveyance(backend),
+        _endpoint_warnings(backend.spec, review.parent),
+        _check_sidecar_names(backend),
         _annotations(backend),
         mapping_validation.check(backend.spec, _stored_patterns(review.old)),
         conflicts.check(backend, conflicts.others(obj, review.siblings)),
@@ -123,7 +123,7 @@ def _stored_patterns(old: JsonObject | None) -> Collection[str]:
         return ()
 
 
-def _shape(spec: Spec) -> Iterator[Finding]:
+def _check_schema_rules(spec: Spec) -> Iterator[Finding]:
     """Repeat the CRD's rules, for API servers that did not run them."""
     if not spec.keystone_ref.name:
         yield required("spec.keystoneRef.name")
@@ -141,20 +141,20 @@ def _shape(spec: Spec) -> Iterator[Finding]:
         yield forbidden("spec.extraOptions", "extraOptions are only supported on type LDAP")
 
 
-def _reach(spec: Spec, keystone: JsonObject | None) -> Iterator[str]:
+def _endpoint_warnings(spec: Spec, keystone: JsonObject | None) -> Iterator[str]:
     """Warn if the public endpoint cannot serve federation. Browsers drop the SAML cookie without https."""
     if spec.type == "LDAP" or keystone is None:
         return
     name, bootstrap = keystone["metadata"]["name"], keystone["spec"].get("bootstrap") or {}
     url = bootstrap.get("publicEndpoint")
-    if url and (why := federation.endpoint_doubt(url)):
+    if url and (why := federation.endpoint_problem(url)):
         yield f"spec.keystoneRef: bootstrap.publicEndpoint of Keystone {name} {why}: the backend is not served, nobody can log in through it"
     base = urlsplit(url or "http://")
     if spec.type == "SAML" and base.scheme != "https" and base.hostname not in _LOOPBACK:
         yield f"spec.type: SAML logins need https: set bootstrap.publicEndpoint of Keystone {name} to its https:// address"
 
 
-def _conveyance(backend: KeystoneIdentityBackend) -> Iterator[FieldError]:
+def _check_sidecar_names(backend: KeystoneIdentityBackend) -> Iterator[FieldError]:
     """Reject names that clash with the sidecar's files, and claims that a client could forge."""
     block = federation.federated(backend)
     if block is None:
@@ -178,8 +178,8 @@ def _conveyance(backend: KeystoneIdentityBackend) -> Iterator[FieldError]:
     spelled = [(path, key) for path, key in keys if federation.ID.fullmatch(key)]  # the rest are rejected elsewhere
     faults = [(path, key, why) for path, key in spelled if (why := federation.claim_fault(key))]
     yield from (invalid(path, key, why) for path, key, why in faults)
-    if not faults and (why := federation.crowd_fault(backend)):
-        path = federation.crowded(backend)
+    if not faults and (why := federation.spelling_limit_fault(backend)):
+        path = federation.costliest_field(backend)
         yield invalid(path, "<rules>" if path == "spec.mappings" else "<names>", why)
 
 
@@ -216,4 +216,4 @@ def _union(spec: Spec) -> Iterator[FieldError]:
             yield invalid("spec", spec.type, f"{detail}: type {name} requires spec.{block}, other types forbid it")
 
 
-ADMISSION: Final = Admission(KIND, default, validate, revise, _keystone_of, conflicts.meets)
+ADMISSION: Final = Admission(KIND, default, validate, revise, _keystone_of, conflicts.conflict_keys)

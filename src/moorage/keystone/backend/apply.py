@@ -8,26 +8,26 @@ from moorage.openstack.identity.client import Conflict, Domain, Identity, Identi
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
-from .caches import memory_of
+from .caches import caches_of
 from .federation import apply as apply_federation
-from .observe import second_thoughts
+from .observe import recheck_deletion
 from .state import BackendState, CreateDomain, DeleteDomain, DisableDomain, Failure, Lookup, Plan, UpdateDomain
 
 
 async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> BackendState:
     """Apply one plan. Before disabling or deleting a domain, confirm that the deletion is still requested."""
     assert state.identity is not None, "decide plans nothing without a client"
-    if isinstance(plan, DisableDomain | DeleteDomain) and (changed := await second_thoughts(ctx, state)):
+    if isinstance(plan, DisableDomain | DeleteDomain) and (changed := await recheck_deletion(ctx, state)):
         return changed
     ctx.wrote()
     try:
         done = await _perform(state, state.identity, plan)
     except IdentityError as error:
         done = state.after(failure=Failure(plan, str(error), refused=error.status == 400))
-    memory = memory_of(ctx)
-    memory.looks.note(done)
+    caches = caches_of(ctx)
+    caches.objects.note(done)
     if done.failure is not None:
-        memory.names.forget(state.identity.url)
+        caches.names.forget(state.identity.url)
     return done
 
 
@@ -47,14 +47,15 @@ async def _perform(state: BackendState, identity: Identity, plan: Plan) -> Backe
 async def _create(state: BackendState, identity: Identity, plan: CreateDomain) -> BackendState:
     """On a conflict, look the domain up: an interrupted reconcile may have created it."""
     try:
-        made = await identity.create_domain(plan.name, id=plan.id, description=plan.description)
+        result = await identity.create_domain(plan.name, id=plan.id, description=plan.description)
     except Conflict as conflict:
         own, named = await identity.domain(plan.id), await identity.domain_named(plan.name)
         if own is None and named is None:
             return state.after(failure=Failure(plan, str(conflict)))
         return state.after(lookup=Lookup(own, named))
     return state.after(
-        lookup=Lookup(made, made), happened=state.tells(_normal("DomainCreated", f"created domain {plan.name!r}", made))
+        lookup=Lookup(result, result),
+        events=state.events_with(_normal("DomainCreated", f"created domain {plan.name!r}", result)),
     )
 
 
@@ -73,7 +74,7 @@ async def _update(state: BackendState, identity: Identity, plan: UpdateDomain) -
         message = f"PATCH /domains/{plan.id}: Keystone did not take over {', '.join(ignored)}"
         return state.after(failure=Failure(plan, message))
     event = _normal("DomainUpdated", f"repaired {', '.join(plan.changes)} of domain {changed.name!r}", changed)
-    return state.after(lookup=Lookup(changed, changed), happened=state.tells(event))
+    return state.after(lookup=Lookup(changed, changed), events=state.events_with(event))
 
 
 async def _disable(state: BackendState, identity: Identity, plan: DisableDomain) -> BackendState:
@@ -84,7 +85,7 @@ async def _disable(state: BackendState, identity: Identity, plan: DisableDomain)
     if changed.enabled:
         return state.after(failure=Failure(plan, f"PATCH /domains/{plan.id}: Keystone did not disable the domain"))
     event = _normal("DomainDisabled", f"disabled domain {changed.name!r}", changed)
-    return state.after(lookup=Lookup(changed, None), happened=state.tells(event))
+    return state.after(lookup=Lookup(changed, None), events=state.events_with(event))
 
 
 async def _delete(state: BackendState, identity: Identity, plan: DeleteDomain) -> BackendState:
@@ -94,7 +95,7 @@ async def _delete(state: BackendState, identity: Identity, plan: DeleteDomain) -
     except NotFound:
         return _gone(state)
     event = Event("Normal", "DomainDeleted", f"deleted domain {name!r} (id {plan.id})")
-    return replace(_gone(state), happened=state.tells(event))
+    return replace(_gone(state), events=state.events_with(event))
 
 
 def _gone(state: BackendState) -> BackendState:

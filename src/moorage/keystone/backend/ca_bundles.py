@@ -52,10 +52,10 @@ def _readable(block: bytes) -> tuple[bytes, ...]:
         found = _certificate(block, 0)
     except UnusableBundle:
         return ()
-    return (found,) if _is_sound(base64.b64decode(b"".join(block.split()))) else ()
+    return (found,) if _is_well_formed(base64.b64decode(b"".join(block.split()))) else ()
 
 
-def _is_sound(content: bytes) -> bool:
+def _is_well_formed(content: bytes) -> bool:
     """Whether this is exactly one certificate, with every part readable."""
     import warnings
 

@@ -10,24 +10,24 @@ from moorage.http.sessions import Sessions
 from moorage.openstack.identity.client import Tokens
 from moorage.runtime.context import ReconcileContext
 
-from .federation.lookup_cache import Looks, Names
+from .federation.lookup_cache import NameCache, ObjectCache
 from .ldap.probe import FRESH_MOUNTED, Probes
 
 
 @dataclass(frozen=True)
-class Memory:
+class BackendCaches:
     tokens: Tokens
     probes: Probes = field(default_factory=Probes)
     mounted_probes: Probes = field(default_factory=lambda: Probes(fresh=FRESH_MOUNTED))
-    names: Names = field(default_factory=Names)
-    looks: Looks = field(default_factory=Looks)
+    names: NameCache = field(default_factory=NameCache)
+    objects: ObjectCache = field(default_factory=ObjectCache)
 
 
-_MEMORIES: Final[WeakKeyDictionary[Sessions, Memory]] = WeakKeyDictionary()
+_CACHES: Final[WeakKeyDictionary[Sessions, BackendCaches]] = WeakKeyDictionary()
 
 
-def memory_of(ctx: ReconcileContext) -> Memory:
-    found = _MEMORIES.get(ctx.http)
+def caches_of(ctx: ReconcileContext) -> BackendCaches:
+    found = _CACHES.get(ctx.http)
     if found is None:
-        found = _MEMORIES[ctx.http] = Memory(Tokens(ctx.now))
+        found = _CACHES[ctx.http] = BackendCaches(Tokens(ctx.now))
     return found

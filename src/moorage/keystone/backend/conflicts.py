@@ -15,7 +15,7 @@ from moorage.schema.fielderror import duplicate, invalid
 from .federation.sidecar import provider_key
 from .finding import Finding
 
-_CANNOT: Final = "groups of a directory cannot take ephemeral users: set user.type to local"
+_EPHEMERAL_HINT: Final = "groups of a directory cannot take ephemeral users: set user.type to local"
 _SHOWN: Final = 3
 _SCHEME: Final = re.compile(r"^https?://")
 
@@ -48,7 +48,7 @@ def others(obj: JsonObject, candidates: Sequence[JsonObject]) -> list[JsonObject
     ]
 
 
-def meets(obj: JsonObject) -> Iterator[str]:
+def conflict_keys(obj: JsonObject) -> Iterator[str]:
     """Yield index keys that any two backends share if they can conflict.
 
     The keys cover the backend's domain, the domains it maps ephemeral users into, and whether it is federated.
@@ -75,14 +75,14 @@ def check(backend: KeystoneIdentityBackend, found: Iterable[JsonObject]) -> Iter
             yield duplicate("spec.domain.name", mine.domain, detail)
         if is_ldap:
             if desired in _mapped(spec.get("mappings") or ()):
-                yield f"spec.domain.name: backend {other['metadata']['name']} maps ephemeral users onto groups of this domain; {_CANNOT}"
+                yield f"spec.domain.name: backend {other['metadata']['name']} maps ephemeral users onto groups of this domain; {_EPHEMERAL_HINT}"
             continue
         if spec.get("type") == "LDAP":
             ldap_domains[domain] = other["metadata"]["name"]
         else:
             federated.append(theirs := _facts_of(other))
             yield from _federation(mine, theirs)
-    yield from _pooled(mine, federated)
+    yield from _shared_ca_warnings(mine, federated)
     yield from _groups_in_directories(backend.spec, ldap_domains)
 
 
@@ -117,7 +117,7 @@ def _oidc(mine: Sibling, theirs: Sibling) -> Iterator[Finding]:
             yield f"spec.oidc.{field}: one value serves all OIDC backends of a Keystone; backend {theirs.name} has {other}"
 
 
-def _pooled(mine: Sibling, federated: Iterable[Sibling]) -> Iterator[str]:
+def _shared_ca_warnings(mine: Sibling, federated: Iterable[Sibling]) -> Iterator[str]:
     """Warn that the sidecar trusts each CA bundle for every OIDC backend."""
     others = [theirs for theirs in federated if mine.type == theirs.type == "OIDC" and theirs.bundle != mine.bundle]
     what = [f"this one's for {_named(others)}"] if mine.bundle and others else []
@@ -144,7 +144,7 @@ def _groups_in_directories(spec: Spec, directories: dict[str, str]) -> Iterator[
             domain = local.group.domain if local.group else local.domain
             owner = directories.get((domain.name or "").lower()) if domain else None
             if owner and not (local.user and local.user.type == "local"):
-                yield f"spec.mappings[{rule_index}].local[{index}]: a group of LDAP backend {owner}; {_CANNOT}"
+                yield f"spec.mappings[{rule_index}].local[{index}]: a group of LDAP backend {owner}; {_EPHEMERAL_HINT}"
 
 
 def _mapped(rules: object) -> Iterator[str]:

@@ -72,12 +72,12 @@ def _admin_secret_of(keystone: JsonObject) -> Iterable[str]:
 
 _REFERRING = by_index(KIND.resource, BY_SECRET, _own_name)
 _ATTACHED = by_index(KIND.resource, BY_KEYSTONE, _own_name)
-_OF_TWIN = by_index(KIND.resource, BY_KEYSTONE, _keystone_of_deployment)
+_BY_SAML_DEPLOYMENT = by_index(KIND.resource, BY_KEYSTONE, _keystone_of_deployment)
 
 
-def _rolled(deployment: JsonObject, caches: Caches) -> Iterable[Key]:
+def _by_deployment(deployment: JsonObject, caches: Caches) -> Iterable[Key]:
     """Try both readings of the name, because a Keystone may itself be called `x-saml`."""
-    return {*_ATTACHED(deployment, caches), *_OF_TWIN(deployment, caches)}
+    return {*_ATTACHED(deployment, caches), *_BY_SAML_DEPLOYMENT(deployment, caches)}
 
 
 def _by_secret(secret: JsonObject, caches: Caches) -> Iterable[Key]:
@@ -89,31 +89,31 @@ def _by_secret(secret: JsonObject, caches: Caches) -> Iterable[Key]:
 
 def _keystone_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
     """Ignore status changes that do not affect API availability. A rollout causes many of them."""
-    return old is None or new is None or declared_change(old, new) or _answers(old) != _answers(new)
+    return old is None or new is None or declared_change(old, new) or _api_conditions(old) != _api_conditions(new)
 
 
-def _answers(keystone: JsonObject) -> list[tuple[object, ...]]:
+def _api_conditions(keystone: JsonObject) -> list[tuple[object, ...]]:
     stored = (keystone.get("status") or {}).get("conditions") or ()
     return [(item["type"], item["status"], item.get("message")) for item in stored if item["type"] in USABLE]
 
 
 def _deployment_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
     """Ignore intermediate replica counts, because each reconcile sends requests to Keystone."""
-    return old is None or new is None or _runs(old) != _runs(new)
+    return old is None or new is None or _rollout_state(old) != _rollout_state(new)
 
 
-def _runs(deployment: JsonObject) -> tuple[object, ...]:
+def _rollout_state(deployment: JsonObject) -> tuple[object, ...]:
     spec = deployment["spec"]
     return spec.get("replicas"), spec["template"]["spec"].get("volumes"), rolled_out(deployment)
 
 
-def _reported(state: BackendState, outcome: Outcome) -> Report:
+def _report_and_measure(state: BackendState, outcome: Outcome) -> Report:
     """Build the report and update the metrics."""
-    said = report(state, outcome)
-    metrics.ready(state.backend.key, any(item.type == READY and item.is_true for item in said.conditions))
-    metrics.certificate(state.backend.key, state.aside.sp_ends)
+    detail = report(state, outcome)
+    metrics.ready(state.backend.key, any(item.type == READY and item.is_true for item in detail.conditions))
+    metrics.certificate(state.backend.key, state.details.sp_expiry)
     metrics.directory(state.backend.key, state.directory)
-    return said
+    return detail
 
 
 CONTROLLER: Final[ControllerSpec[BackendState, Plan]] = ControllerSpec(
@@ -123,10 +123,10 @@ CONTROLLER: Final[ControllerSpec[BackendState, Plan]] = ControllerSpec(
     observe=observe,
     decide=decide,
     apply=apply,
-    report=_reported,
+    report=_report_and_measure,
     watches=(
         Watch(KEYSTONE.resource, _ATTACHED, _keystone_changed),
-        Watch(DEPLOYMENTS, _rolled, _deployment_changed),
+        Watch(DEPLOYMENTS, _by_deployment, _deployment_changed),
         Watch(SECRETS, _by_secret),
     ),
     indices=(

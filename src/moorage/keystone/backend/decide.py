@@ -14,11 +14,11 @@ from moorage.runtime.spec import Finalized
 
 from .decide_config import CONFIG_RULES
 from .decide_deletion import deletion_rules
-from .federation.decide import OBJECT_RULES, lost_providers_are_closed
+from .federation.decide import OBJECT_RULES, unprotected_providers_are_disabled
 from .federation.decide_mappings import MAPPING_RULES
 from .federation.ownership import owned_providers
-from .federation.state import CloseProvider
-from .rule import OBJECT_POLL, POLL, Answer, Rule, evaluate
+from .federation.state import DisableProvider
+from .rule import OBJECT_POLL, POLL, Rule, RuleResult, evaluate
 from .state import DEFAULT_DOMAIN_ID, BackendState, CreateDomain, DomainPlan, Lookup, Plan, UpdateDomain, domain_id_of
 
 PROBE_POLL: Final = 60.0
@@ -30,21 +30,21 @@ PENDING_POLL: Final = 10.0
 def decide(state: BackendState) -> Plan | Outcome | Finalized:
     if state.terminating:
         return evaluate(deletion_rules(state), state) or Done()
-    if state.wanted_objects is None:
-        return evaluate(DOMAIN_RULES, state) or evaluate(CONFIG_RULES, state) or _settled(state)
-    return evaluate(CLOSING_RULES, state) or evaluate(DOMAIN_RULES, state) or _federated(state)
+    if state.desired_objects is None:
+        return evaluate(DOMAIN_RULES, state) or evaluate(CONFIG_RULES, state) or _schedule_probe(state)
+    return evaluate(DISABLE_RULES, state) or evaluate(DOMAIN_RULES, state) or _federated(state)
 
 
 def _federated(state: BackendState) -> Plan | Outcome | Finalized:
     """Return the first plan of any rule list, or else their combined outcome."""
-    answers = [evaluate(rules, state) for rules in (OBJECT_RULES, MAPPING_RULES, CONFIG_RULES)]
-    plan = next((answer for answer in answers if answer is not None and not isinstance(answer, Outcome)), None)
+    results = [evaluate(rules, state) for rules in (OBJECT_RULES, MAPPING_RULES, CONFIG_RULES)]
+    plan = next((result for result in results if result is not None and not isinstance(result, Outcome)), None)
     if plan is not None and state.failure is None:
         return plan
-    return _summed([answer for answer in answers if isinstance(answer, Outcome)])
+    return _combine([result for result in results if isinstance(result, Outcome)])
 
 
-def _summed(outcomes: Iterable[Outcome]) -> Outcome:
+def _combine(outcomes: Iterable[Outcome]) -> Outcome:
     """Prefer a failure. Otherwise return the first outcome, with the shortest retry delay."""
     found = list(outcomes)
     if not found:
@@ -59,7 +59,7 @@ def _summed(outcomes: Iterable[Outcome]) -> Outcome:
     return Waiting(first.reason, first.message, after=min(times), keep=isinstance(first, Waiting) and first.keep)
 
 
-def _settled(state: BackendState) -> Done:
+def _schedule_probe(state: BackendState) -> Done:
     """Schedule the next directory probe, sooner if the last one did not succeed."""
     if state.directory is None:
         return Done()
@@ -71,7 +71,7 @@ def _settled(state: BackendState) -> Done:
 # --- DomainReady
 
 
-def keystone_exists(state: BackendState) -> Answer:
+def keystone_exists(state: BackendState) -> RuleResult:
     """No polling is needed: the Keystone watch triggers a reconcile."""
     if state.keystone is not None:
         return None
@@ -80,24 +80,24 @@ def keystone_exists(state: BackendState) -> Answer:
     )
 
 
-def keystone_stays(state: BackendState) -> Answer:
+def keystone_is_not_terminating(state: BackendState) -> RuleResult:
     if state.keystone is None or not state.keystone.terminating:
         return None
     return Waiting("WaitingForKeystoneAPI", f"Keystone {state.keystone.name} is being deleted", keep=True)
 
 
-def keystone_answers(state: BackendState) -> Answer:
+def keystone_api_is_ready(state: BackendState) -> RuleResult:
     if state.keystone is None or state.keystone.api_ready:
         return None
     why = f": {state.keystone.api_message}" if state.keystone.api_message else ""
     return Waiting("WaitingForKeystoneAPI", f"the API of Keystone {state.keystone.name} is not up{why}", keep=True)
 
 
-def admin_password_is_there(state: BackendState) -> Answer:
+def admin_password_exists(state: BackendState) -> RuleResult:
     return Waiting("AdminSecretUnavailable", state.admin_fault, after=POLL, keep=True) if state.admin_fault else None
 
 
-def last_step_worked(state: BackendState) -> Answer:
+def last_step_worked(state: BackendState) -> RuleResult:
     """A failed write ends the reconcile, and the queue retries it."""
     failed = state.failure
     if failed is None or not isinstance(failed.plan, DomainPlan):
@@ -105,14 +105,14 @@ def last_step_worked(state: BackendState) -> Answer:
     return Failed("IdentityAPIError", failed.message, keep=True)
 
 
-def lookup_worked(state: BackendState) -> Answer:
+def lookup_worked(state: BackendState) -> RuleResult:
     """A failed or skipped lookup says nothing about the domain."""
     if isinstance(state.lookup, Lookup):
         return None
     return Failed("IdentityAPIError", state.lookup.message if state.lookup else "Keystone was not asked", keep=True)
 
 
-def adopted_domain_exists(state: BackendState) -> Answer:
+def adopted_domain_exists(state: BackendState) -> RuleResult:
     """Adopt never creates a domain, and refuses the default domain even under another name."""
     if not state.adopts:
         return None
@@ -126,7 +126,7 @@ def adopted_domain_exists(state: BackendState) -> Answer:
     return None
 
 
-def domain_is_ours(state: BackendState) -> Answer:
+def domain_is_owned(state: BackendState) -> RuleResult:
     """Create the domain or verify ownership. Poll a foreign domain of the same name, since it cannot be watched."""
     if state.adopts or not isinstance(state.lookup, Lookup):
         return None
@@ -149,7 +149,7 @@ def domain_is_ours(state: BackendState) -> Answer:
     return None
 
 
-def domain_is_current(state: BackendState) -> Answer:
+def domain_is_current(state: BackendState) -> RuleResult:
     """Repair the name, description and enabled flag. An undeclared description is left alone."""
     found = state.found
     if state.adopts or found is None:
@@ -166,23 +166,23 @@ def domain_is_current(state: BackendState) -> Answer:
 
 
 DOMAIN_RULES: Final[tuple[Rule, ...]] = (
-    keystone_exists, keystone_stays, keystone_answers, admin_password_is_there, last_step_worked,
-    lookup_worked, adopted_domain_exists, domain_is_ours, domain_is_current,
+    keystone_exists, keystone_is_not_terminating, keystone_api_is_ready, admin_password_exists, last_step_worked,
+    lookup_worked, adopted_domain_exists, domain_is_owned, domain_is_current,
 )  # fmt: skip
 
 
 # --- Disabling logins
 
 
-def lost_domain_closes(state: BackendState) -> Answer:
+def lost_domain_disables_provider(state: BackendState) -> RuleResult:
     """Disable the identity provider before reporting that its domain is missing or foreign."""
     if state.failure is not None:
         return None
-    answer = evaluate(DOMAIN_RULES, state)
-    if not (isinstance(answer, Stalled) or (isinstance(answer, Waiting) and not answer.keep)):
+    result = evaluate(DOMAIN_RULES, state)
+    if not (isinstance(result, Stalled) or (isinstance(result, Waiting) and not result.keep)):
         return None
-    opened = [item for item in owned_providers(state) if item.enabled]
-    return CloseProvider(opened[0].id, answer.message) if opened else None
+    enabled = [item for item in owned_providers(state) if item.enabled]
+    return DisableProvider(enabled[0].id, result.message) if enabled else None
 
 
-CLOSING_RULES: Final[tuple[Rule, ...]] = (lost_domain_closes, lost_providers_are_closed)
+DISABLE_RULES: Final[tuple[Rule, ...]] = (lost_domain_disables_provider, unprotected_providers_are_disabled)

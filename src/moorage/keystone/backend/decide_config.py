@@ -9,49 +9,49 @@ from moorage.keystone.types.backend import CHANGE_HELD_BACK, FEDERATION_OBJECTS_
 from moorage.runtime.rules import Unknown
 
 from .render import Fault
-from .rule import POLL, Answer, Rule, evaluate
+from .rule import POLL, Rule, RuleResult, evaluate
 from .state import BackendState
 
 
-def configuration_renders(state: BackendState) -> Answer:
+def configuration_renders(state: BackendState) -> RuleResult:
     """Skip a backend that cannot be rendered. The Secret watch triggers a retry."""
-    return Waiting("WaitingForProjection", state.wanted.message) if isinstance(state.wanted, Fault) else None
+    return Waiting("WaitingForProjection", state.desired.message) if isinstance(state.desired, Fault) else None
 
 
-def sidecar_is_declared(state: BackendState) -> Answer:
+def sidecar_is_declared(state: BackendState) -> RuleResult:
     """A federated backend cannot be projected without the sidecar image."""
-    if state.wanted_objects is None or state.keystone is None or state.keystone.sidecar:
+    if state.desired_objects is None or state.keystone is None or state.keystone.sidecar:
         return None
-    message = f"spec.federation.proxyImage of Keystone {state.keystone.name} is not set, and there is no sidecar without it{_still_open(state)}"
+    message = f"spec.federation.proxyImage of Keystone {state.keystone.name} is not set, and there is no sidecar without it{_still_enabled(state)}"
     return Waiting("WaitingForProjection", message, after=POLL)
 
 
-def _still_open(state: BackendState) -> str:
+def _still_enabled(state: BackendState) -> str:
     """Explain that the identity provider could not be disabled. The sidecar denies its paths meanwhile."""
-    opened = state.stored(FEDERATION_OBJECTS_READY)
-    if state.mount.carries or opened is None or not opened.is_true or not isinstance(state.lookup, Unknown):
+    enabled = state.stored(FEDERATION_OBJECTS_READY)
+    if state.mount.carries or enabled is None or not enabled.is_true or not isinstance(state.lookup, Unknown):
         return ""
     return f"; the identity provider is still open, because Keystone cannot be asked: {state.lookup.message}"
 
 
-def nobody_comes_first(state: BackendState) -> Answer:
-    if state.mount.current or not state.rivals:
+def has_no_conflicts(state: BackendState) -> RuleResult:
+    if state.mount.current or not state.conflicting:
         return None
-    names = ", ".join(rival.name for rival in state.rivals)
-    why = "; ".join(rival.why for rival in state.rivals[:3])
+    names = ", ".join(conflict.name for conflict in state.conflicting)
+    why = "; ".join(conflict.why for conflict in state.conflicting[:3])
     message = f"backend {names} comes first and is served: {why}. Change this backend, or delete one of them"
     return Waiting("WaitingForProjection", message, after=POLL)
 
 
-def keystone_takes_it(state: BackendState) -> Answer:
+def keystone_accepts_backend(state: BackendState) -> RuleResult:
     """Relay why the Keystone controller skipped this backend. The message may be one reconcile old."""
-    if state.mount.carries or state.keystone is None or not state.keystone.skips:
+    if state.mount.carries or state.keystone is None or not state.keystone.skip_message:
         return None
-    said = f"Keystone {state.keystone.name} last said: {state.keystone.skips}"
-    return Waiting("WaitingForProjection", f"{state.file} is not mounted; {said}{_still_open(state)}", after=POLL)
+    detail = f"Keystone {state.keystone.name} last said: {state.keystone.skip_message}"
+    return Waiting("WaitingForProjection", f"{state.file} is not mounted; {detail}{_still_enabled(state)}", after=POLL)
 
 
-def change_is_accepted(state: BackendState) -> Answer:
+def change_is_accepted(state: BackendState) -> RuleResult:
     """An LDAP change waits for its probe, and is held back if it would break the mounted configuration."""
     if state.hold is None:
         return None
@@ -64,18 +64,18 @@ def change_is_accepted(state: BackendState) -> Answer:
     return Waiting(CHANGE_HELD_BACK, message, after=POLL)
 
 
-def configuration_is_mounted(state: BackendState) -> Answer:
+def configuration_is_mounted(state: BackendState) -> RuleResult:
     if state.mount.current:
         return None
     message = (
         f"the Keystone Deployment mounts an older {state.file}"
         if state.mount.carries
-        else f"{state.file} is not mounted yet{_still_open(state)}"
+        else f"{state.file} is not mounted yet{_still_enabled(state)}"
     )
     return Waiting("WaitingForProjection", message, after=POLL)
 
 
-def domain_is_known_to_the_pods(state: BackendState) -> Answer:
+def domain_is_known_to_the_pods(state: BackendState) -> RuleResult:
     """Keystone binds a file to a domain ID once per process, and ignores the file if the domain is missing then."""
     if not (state.lost or state.renewed or state.backend.status.domain_lost):
         return None
@@ -90,10 +90,10 @@ def _not_ready(state: BackendState) -> str:
     """Mention the directory only if its probe failed."""
     silent = state.directory is not None and state.directory.status == "False"
     hint = " (one may wait for the directory: see condition DirectoryReachable)" if silent else ""
-    return f"every replica runs it, and not all are ready{hint}{state.keystone_says}"
+    return f"every replica runs it, and not all are ready{hint}{state.keystone_problem}"
 
 
-def every_replica_runs_it(state: BackendState) -> Answer:
+def every_replica_runs_it(state: BackendState) -> RuleResult:
     """A pending rollout counts as not projected, even if the backend was Ready."""
     if state.mount.rolled_out:
         return None
@@ -101,7 +101,7 @@ def every_replica_runs_it(state: BackendState) -> Answer:
 
 
 CONFIG_RULES: Final[tuple[Rule, ...]] = (
-    configuration_renders, nobody_comes_first, sidecar_is_declared, keystone_takes_it, change_is_accepted,
+    configuration_renders, has_no_conflicts, sidecar_is_declared, keystone_accepts_backend, change_is_accepted,
     configuration_is_mounted, domain_is_known_to_the_pods, every_replica_runs_it,
 )  # fmt: skip
 

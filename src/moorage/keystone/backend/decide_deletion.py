@@ -12,91 +12,94 @@ from moorage.runtime.spec import Event, Finalized
 from .federation.decide import teardown
 from .federation.desired import applied_of
 from .federation.ownership import owned_providers
-from .federation.state import CloseProvider
+from .federation.state import DisableProvider
 from .render import VARIANTS
-from .rule import POLL, Answer, Rule
+from .rule import POLL, Rule, RuleResult
 from .state import DEFAULT_DOMAIN_ID, BackendState, DeleteDomain, DisableDomain, DomainPlan, Lookup
 
 
 def deletion_rules(state: BackendState) -> Sequence[Rule]:
-    return DELETION_RULES if state.wanted_objects is None else FEDERATED_RULES
+    return DELETION_RULES if state.desired_objects is None else FEDERATED_RULES
 
 
-def nothing_of_ours(state: BackendState) -> Answer:
+def nothing_to_finalize(state: BackendState) -> RuleResult:
     """Finish if our finalizer is gone or this version does not know the backend type."""
     return Finalized() if not state.holds_finalizer or state.backend.spec.type not in VARIANTS else None
 
 
-def keystone_is_gone(seen: BackendState) -> Answer:
+def keystone_is_gone(seen: BackendState) -> RuleResult:
     """Never block the teardown of the whole stack."""
     if seen.keystone is not None and not seen.keystone.terminating:
         return None
     state = "does not exist" if seen.keystone is None else "is being deleted"
-    return _kept(seen, f"Keystone {seen.backend.spec.keystone_ref.name} {state}")
+    return _retain_and_finalize(seen, f"Keystone {seen.backend.spec.keystone_ref.name} {state}")
 
 
-def configuration_is_gone(state: BackendState) -> Answer:
+def configuration_is_gone(state: BackendState) -> RuleResult:
     """Keystone must never run with the file of a deleted domain. Without a recorded domain, none was projected."""
     file = state.file
-    if state.rivals and not _takes_the_domain(state):
+    if state.conflicting and not _deletes_mounted_domain(state):
         return None  # the mounted file belongs to the conflicting backend
     if state.mount.carries:
-        return _leaving(f"waiting until the Keystone Deployment no longer mounts {file}{_held(state)}")
+        return _deleting(f"waiting until the Keystone Deployment no longer mounts {file}{_delay_details(state)}")
     if state.mount.exists and not state.mount.rolled_out and state.backend.status.domain_id:
-        return _leaving(f"waiting until every replica runs without {file}{_held(state)}")
+        return _deleting(f"waiting until every replica runs without {file}{_delay_details(state)}")
     return None
 
 
-def _held(state: BackendState) -> str:
+def _delay_details(state: BackendState) -> str:
     """Explain a delay, but only after the first poll, so that a normal rollout causes no status writes."""
-    if state.leaving < POLL:
+    if state.deletion_age < POLL:
         return ""
-    cause = f"{state.keystone_says}. It goes on by itself once that is over" if state.keystone_says else ""
+    cause = f"{state.keystone_problem}. It goes on by itself once that is over" if state.keystone_problem else ""
     force = (
         f". To let go now, remove finalizer {FINALIZER} by hand: all stays in Keystone, and in its pods until they roll"
     )
-    return cause if state.leaving < LASTING else cause + force
+    return cause if state.deletion_age < STUCK_SECONDS else cause + force
 
 
-def _takes_the_domain(state: BackendState) -> bool:
+def _deletes_mounted_domain(state: BackendState) -> bool:
     """Whether the file's domain will be deleted, in which case no successor can really be using the file."""
     return (
-        state.deletes_domain and not state.heirs and state.found is not None and state.found.name == state.domain_name
+        state.deletes_domain
+        and not state.successors
+        and state.found is not None
+        and state.found.name == state.domain_name
     )
 
 
-def domain_is_retained(state: BackendState) -> Answer:
-    return None if state.deletes_domain else Finalized(state.tells(*_left_disabled(state)))
+def domain_is_retained(state: BackendState) -> RuleResult:
+    return None if state.deletes_domain else Finalized(state.events_with(*_left_disabled(state)))
 
 
-def domain_is_inherited(state: BackendState) -> Answer:
+def domain_has_successor(state: BackendState) -> RuleResult:
     """Retain a domain that another backend adopts, whatever the deletion policy."""
-    if not state.heirs or (isinstance(state.lookup, Lookup) and state.found is None):
+    if not state.successors or (isinstance(state.lookup, Lookup) and state.found is None):
         return None
-    message = f"domain {state.domain_name!r} is retained in spite of deletionPolicy Delete: backend {', '.join(state.heirs)} adopts it"
-    return Finalized(state.tells(Event("Warning", "DomainRetained", message), *_left_disabled(state)))
+    message = f"domain {state.domain_name!r} is retained in spite of deletionPolicy Delete: backend {', '.join(state.successors)} adopts it"
+    return Finalized(state.events_with(Event("Warning", "DomainRetained", message), *_left_disabled(state)))
 
 
-def admin_password_is_gone(state: BackendState) -> Answer:
+def admin_password_is_gone(state: BackendState) -> RuleResult:
     """Without the admin password the domain cannot be deleted, so release the backend."""
-    return _kept(state, state.admin_fault) if state.admin_fault else None
+    return _retain_and_finalize(state, state.admin_fault) if state.admin_fault else None
 
 
-def deletion_step_worked(state: BackendState) -> Answer:
+def deletion_step_worked(state: BackendState) -> RuleResult:
     """Keep the finalizer and retry with backoff. The domain is not re-enabled."""
     if state.failure is None:
         return None
     return _failed(state, state.failure.message)
 
 
-def keystone_answers_deletion(state: BackendState) -> Answer:
+def api_is_ready_for_deletion(state: BackendState) -> RuleResult:
     if state.keystone is None or state.keystone.api_ready:
         return None
-    what = f"domain {state.domain_name!r}" if state.wanted_objects is None else "the federation objects"
-    return _leaving(f"waiting for the API of Keystone {state.keystone.name} to delete {what}. {_way_out(state)}")
+    what = f"domain {state.domain_name!r}" if state.desired_objects is None else "the federation objects"
+    return _deleting(f"waiting for the API of Keystone {state.keystone.name} to delete {what}. {_recovery_hint(state)}")
 
 
-def deletion_lookup_worked(state: BackendState) -> Answer:
+def deletion_lookup_worked(state: BackendState) -> RuleResult:
     """After a failed lookup, the domain may still exist."""
     if isinstance(state.lookup, Lookup):
         return None
@@ -104,56 +107,56 @@ def deletion_lookup_worked(state: BackendState) -> Answer:
     return _failed(state, why)
 
 
-LANDING: Final = 90.0
+CREATE_GRACE_SECONDS: Final = 90.0
 """Seconds in which a timed-out create may still complete. Keystone aborts requests after 60 by default."""
 
 
-def no_create_is_under_way(state: BackendState) -> Answer:
+def no_create_is_pending(state: BackendState) -> RuleResult:
     """Wait for a pending create, which would leave an orphaned domain. Then finish with a warning."""
-    if state.found is not None or not _create_in_doubt(state):
+    if state.found is not None or not _create_may_be_pending(state):
         return None
-    doubt = f"a request to create domain {state.domain_name!r} (id {state.domain_id}) may still land"
-    if state.leaving < LANDING:
-        return _leaving(f"waiting up to {LANDING:.0f} s: {doubt}. {_way_out(state)}")
+    pending = f"a request to create domain {state.domain_name!r} (id {state.domain_id}) may still land"
+    if state.deletion_age < CREATE_GRACE_SECONDS:
+        return _deleting(f"waiting up to {CREATE_GRACE_SECONDS:.0f} s: {pending}. {_recovery_hint(state)}")
     return Finalized(
-        state.tells(Event("Warning", "DomainDeleteFailed", f"{doubt}; if it does, delete or adopt that domain"))
+        state.events_with(Event("Warning", "DomainDeleteFailed", f"{pending}; if it does, delete or adopt that domain"))
     )
 
 
-def _create_in_doubt(state: BackendState) -> bool:
+def _create_may_be_pending(state: BackendState) -> bool:
     """Whether no domain is recorded and the last reconcile failed, found Keystone down, or was interrupted."""
     status, ready = state.backend.status, state.stored(DOMAIN_READY)
-    if (status.domain_id and not status.domain_lost) or any(item.reason == "DomainDeleted" for item in state.happened):
+    if (status.domain_id and not status.domain_lost) or any(item.reason == "DomainDeleted" for item in state.events):
         return False
     return ready is None or ready.is_true or ready.reason in ("IdentityAPIError", "WaitingForKeystoneAPI")
 
 
-def domain_is_gone(state: BackendState) -> Answer:
-    return Finalized(state.happened) if state.found is None else None
+def domain_is_gone(state: BackendState) -> RuleResult:
+    return Finalized(state.events) if state.found is None else None
 
 
-def domain_is_removed(state: BackendState) -> Answer:
+def domain_is_removed(state: BackendState) -> RuleResult:
     """Disable, then delete. Foreign domains and the default domain are never deleted."""
     if state.found is None:
         return None
     if state.found.id == DEFAULT_DOMAIN_ID:
-        return _kept(state, "the domain with id default is never deleted")
+        return _retain_and_finalize(state, "the domain with id default is never deleted")
     return DisableDomain(state.found.id) if state.found.enabled else DeleteDomain(state.found.id)
 
 
 DELETION_RULES: Final[tuple[Rule, ...]] = (
-    nothing_of_ours, keystone_is_gone, configuration_is_gone, domain_is_retained, domain_is_inherited, admin_password_is_gone,
-    deletion_step_worked, keystone_answers_deletion, deletion_lookup_worked, no_create_is_under_way, domain_is_gone, domain_is_removed,
+    nothing_to_finalize, keystone_is_gone, configuration_is_gone, domain_is_retained, domain_has_successor, admin_password_is_gone,
+    deletion_step_worked, api_is_ready_for_deletion, deletion_lookup_worked, no_create_is_pending, domain_is_gone, domain_is_removed,
 )  # fmt: skip
 
 
-def providers_are_closed(state: BackendState) -> Answer:
+def providers_are_disabled(state: BackendState) -> RuleResult:
     """Disable logins before the sidecar stops protecting their paths."""
-    opened = next((item for item in owned_providers(state) if item.enabled), None)
-    return CloseProvider(opened.id, "the backend is being deleted") if opened else None
+    enabled = next((item for item in owned_providers(state) if item.enabled), None)
+    return DisableProvider(enabled.id, "the backend is being deleted") if enabled else None
 
 
-def objects_are_gone(state: BackendState) -> Answer:
+def objects_are_gone(state: BackendState) -> RuleResult:
     """Delete the protocol, mapping and identity provider that this backend owns, even if the domain is retained."""
     names = [item.name for item in applied_of(state.backend).identity_providers]
     names += [item.id for item in owned_providers(state)]
@@ -166,7 +169,7 @@ def nothing_was_applied(state: BackendState) -> bool:
 
 
 def _unless_nothing_was_applied(rule: Rule) -> Rule:
-    def asked(state: BackendState) -> Answer:
+    def asked(state: BackendState) -> RuleResult:
         return None if nothing_was_applied(state) and not state.deletes_domain else rule(state)
 
     return asked
@@ -175,51 +178,51 @@ def _unless_nothing_was_applied(rule: Rule) -> Rule:
 def _unless_locked_out(rule: Rule) -> Rule:
     """Skip a rule if the admin password is unavailable, so that deletion can finish."""
 
-    def asked(state: BackendState) -> Answer:
+    def asked(state: BackendState) -> RuleResult:
         return None if state.admin_fault else rule(state)
 
     return asked
 
 
 FEDERATED_RULES: Final[tuple[Rule, ...]] = (
-    nothing_of_ours, keystone_is_gone, deletion_step_worked,
-    _unless_locked_out(_unless_nothing_was_applied(keystone_answers_deletion)),
+    nothing_to_finalize, keystone_is_gone, deletion_step_worked,
+    _unless_locked_out(_unless_nothing_was_applied(api_is_ready_for_deletion)),
     _unless_locked_out(_unless_nothing_was_applied(deletion_lookup_worked)),
-    providers_are_closed, configuration_is_gone, admin_password_is_gone, objects_are_gone,
-    domain_is_retained, domain_is_inherited, no_create_is_under_way, domain_is_gone, domain_is_removed,
+    providers_are_disabled, configuration_is_gone, admin_password_is_gone, objects_are_gone,
+    domain_is_retained, domain_has_successor, no_create_is_pending, domain_is_gone, domain_is_removed,
 )  # fmt: skip
 """Deletion of a federated backend. No provider is disabled while Keystone cannot be queried."""
 
 
-def is_closed(state: BackendState) -> bool:
+def logins_are_disabled(state: BackendState) -> bool:
     """Whether the pods may drop this backend: its providers are disabled, or can never be reached."""
     if state.admin_fault or nothing_was_applied(state):
         return True
     return state.objects is not None and not any(item.enabled for item in owned_providers(state))
 
 
-def _leaving(message: str) -> Waiting:
+def _deleting(message: str) -> Waiting:
     return Waiting("Deleting", message, after=POLL)
 
 
 def _failed(state: BackendState, why: str) -> Failed:
-    domain = state.wanted_objects is None or (state.failure is not None and isinstance(state.failure.plan, DomainPlan))
-    return Failed("DomainDeleteFailed" if domain else "FederationTeardownFailed", f"{why}. {_way_out(state)}")
+    domain = state.desired_objects is None or (state.failure is not None and isinstance(state.failure.plan, DomainPlan))
+    return Failed("DomainDeleteFailed" if domain else "FederationTeardownFailed", f"{why}. {_recovery_hint(state)}")
 
 
-LASTING: Final = 300.0
+STUCK_SECONDS: Final = 300.0
 """Seconds after which a stuck deletion explains how to force it. Longer than a Keystone restart."""
 
 
-def _way_out(state: BackendState) -> str:
-    if state.wanted_objects is None:
+def _recovery_hint(state: BackendState) -> str:
+    if state.desired_objects is None:
         return "Set spec.domain.deletionPolicy to Retain to leave the domain and finish"
-    if state.leaving < LASTING:
+    if state.deletion_age < STUCK_SECONDS:
         return "It is tried again"
     return f"Remove finalizer {FINALIZER} by hand to leave everything as it is in Keystone"
 
 
-def _kept(state: BackendState, why: str) -> Finalized:
+def _retain_and_finalize(state: BackendState, why: str) -> Finalized:
     """Finish with a warning, retaining the domain and the federation objects."""
     domain = f"domain {state.domain_name!r} is retained"
     events = [
@@ -240,19 +243,17 @@ def _kept(state: BackendState, why: str) -> Finalized:
                 f"{why}; identity provider {names} stays in Keystone with its mapping and protocol",
             ),
         )
-    return Finalized(state.tells(*events, *_left_disabled(state)))
+    return Finalized(state.events_with(*events, *_left_disabled(state)))
 
 
-def _left_disabled(seen: BackendState) -> tuple[Event, ...]:
+def _left_disabled(state: BackendState) -> tuple[Event, ...]:
     """Warn if an abandoned deletion may have disabled the domain. Deletion never re-enables it."""
-    ready = seen.stored(READY)
+    ready = state.stored(READY)
     failed = ready is not None and ready.reason == "DomainDeleteFailed"
-    unseen = seen.reconsidered and not isinstance(seen.lookup, Lookup)
-    disabled = seen.found is not None and not seen.found.enabled
-    if seen.adopts or not (disabled or failed or unseen):
+    unseen = state.edited_during_deletion and not isinstance(state.lookup, Lookup)
+    disabled = state.found is not None and not state.found.enabled
+    if state.adopts or not (disabled or failed or unseen):
         return ()
-    state = "stays disabled" if disabled else "may have been disabled by the deletion that was begun"
-    message = (
-        f"domain {seen.domain_name!r} {state}; to let people log in: openstack domain set --enable {seen.domain_name}"
-    )
+    status = "stays disabled" if disabled else "may have been disabled by the deletion that was begun"
+    message = f"domain {state.domain_name!r} {status}; to let people log in: openstack domain set --enable {state.domain_name}"
     return (Event("Warning", "DomainLeftDisabled", message),)

@@ -10,7 +10,7 @@ from moorage.runtime.series import Labels, Series
 
 if TYPE_CHECKING:
     from .render_inputs import Document
-    from .state import Directory
+    from .state import ProbeResult
 
 _BACKEND: Final = ("backend", "namespace")
 READY: Final = Series(
@@ -47,7 +47,7 @@ def ready(key: Key, is_ready: bool) -> None:
     READY.set(_labels(key), 1 if is_ready else 0)
 
 
-def directory(key: Key, result: Directory | None) -> None:
+def directory(key: Key, result: ProbeResult | None) -> None:
     """Record the result of the LDAP probe."""
     if result is None or result.status == "Unknown":
         DIRECTORY_REACHABLE.drop(_labels(key))

@@ -24,13 +24,13 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.rules import Unknown
 
 from . import metrics
-from .caches import memory_of
+from .caches import caches_of
 from .federation import metadata as documents
-from .federation.observe import look
-from .federation.status_details import aside_of
+from .federation.observe import observe_objects
+from .federation.status_details import details_of
 from .ldap import rollout_gate
-from .observe_conflicts import heirs_of, rivals_of
-from .observe_files import data_of, materials_of, mount_of
+from .observe_conflicts import conflicts_of, successors_of
+from .observe_files import data_of, mount_of, read_inputs
 from .render import VARIANTS, project
 from .render_inputs import Data
 from .state import BackendState, KeystoneFacts, Lookup, own_ids
@@ -48,26 +48,26 @@ async def observe(ctx: ReconcileContext, key: Key) -> BackendState | None:
     backend = KIND.parse(obj)
     if backend.metadata.deletion_timestamp:
         _forget(ctx, key)
-    materials = materials_of(ctx, backend)
-    desired = project(backend, materials)
+    inputs = read_inputs(ctx, backend)
+    desired = project(backend, inputs)
     state = BackendState(backend, _keystone(ctx, backend), desired, mount_of(ctx, backend, desired))
     state = _with_identity(ctx, state).after(
-        aside=aside_of(ctx, state, obj, materials),
-        rivals=rivals_of(ctx, backend, obj, state.mount),
-        heirs=heirs_of(ctx, obj),
-        leaving=_leaving(backend, ctx.now()),
+        details=details_of(ctx, state, obj, inputs),
+        conflicting=conflicts_of(ctx, backend, obj, state.mount),
+        successors=successors_of(ctx, obj),
+        deletion_age=_deletion_age(backend, ctx.now()),
     )
-    metrics.document(key, state.aside.document, ctx.now())
-    candidate = rollout_gate.candidate_of(ctx, backend, materials)
+    metrics.document(key, state.details.document, ctx.now())
+    candidate = rollout_gate.candidate_of(ctx, backend, inputs)
     if not isinstance(candidate, rollout_gate.Candidate):
-        return (await _asked(ctx, state)).after(directory=candidate)
+        return (await _query_keystone(ctx, state)).after(directory=candidate)
     target = await rollout_gate.start(ctx, candidate)  # the probe runs while Keystone is queried
-    state = await _asked(ctx, state)
+    state = await _query_keystone(ctx, state)
     verdict = await rollout_gate.evaluate(ctx, candidate, target)
     return state.after(directory=verdict.directory, rejection=verdict.rejection, hold=verdict.hold)
 
 
-async def second_thoughts(ctx: ReconcileContext, state: BackendState) -> BackendState | None:
+async def recheck_deletion(ctx: ReconcileContext, state: BackendState) -> BackendState | None:
     """Return a fresh state if the domain must be kept after all, or None if it is still to be deleted.
 
     This bypasses the cache, because the spec may have changed during slow Keystone requests and deletion is
@@ -78,20 +78,20 @@ async def second_thoughts(ctx: ReconcileContext, state: BackendState) -> Backend
     if obj is None or obj["metadata"]["uid"] != was.metadata.uid:  # its finalizer was removed by hand
         let_go = was.metadata.model_copy(update={"finalizers": ()})
         return replace(state, backend=was.model_copy(update={"metadata": let_go}))
-    now = replace(state, backend=KIND.parse(obj), heirs=heirs_of(ctx, obj))
-    return None if now.deletes_domain and now.holds_finalizer and not now.heirs else now
+    now = replace(state, backend=KIND.parse(obj), successors=successors_of(ctx, obj))
+    return None if now.deletes_domain and now.holds_finalizer and not now.successors else now
 
 
-def _leaving(backend: KeystoneIdentityBackend, now: datetime) -> float:
+def _deletion_age(backend: KeystoneIdentityBackend, now: datetime) -> float:
     asked = backend.metadata.deletion_timestamp
     return (now - datetime.fromisoformat(asked)).total_seconds() if asked else 0.0
 
 
 def _forget(ctx: ReconcileContext, key: Key) -> None:
-    memory = memory_of(ctx)
-    memory.probes.forget(key)
-    memory.mounted_probes.forget(key)
-    memory.looks.forget(key)
+    caches = caches_of(ctx)
+    caches.probes.forget(key)
+    caches.mounted_probes.forget(key)
+    caches.objects.forget(key)
     documents.forget(ctx, key)
 
 
@@ -115,13 +115,13 @@ def _keystone(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Keysto
         admin_user=bootstrap.get("adminUser", "admin"),
         admin_secret=bootstrap["adminPasswordSecretRef"]["name"],
         sidecar=bool((obj["spec"].get("federation") or {}).get("proxyImage")),
-        trouble=ready.message if ready and not ready.is_true else "",
+        not_ready_message=ready.message if ready and not ready.is_true else "",
         bootstrapped_at=bootstrapped.last_transition_time if bootstrapped else "",
-        skips=_skips(obj, backend),
+        skip_message=_skip_message(obj, backend),
     )
 
 
-def _skips(keystone: JsonObject, backend: KeystoneIdentityBackend) -> str:
+def _skip_message(keystone: JsonObject, backend: KeystoneIdentityBackend) -> str:
     ours = backend.metadata.name, backend.metadata.generation
     skipped = (keystone.get("status") or {}).get("skippedBackends") or ()
     return next((item["message"] for item in skipped if (item["name"], item["observedGeneration"]) == ours), "")
@@ -152,7 +152,7 @@ def _with_identity(ctx: ReconcileContext, state: BackendState) -> BackendState:
     url = internal_endpoint(keystone.name, namespace)
     login = Login(url, keystone.admin_user, SecretText(password), keystone.bootstrapped_at)
     counted = partial(metrics.called, state.backend.key)
-    return state.after(identity=Identity(ctx.http.calls, login, memory_of(ctx).tokens, counted))
+    return state.after(identity=Identity(ctx.http.calls, login, caches_of(ctx).tokens, counted))
 
 
 def _password(data: Data | None, name: str) -> tuple[str, str]:
@@ -166,30 +166,35 @@ def _password(data: Data | None, name: str) -> tuple[str, str]:
     return password, "" if password else f"key password of admin Secret {name} is missing or empty"
 
 
-async def _asked(ctx: ReconcileContext, state: BackendState) -> BackendState:
+async def _query_keystone(ctx: ReconcileContext, state: BackendState) -> BackendState:
     identity = state.identity
-    if identity is None or not _can_be_asked(state):
+    if identity is None or not _should_query(state):
         return state
-    looks = memory_of(ctx).looks
-    if state.wanted_objects is not None and not state.terminating and (known := looks.recall(state, ctx.now())):
+    cache = caches_of(ctx).objects
+    if state.desired_objects is not None and not state.terminating and (known := cache.get(state, ctx.now())):
         return state.after(lookup=known[0], objects=known[1])
     try:
         state = state.after(lookup=await _domains(state, identity))
-        if state.wanted_objects is not None:
-            state = state.after(objects=await look(state, identity, memory_of(ctx).names, ctx.now()))
-            looks.keep(state, ctx.now())
+        if state.desired_objects is not None:
+            state = state.after(objects=await observe_objects(state, identity, caches_of(ctx).names, ctx.now()))
+            cache.keep(state, ctx.now())
     except IdentityError as error:
-        looks.forget(state.backend.key)
+        cache.forget(state.backend.key)
         return state.after(lookup=Unknown(str(error)), objects=None)
     return state
 
 
-def _can_be_asked(state: BackendState) -> bool:
+def _should_query(state: BackendState) -> bool:
     """For a terminating backend, query Keystone only if something is, or recently was, to be deleted."""
     keystone = state.keystone
     if keystone is None or keystone.terminating or not keystone.api_ready or state.backend.spec.type not in VARIANTS:
         return False
-    return not state.terminating or state.deletes_domain or state.reconsidered or state.wanted_objects is not None
+    return (
+        not state.terminating
+        or state.deletes_domain
+        or state.edited_during_deletion
+        or state.desired_objects is not None
+    )
 
 
 async def _domains(state: BackendState, identity: Identity) -> Lookup:
@@ -202,7 +207,7 @@ async def _domains(state: BackendState, identity: Identity) -> Lookup:
     if state.adopts:
         return Lookup(None, await identity.domain_named(state.domain_name))
     if not state.terminating and state.stored(DOMAIN_READY) is None:
-        if state.wanted_objects is None:
+        if state.desired_objects is None:
             return Lookup(None, None)
         named = await identity.domain_named(state.domain_name)
         return Lookup(named if named is not None and named.id in ids else None, named)

@@ -16,7 +16,7 @@ from moorage.schema.fielderror import FieldError
 from . import conflicts
 from .federation.status_details import BY_KEYSTONE
 from .precedence import precedence
-from .state import Mount, Rival
+from .state import ConflictingBackend, Mount
 from .unparseable import without_spec
 
 BY_DOMAIN: Final = "backend-by-domain"
@@ -28,23 +28,23 @@ def domain_of(obj: JsonObject) -> Iterator[str]:
     yield f"{obj['metadata'].get('namespace', '')}/{spec['keystoneRef']['name']}/{spec['domain']['name'].lower()}"
 
 
-def rivals_of(
+def conflicts_of(
     ctx: ReconcileContext, backend: KeystoneIdentityBackend, obj: JsonObject, mount: Mount
-) -> tuple[Rival, ...]:
+) -> tuple[ConflictingBackend, ...]:
     """Return the conflicts that this backend loses. A mounted one has none; a terminating one only over its domain."""
-    leaving = bool(backend.metadata.deletion_timestamp)
-    if mount.current if not leaving else backend.spec.type != "LDAP":
+    terminating = bool(backend.metadata.deletion_timestamp)
+    if mount.current if not terminating else backend.spec.type != "LDAP":
         return ()
-    found: list[Rival] = []
+    found: list[ConflictingBackend] = []
     for other in conflicts.others(obj, _candidates(ctx, backend, obj)):
         errors = [item for item in conflicts.check(backend, [other]) if isinstance(item, FieldError)]
         if errors and precedence(without_spec(other)) < precedence(backend):
             why = "; ".join(f"{error.path} {error.detail}" for error in errors)
-            found.append(Rival(other["metadata"]["name"], why))
-    return tuple(sorted(found, key=lambda rival: rival.name))
+            found.append(ConflictingBackend(other["metadata"]["name"], why))
+    return tuple(sorted(found, key=lambda conflict: conflict.name))
 
 
-def heirs_of(ctx: ReconcileContext, obj: JsonObject) -> tuple[str, ...]:
+def successors_of(ctx: ReconcileContext, obj: JsonObject) -> tuple[str, ...]:
     """Return the backends that adopt a terminating backend's domain, even if they have not found it yet."""
     if not obj["metadata"].get("deletionTimestamp"):
         return ()

@@ -21,7 +21,7 @@ from .federation import metadata as documents
 from .federation.sidecar import data_key
 from .ldap.variant import conf_key
 from .render import VARIANTS, Projected, Projection, secret_names
-from .render_inputs import Data, Document, Fault, Materials
+from .render_inputs import Data, Document, Fault, RenderInputs
 from .state import Mount
 
 VOLUMES: Final = {name: variant.volume for name, variant in VARIANTS.items()}
@@ -29,12 +29,12 @@ VOLUMES: Final = {name: variant.volume for name, variant in VARIANTS.items()}
 _NOTHING: Final = Mount(exists=False, carries=False, current=False, rolled_out=False)
 
 
-def materials_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> Materials:
+def read_inputs(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> RenderInputs:
     namespace = backend.metadata.namespace
     secrets = {name: data_of(ctx, namespace, name) for name in secret_names(backend)}
     if backend.spec.type == "LDAP":
-        return Materials(secrets)
-    return Materials(secrets, _base(ctx, backend), _document(ctx, backend, secrets))
+        return RenderInputs(secrets)
+    return RenderInputs(secrets, _base(ctx, backend), _document(ctx, backend, secrets))
 
 
 def _base(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
@@ -49,7 +49,7 @@ def _document(
     if backend.metadata.deletion_timestamp:
         documents.forget(ctx, backend.key)
         return None
-    return documents.look(ctx, backend, secrets, _last_good(ctx, backend))
+    return documents.lookup(ctx, backend, secrets, _last_good(ctx, backend))
 
 
 def _last_good(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> bytes | None:
@@ -67,14 +67,15 @@ def mount_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend, desired: P
     deployment = ctx.cache.get(DEPLOYMENTS, Key(namespace, keystone))
     if deployment is None:
         return _NOTHING
-    twin = ctx.cache.get(DEPLOYMENTS, Key(namespace, f"{keystone}{SAML_SUFFIX}"))
-    if twin is not None and not _is_of(twin, keystone):
-        twin = None
-    found = [_mount(ctx, backend, desired, item) for item in (deployment, twin) if item is not None]
+    saml_deployment = ctx.cache.get(DEPLOYMENTS, Key(namespace, f"{keystone}{SAML_SUFFIX}"))
+    if saml_deployment is not None and not _is_of(saml_deployment, keystone):
+        saml_deployment = None
+    found = [_mount(ctx, backend, desired, item) for item in (deployment, saml_deployment) if item is not None]
     return Mount(
         exists=True,
         carries=any(item.carries for item in found),
-        current=all(item.current for item in found) and not _twin_is_missing(backend, deployment, twin),
+        current=all(item.current for item in found)
+        and not _saml_deployment_is_missing(backend, deployment, saml_deployment),
         rolled_out=all(item.rolled_out for item in found),
         replaced=all(item.replaced for item in found),
     )
@@ -86,10 +87,12 @@ def _is_of(deployment: JsonObject, keystone: str) -> bool:
     return owner is not None and (owner.kind, owner.key.name) == ("Keystone", keystone)
 
 
-def _twin_is_missing(backend: KeystoneIdentityBackend, deployment: JsonObject, twin: JsonObject | None) -> bool:
+def _saml_deployment_is_missing(
+    backend: KeystoneIdentityBackend, deployment: JsonObject, saml_deployment: JsonObject | None
+) -> bool:
     """With several replicas, SAML needs its own Deployment."""
     replicas = int((deployment.get("spec") or {}).get("replicas", 1))
-    return twin is None and backend.spec.type == "SAML" and replicas > 1
+    return saml_deployment is None and backend.spec.type == "SAML" and replicas > 1
 
 
 def _mount(
@@ -97,14 +100,14 @@ def _mount(
 ) -> Mount:
     secret = mounted_secret(deployment, VOLUMES[backend.spec.type])
     files = desired.files if isinstance(desired, Projected) else {}
-    signs = _signs(backend)
+    signs = _marker_keys(backend)
     data = data_of(ctx, backend.metadata.namespace, secret, {*signs, *files}) if secret else {}
     current = data is not None and isinstance(desired, Projected) and desired.stands_in(data)
     carries = data is None or any(name in data for name in signs)
     return Mount(True, carries, current, rolled_out(deployment), replaced(deployment))
 
 
-def _signs(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
+def _marker_keys(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
     """Return data keys of which at least one exists while the backend is projected."""
     if backend.spec.type == "LDAP":
         return (conf_key(backend.spec.domain.name),)

@@ -26,10 +26,10 @@ Precedence: TypeAlias = tuple[int, bool, str, str]
 def precedence(backend: KeystoneIdentityBackend) -> Precedence:
     """Return a sort key: served backends first, then those with a ready domain, then the oldest."""
     ready = any(item.type == DOMAIN_READY and item.status == "True" for item in backend.status.conditions)
-    return standing(backend), not ready, backend.metadata.creation_timestamp or "", backend.metadata.name
+    return serving_rank(backend), not ready, backend.metadata.creation_timestamp or "", backend.metadata.name
 
 
-def standing(backend: KeystoneIdentityBackend) -> int:
+def serving_rank(backend: KeystoneIdentityBackend) -> int:
     """Return SERVED, EDITED or NEW. A terminating backend may have mounted files, whatever its status."""
     found, generation = EDITED if backend.metadata.deletion_timestamp else NEW, backend.metadata.generation
     for item in backend.status.conditions:

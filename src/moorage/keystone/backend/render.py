@@ -16,10 +16,10 @@ from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.render.apache import UnsafeText
 
 from .federation import sidecar as federation
-from .federation.sidecar import Part
+from .federation.sidecar import SidecarPart
 from .ldap import variant as ldap
 from .oidc import variant as oidc
-from .render_inputs import Fault, Materials
+from .render_inputs import Fault, RenderInputs
 from .saml import variant as saml
 from .variant import Rendered, Skip, Variant
 
@@ -40,7 +40,7 @@ class Projected:
 
     files: Mapping[str, bytes] = field(repr=False)
     digest: str
-    part: Part | None = None
+    part: SidecarPart | None = None
 
     def stands_in(self, data: Mapping[str, bytes]) -> bool:
         """Whether `data` contains all of these files unchanged."""
@@ -50,7 +50,7 @@ class Projected:
 Projection: TypeAlias = Projected | Fault
 
 
-def project(backend: KeystoneIdentityBackend, materials: Materials) -> Projection:
+def project(backend: KeystoneIdentityBackend, materials: RenderInputs) -> Projection:
     """Return the backend's files, or the reason why it cannot be projected."""
     variant = VARIANTS.get(backend.spec.type)
     if variant is None:
@@ -62,16 +62,16 @@ def project(backend: KeystoneIdentityBackend, materials: Materials) -> Projectio
     except UnsafeText as error:
         return Fault("UnsafeValue", str(error))
     files = found.files if found.part is None else {**found.files, **_digest(backend, found.files, found.part)}
-    size = sum(map(len, files.values())) + _weight(backend, found.part)
+    size = sum(map(len, files.values())) + _sidecar_size(backend, found.part)
     if size > SIZE_LIMIT:
         return Fault(
             "TooLarge",
-            f"what this backend projects has {size} bytes, at most {SIZE_LIMIT} fit: {_heaviest(backend, found)}",
+            f"what this backend projects has {size} bytes, at most {SIZE_LIMIT} fit: {_largest_field(backend, found)}",
         )
     return Projected(files, content_hash(files), found.part)
 
 
-def _digest(backend: KeystoneIdentityBackend, files: Mapping[str, bytes], part: Part) -> Mapping[str, bytes]:
+def _digest(backend: KeystoneIdentityBackend, files: Mapping[str, bytes], part: SidecarPart) -> Mapping[str, bytes]:
     """Build an extra file that changes with the backend's share of the common sidecar configuration."""
     shaping = {
         "fragment": part.fragment.encode(),
@@ -86,23 +86,26 @@ def _digest(backend: KeystoneIdentityBackend, files: Mapping[str, bytes], part: 
     return {federation.data_key(backend, "digest"): federation.digest({**files, **shaping})}
 
 
-def _weight(backend: KeystoneIdentityBackend, part: Part | None) -> int:
+def _sidecar_size(backend: KeystoneIdentityBackend, part: SidecarPart | None) -> int:
     """Count the bytes that the backend adds to the sidecar configuration."""
     if part is None:
         return 0
-    return len(part.fragment) + len(part.alone) + len(part.authorities) + _lines(backend)
+    return len(part.fragment) + len(part.alone) + len(part.authorities) + _strip_directives_size(backend)
 
 
-def _lines(backend: KeystoneIdentityBackend) -> int:
-    return sum(federation.spelled(name) * (len(name) + _LINE) for name in federation.stripped(backend))
+def _strip_directives_size(backend: KeystoneIdentityBackend) -> int:
+    return sum(federation.spelling_count(name) * (len(name) + _LINE) for name in federation.stripped(backend))
 
 
-def _heaviest(backend: KeystoneIdentityBackend, found: Rendered) -> str:
+def _largest_field(backend: KeystoneIdentityBackend, found: Rendered) -> str:
     """Name the field that contributes the most bytes."""
     sizes = {found.fields.get(name, "spec"): len(content) for name, content in found.files.items()}
     if found.part is not None:
         block = f"spec.{backend.spec.type.lower()}"
-        sizes |= {f"{block}.caBundleSecretRef": len(found.part.authorities), "spec.mappings": _lines(backend)}
+        sizes |= {
+            f"{block}.caBundleSecretRef": len(found.part.authorities),
+            "spec.mappings": _strip_directives_size(backend),
+        }
     field, most = max(sizes.items(), key=lambda item: item[1])
     return f"{field} brings {most} of them, make that smaller"
 

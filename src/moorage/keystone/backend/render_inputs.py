@@ -45,7 +45,7 @@ class Document:
 
 
 @dataclass(frozen=True, slots=True)
-class Materials:
+class RenderInputs:
     """Everything needed to render a backend.
 
     Args:
@@ -57,3 +57,7 @@ class Materials:
     secrets: Mapping[str, Data | None] = field(default_factory=dict, repr=False)
     base: str = ""
     document: Document | Fault | None = None
+
+
+Materials = RenderInputs
+"""The name in earlier releases."""

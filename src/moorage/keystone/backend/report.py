@@ -26,14 +26,14 @@ from moorage.keystone.types.backend import (
 from moorage.runtime.spec import Event, Report
 
 from .decide import DOMAIN_RULES
-from .decide_config import CONFIG_RULES, nobody_comes_first
-from .decide_deletion import is_closed
+from .decide_config import CONFIG_RULES, has_no_conflicts
+from .decide_deletion import logins_are_disabled
 from .federation.applied import applied_after, released_groups
 from .federation.decide import OBJECT_RULES
 from .federation.decide_mappings import MAPPING_RULES
-from .federation.ownership import foreign
+from .federation.ownership import ownership_conflict
 from .render import Fault
-from .rule import Answer, Rule, evaluate
+from .rule import Rule, RuleResult, evaluate
 from .state import BackendState
 
 _CONSEQUENCES: Final = frozenset(
@@ -81,7 +81,7 @@ EVENTS: Final = (
     "MappingRetained", "DomainLeftDisabled", "DirectoryProbeFailed", CHANGE_HELD_BACK,
 )  # fmt: skip
 """All event reasons, for the generated reference."""
-_TELLING: Final = frozenset(
+_WARNING_REASONS: Final = frozenset(
     {
         "NoMappingRules",
         "RoleOrProjectNotFound",
@@ -96,7 +96,7 @@ _TELLING: Final = frozenset(
 
 def report(state: BackendState, outcome: Outcome) -> Report:
     if state.terminating:
-        return _leaving(state, outcome)
+        return _deletion_report(state, outcome)
     domain = _domain(state)
     config = _config(state)
     federated = _federated(state, domain)
@@ -105,7 +105,7 @@ def report(state: BackendState, outcome: Outcome) -> Report:
     if ready.is_true and state.directory is not None and state.directory.status == "False":
         ready = replace(ready, message=f"configured, but the directory probe fails: {state.directory.message}")
     found = (*required, ready, *_directory(state))
-    status = {**_status(state, domain), **_aside(state), **_applied(state), **_rejection(state)}
+    status = {**_status(state, domain), **_details(state), **_applied(state), **_rejection(state)}
     return Report(found, status, _events(state, outcome, found))
 
 
@@ -120,20 +120,20 @@ def _causes_first(found: Sequence[Condition]) -> Sequence[str]:
 
 
 def _domain(state: BackendState) -> Condition:
-    answer = evaluate(DOMAIN_RULES, state)
-    if answer is None:
+    result = evaluate(DOMAIN_RULES, state)
+    if result is None:
         if state.adopts:
             return conditions.true(DOMAIN_READY, "DomainAdopted", _adopted(state))
         return conditions.true(DOMAIN_READY, "DomainProvisioned", f"domain {state.domain_name!r} exists")
     stored = state.stored(DOMAIN_READY)
-    if isinstance(answer, Waiting | Failed) and answer.keep and stored is not None and stored.is_true:
+    if isinstance(result, Waiting | Failed) and result.keep and stored is not None and stored.is_true:
         return stored
-    return _false(DOMAIN_READY, answer)
+    return _false(DOMAIN_READY, result)
 
 
 def _adopted(state: BackendState) -> str:
-    asleep = state.found is not None and not state.found.enabled
-    note = _DISABLED if asleep else ""
+    disabled = state.found is not None and not state.found.enabled
+    note = _DISABLED if disabled else ""
     return f"domain {state.domain_name!r} exists{note}"
 
 
@@ -141,22 +141,22 @@ def _disabled(state: BackendState, domain: Condition) -> Condition | None:
     """Report a disabled adopted domain in Ready only. DomainReady stays True, so that nothing is removed."""
     if not domain.message.endswith(_DISABLED):
         return None
-    cure = f"openstack domain set --enable {state.domain_name}"
-    return conditions.false(READY, "DomainDisabled", f"{domain.message}. To let people log in: {cure}")
+    fix = f"openstack domain set --enable {state.domain_name}"
+    return conditions.false(READY, "DomainDisabled", f"{domain.message}. To let people log in: {fix}")
 
 
 def _config(state: BackendState) -> Condition:
-    answer = evaluate(CONFIG_RULES, state)
-    if answer is None:
+    result = evaluate(CONFIG_RULES, state)
+    if result is None:
         return conditions.true(
             CONFIG_PROJECTED, "ConfigProjected", f"every replica runs this backend's configuration{_stale(state)}"
         )
-    return _false(CONFIG_PROJECTED, answer)
+    return _false(CONFIG_PROJECTED, result)
 
 
 def _stale(state: BackendState) -> str:
     """Mention stale metadata, as an early warning that the provider is not responding."""
-    document = state.aside.document
+    document = state.details.document
     return f", with the last good metadata of its provider: {document.why}" if document and document.stale else ""
 
 
@@ -165,63 +165,63 @@ def _stale(state: BackendState) -> str:
 
 def _federated(state: BackendState, domain: Condition) -> tuple[Condition, ...]:
     """Build the federation conditions. Stored ones are kept unless the domain is known not to be ready."""
-    if state.wanted_objects is None:
+    if state.desired_objects is None:
         return ()
-    answer = evaluate(DOMAIN_RULES, state)
-    if answer is not None or state.objects is None:
-        return tuple(_unasked(state, type_, domain, answer) for type_ in (FEDERATION_OBJECTS_READY, MAPPINGS_READY))
-    objects = _judged(
-        state, FEDERATION_OBJECTS_READY, OBJECT_RULES, ("FederationObjectsProvisioned", _objects_say(state))
+    result = evaluate(DOMAIN_RULES, state)
+    if result is not None or state.objects is None:
+        return tuple(
+            _without_lookup(state, type_, domain, result) for type_ in (FEDERATION_OBJECTS_READY, MAPPINGS_READY)
+        )
+    objects = _condition(
+        state, FEDERATION_OBJECTS_READY, OBJECT_RULES, ("FederationObjectsProvisioned", _objects_message(state))
     )
     return objects, _cautioned(
-        state, _judged(state, MAPPINGS_READY, MAPPING_RULES, ("MappingsApplied", _mappings_say(state)))
+        state, _condition(state, MAPPINGS_READY, MAPPING_RULES, ("MappingsApplied", _mappings_message(state)))
     )
 
 
-def _unasked(state: BackendState, type_: str, domain: Condition, answer: Answer) -> Condition:
+def _without_lookup(state: BackendState, type_: str, domain: Condition, result: RuleResult) -> Condition:
     stored = state.stored(type_)
-    transient = answer is None or (isinstance(answer, Waiting | Failed) and answer.keep)
+    transient = result is None or (isinstance(result, Waiting | Failed) and result.keep)
     if transient and stored is not None:
         return stored
     return conditions.false(type_, "DomainNotReady", f"{DOMAIN_READY}: {domain.reason}")
 
 
-def _judged(state: BackendState, type_: str, rules: Sequence[Rule], good: tuple[str, str]) -> Condition:
-    answer = evaluate(rules, state)
-    if answer is None:
+def _condition(state: BackendState, type_: str, rules: Sequence[Rule], good: tuple[str, str]) -> Condition:
+    result = evaluate(rules, state)
+    if result is None:
         return conditions.true(type_, *good)
     stored = state.stored(type_)
-    if isinstance(answer, Waiting | Failed) and answer.keep and stored is not None and stored.is_true:
+    if isinstance(result, Waiting | Failed) and result.keep and stored is not None and stored.is_true:
         return stored
-    return _false(type_, answer)
+    return _false(type_, result)
 
 
 def _cautioned(state: BackendState, mappings: Condition) -> Condition:
     """Append warnings about rules that Keystone accepted but that will not work."""
-    if not state.aside.cautions or not mappings.is_true:
+    if not state.details.cautions or not mappings.is_true:
         return mappings
-    said = "; ".join(state.aside.cautions[:3])
-    return replace(mappings, message=f"{mappings.message}. Caution: {said}")
+    detail = "; ".join(state.details.cautions[:3])
+    return replace(mappings, message=f"{mappings.message}. Caution: {detail}")
 
 
-def _objects_say(state: BackendState) -> str:
-    desired = state.wanted_objects
+def _objects_message(state: BackendState) -> str:
+    desired = state.desired_objects
     return f"people log in through identity provider {desired.provider}, protocol {desired.protocol}" if desired else ""
 
 
-def _mappings_say(state: BackendState) -> str:
-    desired = state.wanted_objects
+def _mappings_message(state: BackendState) -> str:
+    desired = state.desired_objects
     if desired is None:
         return ""
-    return (
-        f"{len(desired.rules)} rules, {len(desired.groups)} groups, {len(desired.shares)} role assignments are applied"
-    )
+    return f"{len(desired.rules)} rules, {len(desired.groups)} groups, {len(desired.assignments)} role assignments are applied"
 
 
-def _false(type_: str, answer: Answer) -> Condition:
+def _false(type_: str, result: RuleResult) -> Condition:
     """Build a False condition. A plan that was not applied is reported as an API error."""
-    if isinstance(answer, Waiting | Stalled | Failed):
-        return conditions.false(type_, answer.reason, answer.message)
+    if isinstance(result, Waiting | Stalled | Failed):
+        return conditions.false(type_, result.reason, result.message)
     return conditions.false(type_, "IdentityAPIError", "the pass ended before the domain was settled")
 
 
@@ -240,11 +240,11 @@ def _status(state: BackendState, domain: Condition) -> JsonObject:
     return {} if state.found.id == status.domain_id else {"domainID": state.found.id}
 
 
-def _aside(state: BackendState) -> JsonObject:
+def _details(state: BackendState) -> JsonObject:
     """Report metadata and certificate details. None removes a field."""
-    if state.wanted_objects is None:
+    if state.desired_objects is None:
         return {}
-    document, aside = state.aside.document, state.aside
+    document, details = state.details.document, state.details
     shown: JsonObject = {}
     if document is not None and document.fetched is not None:
         shown["fetchedAt"] = format_timestamp(document.fetched)
@@ -254,18 +254,20 @@ def _aside(state: BackendState) -> JsonObject:
         shown["stale"] = True
     return {
         "metadata": shown or None,
-        "serviceProvider": {"certificateNotAfter": aside.sp_ends} if aside.sp_ends else None,
-        "samlSPMetadataSecretName": aside.sp_metadata or None,
+        "serviceProvider": {"certificateNotAfter": details.sp_expiry} if details.sp_expiry else None,
+        "samlSPMetadataSecretName": details.sp_metadata or None,
     }
 
 
 def _applied(state: BackendState) -> JsonObject:
     """Update `status.applied`, unless Keystone was not queried."""
-    if state.wanted_objects is None or state.objects is None:
+    if state.desired_objects is None or state.objects is None:
         return {}
     settled = evaluate(DOMAIN_RULES, state) is None
-    making = settled and bool(state.wanted_objects.rules) and not foreign(state) and not state.objects.taken_by
-    record = applied_after(state, making=making)
+    creating = (
+        settled and bool(state.desired_objects.rules) and not ownership_conflict(state) and not state.objects.taken_by
+    )
+    record = applied_after(state, creating=creating)
     kept = record.model_dump(by_alias=True, exclude_none=True)
     return {"applied": kept if any(kept.values()) else None}
 
@@ -275,7 +277,7 @@ def _applied(state: BackendState) -> JsonObject:
 
 def _events(state: BackendState, outcome: Outcome, found: Sequence[Condition]) -> tuple[Event, ...]:
     """Return the changes made, and warnings that include failed lookups which no condition shows."""
-    events = list(state.happened)
+    events = list(state.events)
     domain = found[0]
     if state.adopts and domain.is_true and state.found is not None and not state.backend.status.domain_id:
         events.append(
@@ -300,19 +302,21 @@ def _warnings(state: BackendState, outcome: Outcome, found: Sequence[Condition])
     if state.directory is not None and state.directory.status == "False":
         yield "DirectoryProbeFailed", f"{state.directory.reason}: {state.directory.message}"
     yield from ((item.reason, item.message) for item in found if item.reason == CHANGE_HELD_BACK)
-    if state.wanted_objects is None:
+    if state.desired_objects is None:
         return
     federated = (FEDERATION_OBJECTS_READY, MAPPINGS_READY)
-    yield from ((item.reason, item.message) for item in found if item.type in federated and item.reason in _TELLING)
-    yield from (("MappingCaution", caution) for caution in state.aside.cautions)
+    yield from (
+        (item.reason, item.message) for item in found if item.type in federated and item.reason in _WARNING_REASONS
+    )
+    yield from (("MappingCaution", caution) for caution in state.details.cautions)
 
 
 def _skipped(state: BackendState) -> str:
     """Explain why the backend is not projected, if that needs user action."""
-    if isinstance(state.wanted, Fault):
-        return "" if state.wanted.pending else state.wanted.message
-    answer = nobody_comes_first(state)
-    return answer.message if isinstance(answer, Waiting) else ""
+    if isinstance(state.desired, Fault):
+        return "" if state.desired.pending else state.desired.message
+    result = has_no_conflicts(state)
+    return result.message if isinstance(result, Waiting) else ""
 
 
 def _is_hidden(outcome: Waiting, domain: Condition) -> bool:
@@ -320,10 +324,10 @@ def _is_hidden(outcome: Waiting, domain: Condition) -> bool:
     return outcome.keep and domain.is_true and outcome.after != 0.0
 
 
-def _leaving(state: BackendState, outcome: Outcome) -> Report:
+def _deletion_report(state: BackendState, outcome: Outcome) -> Report:
     """During deletion, keep the stored conditions and report progress in Ready."""
-    events = list(state.happened)
-    kept = tuple(item for item in _closing(state) if item.type != READY)
+    events = list(state.events)
+    kept = tuple(item for item in _deletion_conditions(state) if item.type != READY)
     if isinstance(outcome, Waiting | Failed):
         ready = conditions.false(READY, outcome.reason, outcome.message)
         if isinstance(outcome, Failed):
@@ -333,9 +337,9 @@ def _leaving(state: BackendState, outcome: Outcome) -> Report:
     return Report((*kept, ready), _applied(state), tuple(events))
 
 
-def _closing(state: BackendState) -> Sequence[Condition]:
+def _deletion_conditions(state: BackendState) -> Sequence[Condition]:
     """Report a disabled provider immediately, because the Keystone controller waits for it before changing pods."""
-    if state.wanted_objects is None or not is_closed(state):
+    if state.desired_objects is None or not logins_are_disabled(state):
         return state.stored_conditions
     closed = conditions.false(FEDERATION_OBJECTS_READY, "IdentityProviderDisabled", "nobody can log in any more")
     if state.admin_fault:

@@ -11,17 +11,20 @@ from moorage.runtime.spec import Finalized
 
 from .state import BackendState, Failure, Plan
 
-Answer: TypeAlias = Plan | Outcome | Finalized | None
+RuleResult: TypeAlias = Plan | Outcome | Finalized | None
 """A plan, an outcome, or None to defer to the next rule."""
-Rule: TypeAlias = Callable[[BackendState], Answer]
+Rule: TypeAlias = Callable[[BackendState], RuleResult]
 
-evaluate: Final[Callable[[Sequence[Rule], BackendState], Answer]] = first_result
-"""`first_result` with its types fixed, because mypy cannot infer the union."""
 
 POLL: Final = 15.0
 """Seconds between reconciles when no watch covers the awaited change."""
 OBJECT_POLL: Final = 30.0
 """Seconds between checks of objects in Keystone."""
+
+
+def evaluate(rules: Sequence[Rule], state: BackendState) -> RuleResult:
+    """Call `first_result` with a declared type, because mypy cannot infer the union."""
+    return first_result(rules, state)
 
 
 def failed(failure: Failure) -> Failed | Stalled:

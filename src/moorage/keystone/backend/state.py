@@ -16,8 +16,8 @@ from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, DirectoryRej
 from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
 
-from .federation.desired import Wanted, wanted_of
-from .federation.state import ObjectPlan, Objects
+from .federation.desired import DesiredObjects, desired_objects_of
+from .federation.state import FederationObjects, ObjectPlan
 from .render import VARIANTS, Projection
 from .render_inputs import Document
 
@@ -44,9 +44,9 @@ class KeystoneFacts:
     admin_user: str
     admin_secret: str
     sidecar: bool = True
-    trouble: str = ""
+    not_ready_message: str = ""
     bootstrapped_at: str = ""
-    skips: str = ""
+    skip_message: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,7 +77,7 @@ class Mount:
 
 
 @dataclass(frozen=True, slots=True)
-class Rival:
+class ConflictingBackend:
     """A conflicting backend that takes priority. `why` names the fields."""
 
     name: str
@@ -94,7 +94,7 @@ class Impact(IntEnum):
 
 
 @dataclass(frozen=True, slots=True)
-class Directory:
+class ProbeResult:
     """A probe result. The status is Unknown if no probe was possible yet; `retry_at` is set after a rejected bind."""
 
     status: Literal["True", "False", "Unknown"]
@@ -110,7 +110,7 @@ class Hold:
     """An LDAP change that must not replace the mounted configuration. `cause` is None until its probe finishes."""
 
     revision: str
-    cause: Directory | None = None
+    cause: ProbeResult | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -156,7 +156,7 @@ class Failure:
 
 
 @dataclass(frozen=True, slots=True)
-class Aside:
+class StatusDetails:
     """Informational status of a federated backend.
 
     Args:
@@ -167,7 +167,7 @@ class Aside:
 
     document: Document | None = None
     sp_metadata: str = ""
-    sp_ends: str = ""
+    sp_expiry: str = ""
     cautions: tuple[str, ...] = ()
 
 
@@ -188,19 +188,19 @@ class BackendState(Snapshot):
 
     backend: KeystoneIdentityBackend
     keystone: KeystoneFacts | None
-    wanted: Projection
+    desired: Projection
     mount: Mount
     admin_fault: str = ""
     lookup: Lookup | Unknown | None = None
-    objects: Objects | None = None
-    aside: Aside = Aside()
-    directory: Directory | None = None
+    objects: FederationObjects | None = None
+    details: StatusDetails = StatusDetails()
+    directory: ProbeResult | None = None
     rejection: DirectoryRejection | None = None
     hold: Hold | None = None
-    rivals: tuple[Rival, ...] = ()
-    heirs: tuple[str, ...] = ()
-    leaving: float = 0.0
-    happened: tuple[Event, ...] = ()
+    conflicting: tuple[ConflictingBackend, ...] = ()
+    successors: tuple[str, ...] = ()
+    deletion_age: float = 0.0
+    events: tuple[Event, ...] = ()
     failure: Failure | None = None
     identity: Identity | None = field(default=None, repr=False, compare=False)
 
@@ -225,7 +225,7 @@ class BackendState(Snapshot):
         return bool(self.backend.metadata.deletion_timestamp)
 
     @property
-    def reconsidered(self) -> bool:
+    def edited_during_deletion(self) -> bool:
         """Whether the spec was edited during deletion, so that the policy may have been Delete before.
 
         DomainReady predates the deletion, which itself adds one generation.
@@ -239,14 +239,14 @@ class BackendState(Snapshot):
         return FINALIZER in self.backend.metadata.finalizers
 
     @cached_property
-    def wanted_objects(self) -> Wanted | None:
+    def desired_objects(self) -> DesiredObjects | None:
         """The desired federation objects, or None if the backend is not federated."""
-        return wanted_of(self.backend)
+        return desired_objects_of(self.backend)
 
     @property
     def file(self) -> str:
         """The file that represents this backend in messages."""
-        return VARIANTS[self.backend.spec.type].sign(self.backend)
+        return VARIANTS[self.backend.spec.type].main_file(self.backend)
 
     @property
     def domain_id(self) -> str:
@@ -266,21 +266,25 @@ class BackendState(Snapshot):
     def lost(self) -> bool:
         """Whether an LDAP backend's managed domain was deleted or renamed."""
         missing = isinstance(self.lookup, Lookup) and (self.found is None or self.found.name != self.domain_name)
-        return missing and not self.adopts and self.wanted_objects is None and bool(self.backend.status.domain_id)
+        return missing and not self.adopts and self.desired_objects is None and bool(self.backend.status.domain_id)
 
     @property
     def renewed(self) -> bool:
         """Whether an LDAP backend's domain was recreated and the status has not counted that yet."""
         status = self.backend.status
-        if self.found is None or self.wanted_objects is not None or not status.domain_id:
+        if self.found is None or self.desired_objects is not None or not status.domain_id:
             return False
         return bool(status.domain_lost) or self.found.id != status.domain_id
 
     @property
-    def keystone_says(self) -> str:
+    def keystone_problem(self) -> str:
         """A message suffix that explains why the Keystone is not Ready, or ""."""
         keystone = self.keystone
-        return f"; Keystone {keystone.name} is not Ready: {keystone.trouble}" if keystone and keystone.trouble else ""
+        return (
+            f"; Keystone {keystone.name} is not Ready: {keystone.not_ready_message}"
+            if keystone and keystone.not_ready_message
+            else ""
+        )
 
     def stored(self, type_: str) -> Condition | None:
         return conditions.find(self.stored_conditions, type_)
@@ -299,8 +303,8 @@ class BackendState(Snapshot):
             for item in self.backend.status.conditions
         )
 
-    def tells(self, *events: Event) -> tuple[Event, ...]:
-        return (*self.happened, *events)
+    def events_with(self, *events: Event) -> tuple[Event, ...]:
+        return (*self.events, *events)
 
 
 def domain_id_of(uid: str) -> str:

@@ -10,9 +10,9 @@ from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.schema.fielderror import FieldError
 
 from .federation import sidecar as federation
-from .federation.sidecar import Base, Part
+from .federation.sidecar import PublicUrl, SidecarPart
 from .finding import control_characters
-from .render_inputs import Data, Document, Fault, Materials
+from .render_inputs import Data, Document, Fault, RenderInputs
 
 
 class Skip(Exception):
@@ -28,7 +28,7 @@ class Rendered:
     """A backend's files by data key. `fields` names the spec field behind each file."""
 
     files: Mapping[str, bytes] = field(repr=False)
-    part: Part | None = None
+    part: SidecarPart | None = None
     fields: Mapping[str, str] = field(default_factory=dict)
 
 
@@ -44,40 +44,40 @@ class Variant(NamedTuple):
     """
 
     secrets: Callable[[KeystoneIdentityBackend], tuple[str, ...]]
-    render: Callable[[KeystoneIdentityBackend, Materials], Rendered]
+    render: Callable[[KeystoneIdentityBackend, RenderInputs], Rendered]
     volume: str
-    sign: Callable[[KeystoneIdentityBackend], str]
+    main_file: Callable[[KeystoneIdentityBackend], str]
     document: str = ""
 
 
-class Wanted(NamedTuple):
+class RequiredSecret(NamedTuple):
     """A referenced Secret. `what` describes it in messages, and `reason` is reported if it is unusable."""
 
     what: str
     name: str
     reason: str
 
-    def data(self, materials: Materials) -> Data:
-        found = materials.secrets.get(self.name)
+    def data(self, inputs: RenderInputs) -> Data:
+        found = inputs.secrets.get(self.name)
         if found is None:
             raise Skip(self.reason, f"{self.what} {self.name} does not exist")
         return found
 
-    def content(self, materials: Materials, key: str) -> bytes:
+    def content(self, inputs: RenderInputs, key: str) -> bytes:
         """Return a key's value, which must not be empty."""
-        content = self.data(materials).get(key)
+        content = self.data(inputs).get(key)
         if not content:
             raise Skip(self.reason, f"key {key} of {self.what} {self.name} is missing or empty")
         return content
 
-    def line(self, materials: Materials, key: str, *, empty: str = "") -> str:
+    def line(self, inputs: RenderInputs, key: str, *, empty: str = "") -> str:
         """Return a single line of text, without the trailing newline that `--from-file` often leaves.
 
         Args:
             empty: appended to the message for an empty value.
         """
         where = f"key {key} of {self.what} {self.name}"
-        data = self.data(materials)
+        data = self.data(inputs)
         if key not in data:
             raise Skip(self.reason, f"{where} is missing")
         try:
@@ -94,29 +94,29 @@ class Wanted(NamedTuple):
 # --- federated backends
 
 
-def public(backend: KeystoneIdentityBackend, materials: Materials) -> Base:
+def require_public_url(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> PublicUrl:
     """Return the public URL from which redirect URIs and endpoints are built."""
-    if not materials.base:
+    if not inputs.base:
         raise Skip("PublicEndpointUnknown", "the public address of the Keystone is not known yet", pending=True)
-    base = federation.base_of(materials.base)
+    base = federation.base_of(inputs.base)
     if base is None:
         where = f"bootstrap.publicEndpoint of Keystone {backend.spec.keystone_ref.name}"
-        raise Skip("PublicEndpointUnsupported", f"{where} {federation.endpoint_doubt(materials.base)}")
+        raise Skip("PublicEndpointUnsupported", f"{where} {federation.endpoint_problem(inputs.base)}")
     return base
 
 
-def document(materials: Materials) -> Document:
-    found = materials.document
+def document(inputs: RenderInputs) -> Document:
+    found = inputs.document
     if isinstance(found, Document):
         return found
     fault = found or Fault("MetadataUnavailable", "the provider's metadata has not been read yet", pending=True)
     raise Skip(fault.reason, fault.message, pending=fault.pending)
 
 
-def checked(backend: KeystoneIdentityBackend, complaints: Iterable[FieldError]) -> None:
+def require_safe_names(backend: KeystoneIdentityBackend, errors: Iterable[FieldError]) -> None:
     """Skip the backend if it has errors, or names that are unsafe in files, paths or headers."""
-    for complaint in complaints:
-        raise Skip("UnsafeValue", f"{complaint.path}: {complaint.detail}")
+    for error in errors:
+        raise Skip("UnsafeValue", f"{error.path}: {error.detail}")
     block, name = federation.federated(backend), backend.metadata.name
     for what, text in (
         ("provider", federation.provider_name(backend)),

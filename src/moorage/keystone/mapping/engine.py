@@ -14,10 +14,10 @@ from typing import Any, Final, Literal, TypeAlias
 
 from moorage.core.meta import JsonObject
 
-from .matching import EntryTrace, Search, Values, found, look
+from .matching import EntryTrace, Search, Values, match_entry, unlimited_search
 
 FailureKind: TypeAlias = Literal["Unmatched", "OutOfRange", "Invalid", "Unusable", "NoUser", "OtherProvider"]
-NO_ANSWER: Final = 502
+BAD_GATEWAY: Final = 502
 """The sidecar's status when Keystone drops the connection."""
 _NAMED: Final = ("name", "id")
 
@@ -66,7 +66,7 @@ class _Stop(Exception):
         super().__init__(message)
 
 
-def process(rules: Sequence[JsonObject], claims: Mapping[str, object], search: Search = found) -> Mapped:
+def process(rules: Sequence[JsonObject], claims: Mapping[str, object], search: Search = unlimited_search) -> Mapped:
     """Evaluate rules as RuleProcessor does.
 
     Args:
@@ -82,7 +82,9 @@ def process(rules: Sequence[JsonObject], claims: Mapping[str, object], search: S
             trace = _trace(index, rule, asserted, search)
             traces.append(trace)
             if broken := _broken(trace):
-                raise _Stop("Unusable", NO_ANSWER, f"rule {index}, remote[{broken.index}] {broken.type}: {broken.why}")
+                raise _Stop(
+                    "Unusable", BAD_GATEWAY, f"rule {index}, remote[{broken.index}] {broken.type}: {broken.why}"
+                )
             if trace.matched:
                 entries += _locals(trace, rule)
         if not entries:
@@ -93,7 +95,7 @@ def process(rules: Sequence[JsonObject], claims: Mapping[str, object], search: S
     return replace(mapped, matched=tuple(item.index for item in traces if item.matched), rules=tuple(traces))
 
 
-def login(rules: Sequence[JsonObject], claims: Mapping[str, object], search: Search = found) -> Mapped:
+def login(rules: Sequence[JsonObject], claims: Mapping[str, object], search: Search = unlimited_search) -> Mapped:
     """Run `process`, then apply the user checks that Keystone makes without its database."""
     mapped = process(rules, claims, search)
     if mapped.failure:
@@ -106,7 +108,7 @@ def _refusal(user: JsonObject, remote_user: str) -> Failure | None:
         return Failure("NoUser", 401, "the rules that match give the user neither a name nor an id")
     domain = user.get("domain")
     if domain is not None and not any(domain.get(part) for part in _NAMED):
-        return Failure("Unusable", NO_ANSWER, "the user's domain has neither an id nor a name")
+        return Failure("Unusable", BAD_GATEWAY, "the user's domain has neither an id nor a name")
     if user.get("type") == "local" and domain is None:
         return Failure("Invalid", 400, "a user of type local needs user.domain")
     return None
@@ -117,9 +119,9 @@ def _trace(index: int, rule: JsonObject, asserted: Mapping[str, Values], search:
     seen: list[EntryTrace] = []
     for position, entry in enumerate(rule["remote"]):
         place = sum(item.values is not None for item in seen)
-        seen.append(look(position, entry, asserted.get(entry["type"]), place, search))
+        seen.append(match_entry(position, entry, asserted.get(entry["type"]), place, search))
     matched = all(item.matched for item in seen)
-    values = tuple(_shown(item.values) for item in seen if item.values is not None) if matched else ()
+    values = tuple(_placeholder_value(item.values) for item in seen if item.values is not None) if matched else ()
     return RuleTrace(index, matched, tuple(seen), values)
 
 
@@ -129,7 +131,7 @@ def _broken(trace: RuleTrace) -> EntryTrace | None:
     return first if first and first.broken else None
 
 
-def _shown(values: Values) -> str | list[str]:
+def _placeholder_value(values: Values) -> str | list[str]:
     """Keystone substitutes a single value as is, and any other number as a Python list."""
     return values[0] if len(values) == 1 else values
 
@@ -151,7 +153,7 @@ def _filled(node: Any, trace: RuleTrace, path: str) -> Any:
         raise _Stop("OutOfRange", 500, _out_of_range(node, trace, path)) from error
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         raise _Stop(
-            "Unusable", NO_ANSWER, f"rule {trace.index}, {path}: {node!r} is no text with placeholders"
+            "Unusable", BAD_GATEWAY, f"rule {trace.index}, {path}: {node!r} is no text with placeholders"
         ) from error
 
 
@@ -209,7 +211,7 @@ def _ids(entry: JsonObject) -> dict[Any, None]:
         try:
             found |= dict.fromkeys(_listed(entry["group_ids"]))
         except TypeError as error:
-            raise _Stop("Unusable", NO_ANSWER, f"group_ids {entry['group_ids']!r} holds what is no id") from error
+            raise _Stop("Unusable", BAD_GATEWAY, f"group_ids {entry['group_ids']!r} holds what is no id") from error
     return found
 
 
@@ -222,5 +224,5 @@ def _listed(text: str) -> list[Any]:
     except (ValueError, SyntaxError):
         return [text]
     except (TypeError, MemoryError, RecursionError) as error:
-        raise _Stop("Unusable", NO_ANSWER, f"{text!r} cannot be read as a list") from error
+        raise _Stop("Unusable", BAD_GATEWAY, f"{text!r} cannot be read as a list") from error
     return found if isinstance(found, list) else [text]

@@ -28,7 +28,7 @@ Search: TypeAlias = Callable[[re.Pattern[str], str], bool]
 """Searches a value for a pattern. May raise TooSlow."""
 
 
-def found(pattern: re.Pattern[str], value: str) -> bool:
+def unlimited_search(pattern: re.Pattern[str], value: str) -> bool:
     """Search without a time limit, as Keystone does."""
     return pattern.search(value) is not None
 
@@ -68,13 +68,15 @@ class EntryTrace:
         return self.asserted[0] if self.asserted and len(self.asserted) == 1 else self.asserted
 
 
-def look(index: int, entry: JsonObject, asserted: Values | None, place: int, search: Search = found) -> EntryTrace:
+def match_entry(
+    index: int, entry: JsonObject, asserted: Values | None, place: int, search: Search = unlimited_search
+) -> EntryTrace:
     """Evaluate an entry. `asserted` is None for an absent claim, and `place` is the next placeholder index."""
     kind = entry["type"]
     if asserted is None:
         return EntryTrace(index, kind, False, "the claim is absent")
     try:
-        return _judge(index, entry, asserted, place, search)
+        return _evaluate(index, entry, asserted, place, search)
     except NotAPattern as error:
         return EntryTrace(index, kind, False, f"not a regular expression: {error}", None, asserted, broken=True)
     except TooSlow as error:
@@ -83,13 +85,13 @@ def look(index: int, entry: JsonObject, asserted: Values | None, place: int, sea
         return EntryTrace(index, kind, False, "its list holds what is no text", None, asserted, broken=True)
 
 
-def _judge(index: int, entry: JsonObject, asserted: Values, place: int, search: Search) -> EntryTrace:
+def _evaluate(index: int, entry: JsonObject, asserted: Values, place: int, search: Search) -> EntryTrace:
     kind, by = entry["type"], search if entry.get("regex", False) else None
     for name in _CONDITIONS:
         if entry.get(name) is not None:
             held = _matches(entry[name], asserted, by)
             matched = bool(held) == (name == "any_one_of")
-            return EntryTrace(index, kind, matched, _told(_CONDITIONS[name], held), None, asserted)
+            return EntryTrace(index, kind, matched, _explain(_CONDITIONS[name], held), None, asserted)
     for name in _FILTERS:
         if entry.get(name) is not None:
             kept = _matches(entry[name], asserted, by)
@@ -108,6 +110,6 @@ def _matches(desired: Sequence[str], asserted: Values, search: Search | None) ->
     return [value for value in asserted if any(search(compiled(pattern), value) for pattern in desired)]
 
 
-def _told(name: str, held: Values) -> str:
+def _explain(name: str, held: Values) -> str:
     values = ", ".join(map(repr, dict.fromkeys(held)))
     return f"{name} holds {values or 'none of the values'}"

@@ -11,17 +11,17 @@ import time
 from types import FrameType
 from typing import Final
 
-from moorage.keystone.mapping.matching import TooSlow, found
+from moorage.keystone.mapping.matching import TooSlow, unlimited_search
 
-ONE: Final = 1.0
-ALL: Final = 4.0
+SEARCH_SECONDS: Final = 1.0
+TOTAL_SECONDS: Final = 4.0
 _SHOWN: Final = 80
 
 
-class Patience:
+class RegexBudget:
     """The CPU time left for the searches of one command."""
 
-    def __init__(self, one: float = ONE, together: float = ALL) -> None:
+    def __init__(self, one: float = SEARCH_SECONDS, together: float = TOTAL_SECONDS) -> None:
         self._one, self._left = one, together
 
     def search(self, pattern: re.Pattern[str], value: str) -> bool:
@@ -31,20 +31,20 @@ class Patience:
             raise TooSlow(f"{pattern.pattern!r} was not tried: the expressions before it took too long")
 
         def give_up(_signal: int, _frame: FrameType | None) -> None:
-            raise TooSlow(_sentence(pattern.pattern, value, limit))
+            raise TooSlow(_timeout_message(pattern.pattern, value, limit))
 
         before = signal.signal(signal.SIGVTALRM, give_up)
         started = time.process_time()
         signal.setitimer(signal.ITIMER_VIRTUAL, limit)
         try:
-            return found(pattern, value)
+            return unlimited_search(pattern, value)
         finally:
             signal.setitimer(signal.ITIMER_VIRTUAL, 0)
             self._left -= time.process_time() - started
             signal.signal(signal.SIGVTALRM, before)
 
 
-def _sentence(pattern: str, value: str, limit: float) -> str:
+def _timeout_message(pattern: str, value: str, limit: float) -> str:
     shown = value if len(value) <= _SHOWN else f"{value[:_SHOWN]}... ({len(value)} characters)"
     return (
         f"{pattern!r} against {shown!r} takes more than {limit:g} s of the processor, and Keystone would search for as long as it takes:"

@@ -19,11 +19,11 @@ from typing import Any, Final
 
 from .matching import compiled
 
-MANY: Final = 10
+LOOP_THRESHOLD: Final = 10
 """A bounded repetition of at least this many counts as a loop."""
-KNOT: Final = 60
+MAX_COMPONENT: Final = 60
 """Largest strongly connected component to analyze."""
-PLACES: Final = 600
+MAX_POSITIONS: Final = 600
 """Most positions to analyze, after unrolling repetitions."""
 UNBOUNDED: Final = 1000
 """A repetition of at least this many counts as unbounded."""
@@ -33,12 +33,12 @@ _SAMPLES: Final = "azAZmM0959_ \n\t-.,;:@/+!~#éÉß٣漢\u2003"
 _parser: Final[Any] = import_module("re._parser")
 
 
-class _Unjudged(Exception):
+class _NotAnalyzable(Exception):
     """The regex is beyond this analysis."""
 
 
 @dataclass
-class _Piece:
+class _Fragment:
     """A subexpression's number of ways to match nothing, and to start or end at each position, capped at 2."""
 
     empty: int = 0
@@ -47,13 +47,13 @@ class _Piece:
 
 
 @lru_cache(maxsize=1024)
-def endless(pattern: str) -> bool:
+def is_exponential(pattern: str) -> bool:
     """Whether the regex is known to backtrack exponentially. Raises NotAPattern if it does not compile."""
     flags = compiled(pattern).flags
     try:
         tree = _parser.parse(pattern)
-        return _Automaton(_samples(tree), int(flags)).explodes(tree)
-    except (_Unjudged, RecursionError, re.error):
+        return _Automaton(_samples(tree), int(flags)).is_exponential(tree)
+    except (_NotAnalyzable, RecursionError, re.error):
         return False
 
 
@@ -77,10 +77,10 @@ class Graph:
     anywhere: bool
     characters: frozenset[str]
 
-    def ends(self, place: int) -> bool:
+    def ends(self, position: int) -> bool:
         """Whether a match can end at this position, possibly followed by `$`."""
-        return place in self.last or any(
-            self.matches[step] == {_END} and step in self.last for step in self.steps[place]
+        return position in self.last or any(
+            self.matches[step] == {_END} and step in self.last for step in self.steps[position]
         )
 
 
@@ -90,27 +90,27 @@ def graph(pattern: str) -> Graph | None:
     try:
         tree = _parser.parse(pattern)
         samples = _samples(tree)
-        return _Automaton(samples, flags).graph(tree, samples, anywhere=not _is_fixed(tree, flags))
-    except (_Unjudged, RecursionError, re.error):
+        return _Automaton(samples, flags).graph(tree, samples, anywhere=not _is_anchored(tree, flags))
+    except (_NotAnalyzable, RecursionError, re.error):
         return None
 
 
-def _is_fixed(tree: Any, flags: int) -> bool:
+def _is_anchored(tree: Any, flags: int) -> bool:
     """Whether the regex is anchored at the start."""
     for op, arg in tree:
         if str(op) == "AT":
             return str(arg) == "AT_BEGINNING_STRING" or (str(arg) == "AT_BEGINNING" and not flags & re.MULTILINE)
         if str(op) == "SUBPATTERN":
-            return _is_fixed(arg[3], (flags | arg[1]) & ~arg[2])
-        return str(op) == "BRANCH" and all(_is_fixed(item, flags) for item in arg[1])
+            return _is_anchored(arg[3], (flags | arg[1]) & ~arg[2])
+        return str(op) == "BRANCH" and all(_is_anchored(item, flags) for item in arg[1])
     return False
 
 
 def _samples(tree: Any) -> frozenset[str]:
-    return frozenset(_SAMPLES).union(*_written(tree))
+    return frozenset(_SAMPLES).union(*_literals(tree))
 
 
-def _written(tree: Any) -> Iterator[set[str]]:
+def _literals(tree: Any) -> Iterator[set[str]]:
     """Yield the regex's literal characters and their neighbors, in both cases."""
     for op, arg in _walk(tree):
         codes = arg if op == "RANGE" else (arg,) if op in ("LITERAL", "NOT_LITERAL") else ()
@@ -152,35 +152,39 @@ class _Automaton:
         ends = (frozenset(whole.first), frozenset(whole.last))
         return Graph(self._matches, steps, *ends, frozenset(self._unbounded), anywhere, samples)
 
-    def explodes(self, tree: Any) -> bool:
+    def is_exponential(self, tree: Any) -> bool:
         """Whether a loop is ambiguous at a position after which the match can still fail."""
         whole = self._sequence(tree, self._flags)
-        for knot in knots({place: list(steps) for place, steps in enumerate(self._steps)}):
-            endless = any(step in self._loops for step in _inside(knot, self._steps))
-            if endless and len(knot) <= KNOT and any(place not in whole.last for place in self._ambiguous(knot)):
+        for component in cyclic_components({position: list(steps) for position, steps in enumerate(self._steps)}):
+            endless = any(step in self._loops for step in _inside(component, self._steps))
+            if (
+                endless
+                and len(component) <= MAX_COMPONENT
+                and any(position not in whole.last for position in self._ambiguous(component))
+            ):
                 return True
         return False
 
     # --- construction
 
-    def _sequence(self, tree: Any, flags: int) -> _Piece:
-        found = _Piece(empty=1)
+    def _sequence(self, tree: Any, flags: int) -> _Fragment:
+        found = _Fragment(empty=1)
         for op, arg in tree:
-            found = self._then(found, self._piece(str(op), arg, flags))
+            found = self._then(found, self._fragment(str(op), arg, flags))
         return found
 
-    def _then(self, one: _Piece, other: _Piece) -> _Piece:
+    def _then(self, one: _Fragment, other: _Fragment) -> _Fragment:
         self._link(one.last, other.first)
-        return _Piece(
+        return _Fragment(
             _capped(one.empty * other.empty),
             _sum(one.first, _times(other.first, one.empty)),
             _sum(other.last, _times(one.last, other.empty)),
         )
 
-    def _piece(self, op: str, arg: Any, flags: int) -> _Piece:
+    def _fragment(self, op: str, arg: Any, flags: int) -> _Fragment:
         match op:
             case "LITERAL" | "NOT_LITERAL" | "ANY" | "IN":
-                return self._place(frozenset(char for char in self._samples if _matches(op, arg, char, flags)))
+                return self._position(frozenset(char for char in self._samples if _matches(op, arg, char, flags)))
             case "BRANCH":
                 return self._choice([self._sequence(item, flags) for item in arg[1]])
             case "SUBPATTERN":
@@ -188,42 +192,42 @@ class _Automaton:
             case "MAX_REPEAT" | "MIN_REPEAT":
                 return self._repeated(arg, flags)
             case "AT" if str(arg) in ("AT_BEGINNING", "AT_BEGINNING_STRING"):
-                return _Piece(empty=1)
+                return _Fragment(empty=1)
             case "AT" if str(arg) in ("AT_END", "AT_END_STRING"):
-                return self._place(frozenset({_END}))
-        raise _Unjudged(op)
+                return self._position(frozenset({_END}))
+        raise _NotAnalyzable(op)
 
-    def _place(self, matches: frozenset[str]) -> _Piece:
-        if len(self._matches) == PLACES:
-            raise _Unjudged("too many places")
+    def _position(self, matches: frozenset[str]) -> _Fragment:
+        if len(self._matches) == MAX_POSITIONS:
+            raise _NotAnalyzable("too many places")
         self._matches.append(matches)
         self._steps.append(Counter())
         here = Counter({len(self._matches) - 1: 1})
-        return _Piece(0, here, Counter(here))
+        return _Fragment(0, here, Counter(here))
 
-    def _choice(self, pieces: Iterable[_Piece]) -> _Piece:
-        found = _Piece()
+    def _choice(self, pieces: Iterable[_Fragment]) -> _Fragment:
+        found = _Fragment()
         for item in pieces:
-            found = _Piece(
+            found = _Fragment(
                 _capped(found.empty + item.empty), _sum(found.first, item.first), _sum(found.last, item.last)
             )
         return found
 
-    def _repeated(self, arg: Any, flags: int) -> _Piece:
+    def _repeated(self, arg: Any, flags: int) -> _Fragment:
         """Unroll small or fixed repetitions, and turn the rest into loops."""
         least, most, tree = arg
-        if int(most) >= MANY and least != most:
+        if int(most) >= LOOP_THRESHOLD and least != most:
             body = self._sequence(tree, flags)
             self._link(body.last, body.first)
             back = {(one, other) for one in body.last for other in body.first}
             self._loops |= back
             self._unbounded |= back if int(most) >= UNBOUNDED else set()
-            return _Piece(body.empty if least else 1, body.first, body.last)
-        if int(most) > KNOT:
-            raise _Unjudged(f"{most} repetitions")
-        found = _Piece(empty=1)
+            return _Fragment(body.empty if least else 1, body.first, body.last)
+        if int(most) > MAX_COMPONENT:
+            raise _NotAnalyzable(f"{most} repetitions")
+        found = _Fragment(empty=1)
         for _ in range(int(most) - int(least)):
-            found = self._choice([self._then(self._sequence(tree, flags), found), _Piece(empty=1)])
+            found = self._choice([self._then(self._sequence(tree, flags), found), _Fragment(empty=1)])
         for _ in range(int(least)):
             found = self._then(self._sequence(tree, flags), found)
         return found
@@ -235,25 +239,28 @@ class _Automaton:
 
     # --- analysis
 
-    def _ambiguous(self, knot: frozenset[int]) -> Iterator[int]:
+    def _ambiguous(self, component: frozenset[int]) -> Iterator[int]:
         """Yield the positions to which two different paths return on the same input."""
-        for place in knot:
-            if any(ways > 1 and other in knot and self._matches[other] for other, ways in self._steps[place].items()):
-                yield place
-        for pairs in knots(self._pairs(knot)):
+        for position in component:
+            if any(
+                ways > 1 and other in component and self._matches[other]
+                for other, ways in self._steps[position].items()
+            ):
+                yield position
+        for pairs in cyclic_components(self._pairs(component)):
             equal = [one for one, other in pairs if one == other]
             if equal and len(equal) < len(pairs):
                 yield from equal
 
-    def _pairs(self, knot: frozenset[int]) -> Mapping[tuple[int, int], list[tuple[int, int]]]:
+    def _pairs(self, component: frozenset[int]) -> Mapping[tuple[int, int], list[tuple[int, int]]]:
         """Build the product automaton of two paths that read the same input."""
         found: dict[tuple[int, int], list[tuple[int, int]]] = {}
-        todo = [(place, place) for place in knot]
+        todo = [(position, position) for position in component]
         while todo:
             pair = todo.pop()
             if pair in found:
                 continue
-            nexts = ([step for step in self._steps[place] if step in knot] for place in pair)
+            nexts = ([step for step in self._steps[position] if step in component] for position in pair)
             one, other = nexts
             found[pair] = [(a, b) for a in one for b in other if self._matches[a] & self._matches[b]]
             todo += found[pair]
@@ -289,18 +296,18 @@ def _capped(ways: int) -> int:
 
 
 def _sum(one: Counter[int], other: Counter[int]) -> Counter[int]:
-    return Counter({place: _capped(one[place] + other[place]) for place in {**one, **other}})
+    return Counter({position: _capped(one[position] + other[position]) for position in {**one, **other}})
 
 
 def _times(ends: Counter[int], ways: int) -> Counter[int]:
-    return Counter({place: _capped(number * ways) for place, number in ends.items()}) if ways else Counter()
+    return Counter({position: _capped(number * ways) for position, number in ends.items()}) if ways else Counter()
 
 
-def _inside(knot: frozenset[int], steps: list[Counter[int]]) -> Iterator[tuple[int, int]]:
-    return ((one, other) for one in knot for other in steps[one] if other in knot)
+def _inside(component: frozenset[int], steps: list[Counter[int]]) -> Iterator[tuple[int, int]]:
+    return ((one, other) for one in component for other in steps[one] if other in component)
 
 
-def knots(steps: Mapping[Any, list[Any]]) -> Iterator[frozenset[Any]]:
+def cyclic_components(steps: Mapping[Any, list[Any]]) -> Iterator[frozenset[Any]]:
     """Yield the strongly connected components that contain a cycle, using Tarjan's algorithm."""
     order: dict[Any, int] = {}
     low: dict[Any, int] = {}
@@ -309,24 +316,24 @@ def knots(steps: Mapping[Any, list[Any]]) -> Iterator[frozenset[Any]]:
     for root in steps:
         work: list[tuple[Any, Iterator[Any]]] = [] if root in order else [(root, iter(steps[root]))]
         while work:
-            place, rest = work[-1]
-            if place not in order:
-                order[place] = low[place] = len(order)
-                stack.append(place)
-                held.add(place)
+            position, rest = work[-1]
+            if position not in order:
+                order[position] = low[position] = len(order)
+                stack.append(position)
+                held.add(position)
             for other in rest:
                 if other not in order:
                     work.append((other, iter(steps[other])))
                     break
                 if other in held:
-                    low[place] = min(low[place], low[other])
+                    low[position] = min(low[position], low[other])
             else:
                 work.pop()
                 if work:
-                    low[work[-1][0]] = min(low[work[-1][0]], low[place])
-                if low[place] == order[place]:
-                    knot = frozenset(stack[stack.index(place) :])
-                    del stack[-len(knot) :]
-                    held -= knot
-                    if len(knot) > 1 or place in steps[place]:
-                        yield knot
+                    low[work[-1][0]] = min(low[work[-1][0]], low[position])
+                if low[position] == order[position]:
+                    component = frozenset(stack[stack.index(position) :])
+                    del stack[-len(component) :]
+                    held -= component
+                    if len(component) > 1 or position in steps[position]:
+                        yield component

@@ -11,27 +11,27 @@ from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Final
 
-from .regex_exponential import Graph, graph, knots
+from .regex_exponential import Graph, cyclic_components, graph
 
-SLOW: Final = 3
+SLOW_DEGREE: Final = 3
 """From this degree on, a few thousand characters take minutes. Quadratic searches take seconds at most."""
-TRIPLES: Final = 50_000
+MAX_TRIPLES: Final = 50_000
 """Most position triples to visit before giving up."""
 
 
-class _Unjudged(Exception):
+class _NotAnalyzable(Exception):
     """The regex is too large to analyze."""
 
 
 @lru_cache(maxsize=1024)
-def power(pattern: str) -> int:
+def degree(pattern: str) -> int:
     """Return the degree, or 1 if it is unknown. Raises NotAPattern if the regex does not compile."""
     found = graph(pattern)
     if found is None:
         return 1
     try:
-        return _Loops(_searched(found)).power()
-    except _Unjudged:
+        return _Loops(_searched(found)).degree()
+    except _NotAnalyzable:
         return 1
 
 
@@ -51,34 +51,36 @@ def _searched(given: Graph) -> Graph:
 @dataclass
 class _Loops:
     of: Graph
-    _looked: int = field(default=0, init=False)
+    _visited: int = field(default=0, init=False)
 
-    def power(self) -> int:
+    def degree(self) -> int:
         """Return the length of the longest chain of overlapping loops."""
         steps = self.of.steps
-        everything = list(knots({place: sorted(after) for place, after in enumerate(steps)}))
-        loops = [knot for knot in reversed(everything) if self._is_endless(knot)]
-        reached = [self._reached(knot) for knot in loops]
+        everything = list(cyclic_components({position: sorted(after) for position, after in enumerate(steps)}))
+        loops = [component for component in reversed(everything) if self._is_unbounded(component)]
+        reached = [self._reached(component) for component in loops]
         best = [0] * len(loops)
-        for later, knot in enumerate(loops):
+        for later, component in enumerate(loops):
             for earlier in range(later):
-                if knot & reached[earlier]:
-                    shares = self._share(loops[earlier], knot, reached[earlier])
+                if component & reached[earlier]:
+                    shares = self._share(loops[earlier], component, reached[earlier])
                     best[later] = max(best[later], best[earlier] + shares)
-        return 1 + max((ways for ways, knot in zip(best, loops, strict=True) if self._can_fail(knot)), default=0)
-
-    def _is_endless(self, knot: frozenset[int]) -> bool:
-        return any((one, other) in self.of.loops for one in knot for other in self.of.steps[one] & knot)
-
-    def _can_fail(self, knot: frozenset[int]) -> bool:
-        """Whether the match can fail after this loop. It cannot if the loop accepts everything up to the end."""
-        everything = self.of.characters - {"\n"}
-        return not any(self.of.ends(place) and everything <= self.of.matches[place] for place in knot) and any(
-            place not in self.of.last for place in knot
+        return 1 + max(
+            (ways for ways, component in zip(best, loops, strict=True) if self._can_fail(component)), default=0
         )
 
-    def _reached(self, knot: frozenset[int]) -> frozenset[int]:
-        found, todo = set(knot), list(knot)
+    def _is_unbounded(self, component: frozenset[int]) -> bool:
+        return any((one, other) in self.of.loops for one in component for other in self.of.steps[one] & component)
+
+    def _can_fail(self, component: frozenset[int]) -> bool:
+        """Whether the match can fail after this loop. It cannot if the loop accepts everything up to the end."""
+        everything = self.of.characters - {"\n"}
+        return not any(
+            self.of.ends(position) and everything <= self.of.matches[position] for position in component
+        ) and any(position not in self.of.last for position in component)
+
+    def _reached(self, component: frozenset[int]) -> frozenset[int]:
+        found, todo = set(component), list(component)
         while todo:
             new = self.of.steps[todo.pop()] - found
             found |= new
@@ -97,17 +99,19 @@ class _Loops:
                 if step == (start, end, end):
                     return True
                 if step not in seen:
-                    self._looked += 1
-                    if self._looked > TRIPLES:
-                        raise _Unjudged
+                    self._visited += 1
+                    if self._visited > MAX_TRIPLES:
+                        raise _NotAnalyzable
                     seen.add(step)
                     todo.append(step)
         return False
 
-    def _together(self, places: tuple[int, ...], inside: Sequence[frozenset[int]]) -> Iterator[tuple[int, ...]]:
+    def _together(self, positions: tuple[int, ...], inside: Sequence[frozenset[int]]) -> Iterator[tuple[int, ...]]:
         """Advance three paths by the same character."""
         matches = self.of.matches
-        first, second, third = (self.of.steps[place] & within for place, within in zip(places, inside, strict=True))
+        first, second, third = (
+            self.of.steps[position] & within for position, within in zip(positions, inside, strict=True)
+        )
         for a in first:
             for b in second:
                 if both := matches[a] & matches[b]:

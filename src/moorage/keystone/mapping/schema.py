@@ -55,7 +55,7 @@ def _user_type(value: Any, path: str) -> Iterator[str]:
         yield f"{path} is neither ephemeral nor local"
 
 
-def _truth(value: Any, path: str) -> Iterator[str]:
+def _boolean(value: Any, path: str) -> Iterator[str]:
     if not isinstance(value, bool):
         yield f"{path} is neither true nor false"
 
@@ -95,5 +95,5 @@ _LOCAL: Final = _object(
         "projects": _list(_PROJECT),
     }
 )
-_REMOTE: Final = _object({"type": _text, "regex": _truth, **dict.fromkeys(LISTS, _list(_anything))}, "type")
+_REMOTE: Final = _object({"type": _text, "regex": _boolean, **dict.fromkeys(LISTS, _list(_anything))}, "type")
 _rule: Final = _object({"local": _list(_LOCAL), "remote": _list(_remote, least=1)}, "local", "remote")

@@ -20,10 +20,10 @@ from moorage.schema.review import Admission, Review, Verdict
 
 from . import unsupported
 from .catalogue import release_known, unknown_options
-from .conf import Facts, overridden
+from .conf import ConfigInputs, overridden
 
 _MAX_DASHBOARD: Final = 512
-TOKEN_LIFE: Final = 3600
+TOKEN_LIFETIME: Final = 3600
 """Default token lifetime, in seconds."""
 
 
@@ -45,7 +45,7 @@ def default(obj: JsonObject) -> JsonObject:
 def validate(review: Review) -> Verdict:
     keystone = KIND.parse(review.object)
     errors = (error for rule in RULES for error in rule(keystone))
-    return Verdict(tuple(errors), (*_warnings(keystone, review.now), *_taken_away(keystone, review.old)))
+    return Verdict(tuple(errors), (*_warnings(keystone, review.now), *_sidecar_removed(keystone, review.old)))
 
 
 def fixed_keys(keystone: Keystone) -> Iterator[FieldError]:
@@ -138,7 +138,7 @@ RULES: Final[tuple[Callable[[Keystone], Iterator[FieldError]], ...]] = (
 
 def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
     spec = keystone.spec
-    yield from _unserved(keystone)
+    yield from _endpoint_warnings(keystone)
     for url in (spec.federation.trusted_dashboards if spec.federation else None) or ():
         if url.startswith("http://"):
             yield f"spec.federation.trustedDashboards: {url} receives tokens over plain http"
@@ -146,7 +146,7 @@ def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
             yield f"spec.federation.trustedDashboards: {url} is compared as it stands, * is no wildcard: name each dashboard"
     if spec.extra_config and not release_known(keystone):
         yield "spec.extraConfig: the options of this release are not known, so their names were not checked"
-    if found := overridden(keystone, Facts()):
+    if found := overridden(keystone, ConfigInputs()):
         yield f"spec.extraConfig overrides what the operator sets: {', '.join(found)}"
     if spec.middleware:
         yield "spec.middleware: stock Keystone does not read api-paste.ini; the filters act only in an image that does"
@@ -159,18 +159,18 @@ def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
     yield from _short_rotation(keystone, now)
 
 
-def _unserved(keystone: Keystone) -> Iterator[str]:
+def _endpoint_warnings(keystone: Keystone) -> Iterator[str]:
     """Warn if federation is configured behind a public endpoint that cannot serve it."""
     url = keystone.spec.bootstrap.public_endpoint
     if keystone.spec.federation is None or url is None or url_fault(url):
         return
-    from moorage.keystone.backend.federation.sidecar import endpoint_doubt  # defers loading the backend models
+    from moorage.keystone.backend.federation.sidecar import endpoint_problem  # defers loading the backend models
 
-    if why := endpoint_doubt(url):
+    if why := endpoint_problem(url):
         yield f"spec.bootstrap.publicEndpoint: {why}: OIDC and SAML backends are not served, those that are attached get closed"
 
 
-def _taken_away(keystone: Keystone, old: JsonObject | None) -> Iterator[str]:
+def _sidecar_removed(keystone: Keystone, old: JsonObject | None) -> Iterator[str]:
     """Warn that removing the sidecar image disables federated logins."""
     had = value_at(old, "spec", "federation", "proxyImage")
     if had and (keystone.spec.federation is None or keystone.spec.federation.proxy_image is None):
@@ -186,7 +186,7 @@ def _short_rotation(keystone: Keystone, now: datetime) -> Iterator[str]:
     if spec.fernet.suspend or unsupported.cron_fault(spec.fernet.rotation_schedule):
         return
     life = (spec.extra_config or {}).get("token", {}).get("expiration", "")
-    seconds = int(life) if life.isdecimal() else TOKEN_LIFE
+    seconds = int(life) if life.isdecimal() else TOKEN_LIFETIME
     times = list(islice(cron.read(spec.fernet.rotation_schedule).after(now), spec.fernet.max_active_keys))
     if len(times) < spec.fernet.max_active_keys or times[-2] - times[0] >= timedelta(seconds=seconds):
         return

@@ -10,18 +10,18 @@ from dataclasses import dataclass, field
 from typing import TypeAlias
 
 from moorage.keystone.backend.federation.sidecar import federated, issuer_basename, provider_key, provider_name
-from moorage.keystone.backend.precedence import NEW, precedence, standing
-from moorage.keystone.backend.render_inputs import Materials
+from moorage.keystone.backend.precedence import NEW, precedence, serving_rank
+from moorage.keystone.backend.render_inputs import RenderInputs
 from moorage.keystone.types.backend import KeystoneIdentityBackend
-from moorage.keystone.types.service import LONGEST_CAUSE
+from moorage.keystone.types.service import MAX_CAUSE_LENGTH
 
 
 @dataclass(frozen=True, slots=True)
-class Attached:
+class AttachedBackend:
     """A backend that references this Keystone, with its render inputs."""
 
     backend: KeystoneIdentityBackend
-    materials: Materials = field(default_factory=Materials, repr=False)
+    inputs: RenderInputs = field(default_factory=RenderInputs, repr=False)
     mounted: bool = False
     """Whether the Deployment has a file for its domain. Unlike `projected`, this stays true during a rollout."""
     held: Mapping[str, bytes] | None = field(default=None, repr=False)
@@ -54,7 +54,7 @@ class Attached:
 
 
 @dataclass(frozen=True, slots=True)
-class Left:
+class ExcludedBackend:
     """A backend that is not projected. A `fault` needs user action and emits an event."""
 
     name: str
@@ -63,29 +63,29 @@ class Left:
     reason: str = ""
 
     def __str__(self) -> str:
-        return f"{self.name} ({self.why[:LONGEST_CAUSE]})"
+        return f"{self.name} ({self.why[:MAX_CAUSE_LENGTH]})"
 
 
 Claim: TypeAlias = tuple[str, str, str]
 """An exclusive value: its kind, comparison key and description."""
 
 
-def ranked(backends: Iterable[Attached]) -> list[Attached]:
+def ranked(backends: Iterable[AttachedBackend]) -> list[AttachedBackend]:
     return sorted(backends, key=lambda item: precedence(item.backend))
 
 
-def collisions(backends: Sequence[Attached]) -> Mapping[str, str]:
+def collisions(backends: Sequence[AttachedBackend]) -> Mapping[str, str]:
     """Return the first conflict of each losing backend, by name. `backends` must be in priority order.
 
     A losing backend reserves nothing. A terminating LDAP backend keeps its domain while its file may be mounted. Other
     terminating backends have no files that could clash with a replacement.
     """
-    holders: dict[tuple[str, str], Attached] = {}
-    settled: dict[str, tuple[str, Attached]] = {}
+    holders: dict[tuple[str, str], AttachedBackend] = {}
+    settled: dict[str, tuple[str, AttachedBackend]] = {}
     found: dict[str, str] = {}
     for item in backends:
         claims = tuple(_claims(item))
-        if why := _taken(claims, holders) or _unlike(item, settled):
+        if why := _taken(claims, holders) or _setting_conflict(item, settled):
             if not item.terminating:
                 found[item.name] = why
             continue
@@ -96,20 +96,20 @@ def collisions(backends: Sequence[Attached]) -> Mapping[str, str]:
     return found
 
 
-def _taken(claims: Iterable[Claim], holders: Mapping[tuple[str, str], Attached]) -> str:
+def _taken(claims: Iterable[Claim], holders: Mapping[tuple[str, str], AttachedBackend]) -> str:
     for kind, key, what in claims:
         if holder := holders.get((kind, key)):
-            return f"{what} is claimed by backend {holder.name} too, which {_merit(holder)}: change or delete one of the two"
+            return f"{what} is claimed by backend {holder.name} too, which {_priority_reason(holder)}: change or delete one of the two"
     return ""
 
 
-def _merit(first: Attached) -> str:
+def _priority_reason(first: AttachedBackend) -> str:
     if first.terminating:
         return "is being deleted"
-    return "comes first" if standing(first.backend) == NEW else "is served already"
+    return "comes first" if serving_rank(first.backend) == NEW else "is served already"
 
 
-def _claims(item: Attached) -> Iterator[Claim]:
+def _claims(item: AttachedBackend) -> Iterator[Claim]:
     spec, domain = item.backend.spec, item.domain.lower()
     if spec.type == "LDAP":
         yield "file", domain, f'domain "{item.domain}"'
@@ -131,7 +131,7 @@ def _claims(item: Attached) -> Iterator[Claim]:
         yield "introspection", "", "oauth2Introspection"
 
 
-def _settings(item: Attached) -> Iterator[tuple[str, str]]:
+def _settings(item: AttachedBackend) -> Iterator[tuple[str, str]]:
     """Yield the settings that all OIDC backends share in the sidecar."""
     oidc = item.backend.spec.oidc
     if oidc is not None and not item.terminating:
@@ -140,10 +140,10 @@ def _settings(item: Attached) -> Iterator[tuple[str, str]]:
         yield "stateInputHeaders", oidc.state_input_headers
 
 
-def _unlike(item: Attached, settled: Mapping[str, tuple[str, Attached]]) -> str:
+def _setting_conflict(item: AttachedBackend, settled: Mapping[str, tuple[str, AttachedBackend]]) -> str:
     for name, value in _settings(item):
         counts, first = settled.get(name, (value, item))
         if value != counts:
-            why = f"{name} is one for all OIDC backends of a Keystone, and {first.name}, which {_merit(first)}, has {counts}"
+            why = f"{name} is one for all OIDC backends of a Keystone, and {first.name}, which {_priority_reason(first)}, has {counts}"
             return f"{why}: give this one the same"
     return ""

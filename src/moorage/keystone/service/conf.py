@@ -34,22 +34,22 @@ CALLBACK_FILE: Final = "sso_callback_template.html"
 
 
 @dataclass(frozen=True, slots=True)
-class FederationFacts:
+class FederationConfig:
     """The WSGI key of the asserted remote ID, by keystone.conf section."""
 
     remote_ids: Mapping[str, str]
 
 
 @dataclass(frozen=True, slots=True)
-class Facts:
+class ConfigInputs:
     """The configuration inputs besides the spec."""
 
     policy: JsonObject | None = None
     domains: bool = False
-    federation: FederationFacts | None = None
+    federation: FederationConfig | None = None
 
 
-def config_files(keystone: Keystone, facts: Facts) -> dict[str, bytes]:
+def config_files(keystone: Keystone, facts: ConfigInputs) -> dict[str, bytes]:
     """Render the configuration directory. Raises ConfigFault for an unsafe value or an unreadable policy."""
     spec = keystone.spec
     rules = policy_rules(spec.policy_overrides, facts.policy)
@@ -69,7 +69,7 @@ def config_files(keystone: Keystone, facts: Facts) -> dict[str, bytes]:
     return {name: text.encode() for name, text in files.items()}
 
 
-def sections(keystone: Keystone, facts: Facts) -> dict[str, dict[str, str | tuple[str, ...]]]:
+def sections(keystone: Keystone, facts: ConfigInputs) -> dict[str, dict[str, str | tuple[str, ...]]]:
     """Merge, in rising priority: plugins, operator settings, extraConfig, the policy file and trusted dashboards."""
     spec = keystone.spec
     merged: dict[str, dict[str, str | tuple[str, ...]]] = {}
@@ -87,7 +87,7 @@ def sections(keystone: Keystone, facts: Facts) -> dict[str, dict[str, str | tupl
     return merged
 
 
-def owned(keystone: Keystone, facts: Facts) -> dict[str, dict[str, str]]:
+def owned(keystone: Keystone, facts: ConfigInputs) -> dict[str, dict[str, str]]:
     """Return the operator's settings. extraConfig may override them, which is reported."""
     spec = keystone.spec
     return {
@@ -112,7 +112,7 @@ def owned(keystone: Keystone, facts: Facts) -> dict[str, dict[str, str]]:
     }
 
 
-def _federation(facts: FederationFacts) -> dict[str, dict[str, str]]:
+def _federation(facts: FederationConfig) -> dict[str, dict[str, str]]:
     """List all authentication methods, because the option replaces Keystone's default.
 
     Unknown protocols are omitted, since they would prevent startup. Plugins can be enabled through extraConfig.
@@ -154,7 +154,7 @@ def trusted_dashboard(url: str) -> str:
 _DOMAIN_OPTIONS: Final = {"domain_specific_drivers_enabled": "true", "domain_config_dir": DOMAINS}
 
 
-def overridden(keystone: Keystone, facts: Facts) -> tuple[str, ...]:
+def overridden(keystone: Keystone, facts: ConfigInputs) -> tuple[str, ...]:
     """List the operator's options that extraConfig overrides, as `[section] key`."""
     ours = owned(keystone, facts)
     extra = keystone.spec.extra_config or {}

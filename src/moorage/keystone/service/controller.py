@@ -10,26 +10,26 @@ from moorage.runtime.spec import ControllerSpec
 
 from .apply import apply
 from .decide import decide
-from .observe import INDICES, WATCHES, Memory, observe
+from .observe import INDICES, WATCHES, HealthCache, observe
 from .plan import Plan
 from .report import report
 from .state import KeystoneState
 
 
-def room() -> ControllerSpec[KeystoneState, Plan]:
+def build_controller() -> ControllerSpec[KeystoneState, Plan]:
     """Build a controller with its own health cache. Children are garbage collected, so it needs no finalizer."""
-    memory = Memory()
+    cache = HealthCache()
     return ControllerSpec(
         name="keystone",
         kind=KIND,
         finalizer=None,
-        observe=partial(observe, memory),
+        observe=partial(observe, cache),
         decide=decide,
-        apply=partial(apply, memory),
+        apply=partial(apply, cache),
         report=report,
         watches=WATCHES,
         indices=INDICES,
     )
 
 
-CONTROLLER: Final[ControllerSpec[KeystoneState, Plan]] = room()
+CONTROLLER: Final[ControllerSpec[KeystoneState, Plan]] = build_controller()

@@ -36,16 +36,16 @@ from .manifests import bootstrap, db_sync, trust_flush
 from .network import Serving, network_policy
 from .plan import Action, Plan, Probe, Prune, Satisfied, Step
 from .render import CONFIG_BASE, DOMAINS_BASE, FEDERATION_BASE, base_children, bundles, workload
-from .rollout_batching import closing, pause
+from .rollout_batching import being_disabled, pause
 from .state import KeystoneState, mounted
 
-Answer: TypeAlias = Satisfied | Plan | Outcome
+RuleResult: TypeAlias = Satisfied | Plan | Outcome
 RETAIN: Final = 3
 CONFIDENTIAL: Final = (".client", "sp-key.pem")
 """Suffixes of the sidecar files that contain a client secret or private key."""
 HEALTHY_FOR: Final = 30.0
 """Seconds for which a successful health check is reused."""
-SHOWN: Final = 20
+MAX_LISTED: Final = 20
 """Most backends to name in a message."""
 
 
@@ -54,50 +54,50 @@ class Rule:
     """A check and the condition that reports it. Later groups wait for a `blocking` rule."""
 
     condition: str
-    ask: Callable[[KeystoneState], Answer]
+    check: Callable[[KeystoneState], RuleResult]
     blocking: bool = True
 
 
-def supported(state: KeystoneState) -> Answer:
+def supported(state: KeystoneState) -> RuleResult:
     """Reject unsupported fields again, in case the webhook was down."""
-    found = unsupported.complaints(state.keystone)
+    found = unsupported.error_messages(state.keystone)
     return Stalled("ConfigError", "; ".join(found)) if found else Satisfied("SecretsAvailable")
 
 
-def secrets(state: KeystoneState) -> Answer:
-    if isinstance(state.wanted.connection, SecretFault):
-        return Waiting("WaitingForDBCredentials", str(state.wanted.connection), after=15)
+def secrets(state: KeystoneState) -> RuleResult:
+    if isinstance(state.desired.connection, SecretFault):
+        return Waiting("WaitingForDBCredentials", str(state.desired.connection), after=15)
     if state.child(DEPLOYMENT, state.name) is None:
         return administrator(state)
     return Satisfied("SecretsAvailable")
 
 
-def administrator(state: KeystoneState) -> Answer:
+def administrator(state: KeystoneState) -> RuleResult:
     """A missing admin password blocks only the first deployment.
 
     Running pods do not need it, and deleted backends must still be removed from them.
     """
-    if isinstance(state.wanted.password, SecretFault) and state.wanted.password.missing:
-        return Waiting("WaitingForAdminCredentials", str(state.wanted.password), after=15)
+    if isinstance(state.desired.password, SecretFault) and state.desired.password.missing:
+        return Waiting("WaitingForAdminCredentials", str(state.desired.password), after=15)
     return Satisfied("SecretsAvailable")
 
 
-def connection(state: KeystoneState) -> Answer:
-    return _ensured(state, "DBConnectionSecret", base_children(state.keystone, state.wanted)) or Satisfied(
+def connection(state: KeystoneState) -> RuleResult:
+    return _ensured(state, "DBConnectionSecret", base_children(state.keystone, state.desired)) or Satisfied(
         "SecretsAvailable"
     )
 
 
-def identity_backends(state: KeystoneState) -> Answer:
+def identity_backends(state: KeystoneState) -> RuleResult:
     """Report whether every replica runs exactly the projected backends. This blocks nothing."""
-    found = state.wanted
-    stale = "".join(f"; {text}" for text in found.stale[:SHOWN])
+    found = state.desired
+    stale = "".join(f"; {text}" for text in found.stale[:MAX_LISTED])
     if held := sorted(item.name for item in state.inputs.backends if item.held is not None):
         stale += f"; changes are held back for {_listed(tuple(held))}"
     if state.inputs.unparseable:
         message = f"Correct the backends that cannot be parsed: {_listed(state.inputs.unparseable, '; ')}"
-        return Waiting("WaitingForBackends", message + (f". {waiting_for(state)}" if found.left else "") + stale)
-    if found.left:
+        return Waiting("WaitingForBackends", message + (f". {waiting_for(state)}" if found.excluded else "") + stale)
+    if found.excluded:
         return Waiting("WaitingForBackends", waiting_for(state) + stale)
     if why := _not_rolled_out(state):
         return Waiting("WaitingForRollout", why + stale)
@@ -110,15 +110,15 @@ def identity_backends(state: KeystoneState) -> Answer:
     return Satisfied("AllBackendsProjected", f"{len(found.attached)} projected: {_listed(found.attached)}{stale}")
 
 
-def _not_rolled_out(seen: KeystoneState) -> str:
+def _not_rolled_out(state: KeystoneState) -> str:
     """Explain why the pods do not run the current projection yet, or return ""."""
-    files, live = seen.wanted, seen.child(DEPLOYMENT, seen.name)
+    files, live = state.desired, state.child(DEPLOYMENT, state.name)
     desired = {"domains": files.domain_files, "federation": files.federation_files}
     for what, volume in (("domains", "domains"), ("federation", CONFIG_VOLUME)):
         bundle = desired[what]
         if mounted(live, volume) != (bundle.name if bundle else None):
-            state = "has not reached the Deployment yet" if bundle else "is still mounted by the Deployment"
-            return f"the {what} projection {state}"
+            status = "has not reached the Deployment yet" if bundle else "is still mounted by the Deployment"
+            return f"the {what} projection {status}"
     if not rolled_out(live):
         held = [what for what, bundle in desired.items() if bundle]
         return (
@@ -126,11 +126,11 @@ def _not_rolled_out(seen: KeystoneState) -> str:
             if held
             else "the Deployment has not rolled out yet"
         )
-    return _saml_not_rolled_out(seen)
+    return _saml_not_rolled_out(state)
 
 
 def _saml_not_rolled_out(state: KeystoneState) -> str:
-    name, files = state.name + SAML_SUFFIX, state.wanted.federation_files
+    name, files = state.name + SAML_SUFFIX, state.desired.federation_files
     live = state.child(DEPLOYMENT, name)
     if not _forwards(state):
         return f'Deployment "{name}" is still there' if live is not None and state.owns(live) else ""
@@ -140,36 +140,36 @@ def _saml_not_rolled_out(state: KeystoneState) -> str:
 
 
 def _forwards(state: KeystoneState) -> bool:
-    return state.wanted.sidecar is not None and state.wanted.sidecar.elsewhere
+    return state.desired.sidecar is not None and state.desired.sidecar.forwards_saml
 
 
 def waiting_for(state: KeystoneState) -> str:
     """List the skipped backends with their reasons."""
-    reasons = [str(left) for left in state.wanted.left]
+    reasons = [str(excluded) for excluded in state.desired.excluded]
     return f"Waiting for identity backends: {_listed(reasons, '; ')}"
 
 
 def _listed(names: Sequence[str], between: str = ", ") -> str:
-    more = len(names) - SHOWN
-    return between.join(names[:SHOWN]) + (f"{between}and {more} more" if more > 0 else "")
+    more = len(names) - MAX_LISTED
+    return between.join(names[:MAX_LISTED]) + (f"{between}and {more} more" if more > 0 else "")
 
 
-def gathered(state: KeystoneState) -> Answer:
+def batched(state: KeystoneState) -> RuleResult:
     """Wait briefly so that backends added together cause one rollout, and deleted ones are disabled first."""
     if not (wait := pause(state)):
         return Satisfied("BackendsGathered")
-    leaving = _listed(closing(state))
+    leaving = _listed(being_disabled(state))
     why = f"{leaving} is being closed before it leaves the pods" if leaving else waiting_for(state)
     return Waiting("WaitingForBackends", why, after=wait)
 
 
-def config(state: KeystoneState) -> Answer:
-    if isinstance(state.wanted.config, ValueError):
-        return Stalled("ConfigError", str(state.wanted.config))
-    return _ensured(state, "Config", bundles(state.keystone, state.wanted)) or Satisfied("SecretsAvailable")
+def config(state: KeystoneState) -> RuleResult:
+    if isinstance(state.desired.config, ValueError):
+        return Stalled("ConfigError", str(state.desired.config))
+    return _ensured(state, "Config", bundles(state.keystone, state.desired)) or Satisfied("SecretsAvailable")
 
 
-def network(state: KeystoneState) -> Answer:
+def network(state: KeystoneState) -> RuleResult:
     live = state.child(NETWORK_POLICY, state.name)
     kept = allowed_ports(live) if live and state.inputs.held_federation else frozenset()
     desired = network_policy(state.keystone, state.inputs.backends, Serving(_ports(state), _forwards(state), kept))
@@ -182,22 +182,22 @@ def network(state: KeystoneState) -> Answer:
 
 def _ports(state: KeystoneState) -> tuple[int, ...]:
     """Return the serving ports. A rollout that adds or removes the sidecar needs both."""
-    desired = pods.PORT if state.wanted.sidecar else PORT
+    desired = pods.PORT if state.desired.sidecar else PORT
     live = state.child(DEPLOYMENT, state.name)
-    same = (mounted(live, CONFIG_VOLUME) is not None) == (state.wanted.sidecar is not None)
+    same = (mounted(live, CONFIG_VOLUME) is not None) == (state.desired.sidecar is not None)
     return (desired,) if live is None or (same and rolled_out(live)) else (PORT, pods.PORT)
 
 
-def database(state: KeystoneState) -> Answer:
-    job = db_sync(state.keystone, state.wanted.mounts.config)
+def database(state: KeystoneState) -> RuleResult:
+    job = db_sync(state.keystone, state.desired.mounts.config)
     return state.job_step("Database", job, JobReasons("DBSyncInProgress", "DBSyncFailed", 30)) or Satisfied(
         "DatabaseSynced"
     )
 
 
-def serving(state: KeystoneState) -> Answer:
+def serving(state: KeystoneState) -> RuleResult:
     """Apply the workload and wait until every replica runs the current template."""
-    if plan := _ensured(state, "Deployment", workload(state.keystone, state.wanted)):
+    if plan := _ensured(state, "Deployment", workload(state.keystone, state.desired)):
         return plan
     live = state.child(DEPLOYMENT, state.name)
     if rolled_out(live):
@@ -213,32 +213,32 @@ def serving(state: KeystoneState) -> Answer:
         stuck = item["type"] == "Progressing" and item["status"] == "False"
         if stuck or (item["type"] == "ReplicaFailure" and item["status"] == "True"):
             text += f"; {item.get('message') or item.get('reason')}"
-    if said := state.troubles.get(SERVING):
-        text += f"; {said}"
+    if detail := state.pod_failures.get(SERVING):
+        text += f"; {detail}"
     return Waiting("WaitingForDeployment", text, after=10)
 
 
-def single(state: KeystoneState) -> Answer:
+def saml_workload(state: KeystoneState) -> RuleResult:
     """Wait for the SAML Deployment, or remove it once no pod forwards to it."""
-    said = f"{state.keystone.spec.replicas} replicas run"
+    detail = f"{state.keystone.spec.replicas} replicas run"
     if _forwards(state):
         if why := _saml_not_rolled_out(state):
             return Waiting("WaitingForDeployment", why, after=10)
-        return Satisfied("DeploymentReady", f"{said}, and one pod that answers SAML for all of them")
+        return Satisfied("DeploymentReady", f"{detail}, and one pod that answers SAML for all of them")
     found = [(kind, state.child(kind, state.name + SAML_SUFFIX)) for kind in (DEPLOYMENT, SERVICE)]
     ours = [(kind, live) for kind, live in found if live and state.owns(live) and not is_terminating(live)]
     if ours:
         return Plan("SAMLWorkload", tuple(Remove(kind, live, "Foreground") for kind, live in ours))
-    return Satisfied("DeploymentReady", said)
+    return Satisfied("DeploymentReady", detail)
 
 
-def pruned(state: KeystoneState) -> Answer:
+def pruned(state: KeystoneState) -> RuleResult:
     """Keep three old generations of each bundle, or none if it is unused, because they contain secrets.
 
     A generation with an outdated client secret or private key is deleted immediately. Rolling back to it could not
     work, and the secret may have been changed because it leaked.
     """
-    found = state.wanted
+    found = state.desired
     if _forwards(state) and _saml_not_rolled_out(state):
         return Satisfied("SecretsAvailable", "older generations stay until every pod runs the present one")
     domains, federation = (bundle.name if bundle else "" for bundle in (found.domain_files, found.federation_files))
@@ -250,7 +250,7 @@ def pruned(state: KeystoneState) -> Answer:
     return _ensured(state, "Prune", actions) or Satisfied("SecretsAvailable")
 
 
-def api(state: KeystoneState) -> Answer:
+def api(state: KeystoneState) -> RuleResult:
     """Check the API's health. The first check waits for bootstrap, since logins fail until then."""
     before = find(state.stored, "KeystoneAPIReady")
     if (before is None or not before.is_true) and not isinstance(bootstrapped(state), Satisfied):
@@ -265,19 +265,19 @@ def api(state: KeystoneState) -> Answer:
     return Satisfied("APIHealthy") if health.ok else Waiting(health.reason, health.message, after=10)
 
 
-def bootstrapped(state: KeystoneState) -> Answer:
-    held, password = state.child(SECRET, f"{state.name}-bootstrap"), state.wanted.password
+def bootstrapped(state: KeystoneState) -> RuleResult:
+    held, password = state.child(SECRET, f"{state.name}-bootstrap"), state.desired.password
     if isinstance(password, SecretFault) and not (password.missing and held):
         return Stalled("AdminSecretInvalid", str(password))
     assert held is not None
-    job = bootstrap(state.keystone, state.wanted.mounts.config, repositories.version_of(held))
+    job = bootstrap(state.keystone, state.desired.mounts.config, repositories.version_of(held))
     return state.job_step("Bootstrap", job, JobReasons("BootstrapInProgress", "BootstrapFailed", 60)) or Satisfied(
         "BootstrapComplete"
     )
 
 
-def trusts(state: KeystoneState) -> Answer:
-    desired = trust_flush(state.keystone, state.wanted.mounts.config)
+def trusts(state: KeystoneState) -> RuleResult:
+    desired = trust_flush(state.keystone, state.desired.mounts.config)
     live = state.child(CRON_JOB, f"{state.name}-trust-flush")
     if desired is not None:
         return _ensured(state, "TrustFlush", (Ensure(CRON_JOB, desired),)) or Satisfied("TrustFlushReady")
@@ -290,9 +290,9 @@ GROUPS: Final = (
     (Rule("SecretsReady", supported),),
     (Rule("SecretsReady", secrets),),
     (Rule("SecretsReady", connection), Rule("SecretsReady", administrator, blocking=False)),
-    (Rule("IdentityBackendsReady", federation_secrets.made, blocking=False),),
+    (Rule("IdentityBackendsReady", federation_secrets.generated, blocking=False),),
     (Rule("IdentityBackendsReady", federation_secrets.exported, blocking=False),),
-    (Rule("IdentityBackendsReady", gathered),),
+    (Rule("IdentityBackendsReady", batched),),
     (Rule("IdentityBackendsReady", identity_backends, blocking=False),),
     (Rule("SecretsReady", config),),
     (
@@ -302,7 +302,7 @@ GROUPS: Final = (
     ),
     (Rule("DatabaseReady", database),),
     (Rule("DeploymentReady", serving), Rule("BootstrapReady", bootstrapped, blocking=False)),
-    (Rule("DeploymentReady", single, blocking=False),),
+    (Rule("DeploymentReady", saml_workload, blocking=False),),
     (Rule("SecretsReady", pruned),),
     (Rule("KeystoneAPIReady", api), Rule("TrustFlushReady", trusts)),
     (Rule("CredentialKeysReady", repositories.credential_rotation),),
@@ -318,24 +318,24 @@ def decide(state: KeystoneState) -> Plan | Outcome:
     for group in GROUPS:
         blocked = False
         for rule in group:
-            answer = rule.ask(state)
-            if isinstance(answer, Plan):
-                return answer
-            if not isinstance(answer, Satisfied):
-                open_.append(answer)
+            result = rule.check(state)
+            if isinstance(result, Plan):
+                return result
+            if not isinstance(result, Satisfied):
+                open_.append(result)
                 blocked = blocked or rule.blocking
         if blocked:
             return min(open_, key=_urgency)
     return min([Done(after=min(HEALTHY_FOR, _until_rotation(state))), *open_], key=_urgency)
 
 
-def answers(state: KeystoneState) -> Iterator[tuple[Rule, Answer | None]]:
+def rule_results(state: KeystoneState) -> Iterator[tuple[Rule, RuleResult | None]]:
     """Yield each rule with its result, or with None if an earlier group blocks it."""
     reached = True
     for group in GROUPS:
-        found = [(rule, rule.ask(state) if reached else None) for rule in group]
+        found = [(rule, rule.check(state) if reached else None) for rule in group]
         yield from found
-        reached = reached and all(isinstance(answer, Satisfied) or not rule.blocking for rule, answer in found)
+        reached = reached and all(isinstance(result, Satisfied) or not rule.blocking for rule, result in found)
 
 
 def _urgency(outcome: Outcome) -> float:

@@ -12,15 +12,15 @@ from typing import Final
 from moorage.core.meta import JsonObject
 from moorage.core.secret_data import secret_data
 from moorage.keystone.backend.ca_bundles import readable
-from moorage.keystone.backend.ldap.trust import is_proven, is_secured, own_trust, trusts_the_system
+from moorage.keystone.backend.ldap.trust import trust_conflict, uses_system_cas, uses_tls, verifies_certificate
 from moorage.keystone.backend.ldap.variant import CA_SUFFIX
 from moorage.keystone.backend.render import Fault, project
 
-from .backends import Attached, Left, collisions, ranked
+from .backends import AttachedBackend, ExcludedBackend, collisions, ranked
 
-AUTHORITIES: Final = "authorities.pem"
+CA_BUNDLE_KEY: Final = "authorities.pem"
 """Data key of the combined CA bundle. It cannot clash with a domain's files."""
-BUDGET: Final = 1024 * 1024
+MAX_SECRET_BYTES: Final = 1024 * 1024
 """Size limit of a Secret, in bytes."""
 
 
@@ -30,48 +30,50 @@ class Domains:
 
     Args:
         paths: data keys by mount path, or empty if each file is mounted under its key.
-        trusts_the_system: some directories use the system CAs and others use a bundle.
+        uses_system_cas: some directories use the system CAs and others use a bundle.
     """
 
     files: Mapping[str, bytes] = field(default_factory=dict, repr=False)
     attached: tuple[str, ...] = ()
-    left: tuple[Left, ...] = ()
+    excluded: tuple[ExcludedBackend, ...] = ()
     total: int = 0
     paths: Mapping[str, str] = field(default_factory=dict)
-    trusts_the_system: bool = False
+    uses_system_cas: bool = False
 
 
-def project_all(backends: Iterable[Attached]) -> Domains:
+def project_all(backends: Iterable[AttachedBackend]) -> Domains:
     """Project the LDAP backends, ignoring terminating ones."""
     everyone = ranked(backends)
     ours = [item for item in everyone if item.backend.spec.type == "LDAP" and not item.terminating]
     clashes = collisions(everyone) if ours else {}
-    projected = [(item, _one(item, clashes)) for item in ours]
-    served = [item for item, found in projected if not isinstance(found, Left)]
-    misfits = _misfits(served)
-    served = [item for item in served if item.name not in misfits]
+    projected = [(item, _project_one(item, clashes)) for item in ours]
+    served = [item for item, found in projected if not isinstance(found, ExcludedBackend)]
+    trust_conflicts = _trust_conflicts(served)
+    served = [item for item in served if item.name not in trust_conflicts]
     verifying = next((item.name for item in served if _verifies(item)), "")
-    files, attached, left = _Files(public=any(map(_is_public, served))), [], []
+    files, attached, excluded = _Files(public=any(map(_is_public, served))), [], []
     for item, found in projected:
-        if item.name in misfits:
-            left.append(Left(item.name, misfits[item.name], fault=True))
+        if item.name in trust_conflicts:
+            excluded.append(ExcludedBackend(item.name, trust_conflicts[item.name], fault=True))
         elif verifying and _verifies(item) is False:
-            left.append(Left(item.name, _TRUSTING.format(verifying), fault=True))
-        elif isinstance(found, Left):
-            left.append(found)
-        elif (size := files.size_with(found)) > BUDGET:
-            left.append(
-                Left(
+            excluded.append(ExcludedBackend(item.name, _UNVERIFIED_CONFLICT.format(verifying), fault=True))
+        elif isinstance(found, ExcludedBackend):
+            excluded.append(found)
+        elif (size := files.size_with(found)) > MAX_SECRET_BYTES:
+            excluded.append(
+                ExcludedBackend(
                     item.name,
-                    f"all domain files together would have {size} bytes, at most {BUDGET} fit; who is served already stays",
+                    f"all domain files together would have {size} bytes, at most {MAX_SECRET_BYTES} fit; who is served already stays",
                     True,
                 )
             )
         else:
             files.add(found)
             attached.append(item.name)
-    left.sort(key=lambda item: item.name)
-    return Domains(files.whole(), tuple(sorted(attached)), tuple(left), len(ours), files.paths(), files.mixes_public)
+    excluded.sort(key=lambda item: item.name)
+    return Domains(
+        files.whole(), tuple(sorted(attached)), tuple(excluded), len(ours), files.paths(), files.mixes_public
+    )
 
 
 @dataclass
@@ -106,13 +108,13 @@ class _Files:
     def whole(self) -> Mapping[str, bytes]:
         if not self._differ(self._bundles):
             return self._found
-        return {**self._found, AUTHORITIES: self._shared(self._bundles)}
+        return {**self._found, CA_BUNDLE_KEY: self._shared(self._bundles)}
 
     def paths(self) -> Mapping[str, str]:
         """Return data keys by mount path, or nothing if they are the same."""
         if not self._differ(self._bundles):
             return {}
-        return {name: AUTHORITIES if name.endswith(CA_SUFFIX) else name for name in (*self._found, AUTHORITIES)}
+        return {name: CA_BUNDLE_KEY if name.endswith(CA_SUFFIX) else name for name in (*self._found, CA_BUNDLE_KEY)}
 
     def _shared(self, bundles: set[bytes]) -> bytes:
         """Combine the distinct certificates, or return nothing if the bundles do not differ."""
@@ -128,21 +130,21 @@ def _bundles(files: Mapping[str, bytes]) -> set[bytes]:
     return {content for name, content in files.items() if name.endswith(CA_SUFFIX)}
 
 
-def _verifies(item: Attached) -> bool | None:
+def _verifies(item: AttachedBackend) -> bool | None:
     """Whether the directory's certificate is verified, or None without TLS."""
     spec = item.backend.spec
     extra = spec.extra_options or {}
-    return is_proven(extra) if spec.ldap and is_secured(spec.ldap, extra) else None
+    return verifies_certificate(extra) if spec.ldap and uses_tls(spec.ldap, extra) else None
 
 
-_TRUSTING: Final = "spec.extraOptions[tls_req_cert] would count for backend {} as well, whose directory proves itself: leave it out, and name the authority in spec.ldap.tls"
+_UNVERIFIED_CONFLICT: Final = "spec.extraOptions[tls_req_cert] would count for backend {} as well, whose directory proves itself: leave it out, and name the authority in spec.ldap.tls"
 """libldap has one TLS context per process, so one unverified directory could disable verification for all."""
 
 
-def _misfits(served: Sequence[Attached]) -> Mapping[str, str]:
+def _trust_conflicts(served: Sequence[AttachedBackend]) -> Mapping[str, str]:
     """Explain which backends have incompatible TLS trust. Mounted backends win, then those with standard settings."""
     mounted = {item.name for item in served if item.mounted}
-    ways = {item.name: way for item in served if (way := _own_trust(item)) or _verifies(item) is not None}
+    ways = {item.name: way for item in served if (way := _custom_trust(item)) or _verifies(item) is not None}
     first = min(ways, key=lambda name: (name not in mounted, bool(ways[name])), default="")
     return {
         name: f"{way}, which would end the logins of backend {first}"
@@ -153,26 +155,26 @@ def _misfits(served: Sequence[Attached]) -> Mapping[str, str]:
     }
 
 
-def _own_trust(item: Attached) -> str:
+def _custom_trust(item: AttachedBackend) -> str:
     spec = item.backend.spec
-    return own_trust(spec.ldap, spec.extra_options or {}) if spec.ldap else ""
+    return trust_conflict(spec.ldap, spec.extra_options or {}) if spec.ldap else ""
 
 
-def _is_public(item: Attached) -> bool:
+def _is_public(item: AttachedBackend) -> bool:
     spec = item.backend.spec
-    return spec.ldap is not None and trusts_the_system(spec.ldap, spec.extra_options or {})
+    return spec.ldap is not None and uses_system_cas(spec.ldap, spec.extra_options or {})
 
 
-def _one(item: Attached, clashes: Mapping[str, str]) -> Mapping[str, bytes] | Left:
+def _project_one(item: AttachedBackend, clashes: Mapping[str, str]) -> Mapping[str, bytes] | ExcludedBackend:
     if why := clashes.get(item.name):
-        return Left(item.name, why, fault=True)
+        return ExcludedBackend(item.name, why, fault=True)
     if not item.domain_ready:
-        return Left(item.name, f'domain "{item.domain}" is not ready')
+        return ExcludedBackend(item.name, f'domain "{item.domain}" is not ready')
     if item.held is not None:
         return item.held
-    found = project(item.backend, item.materials)
+    found = project(item.backend, item.inputs)
     if isinstance(found, Fault):
-        return Left(item.name, found.message, fault=not found.pending, reason=found.reason)
+        return ExcludedBackend(item.name, found.message, fault=not found.pending, reason=found.reason)
     return found.files
 
 

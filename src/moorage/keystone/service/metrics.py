@@ -42,7 +42,7 @@ def age(key: Key, key_type: str, since: datetime, now: datetime) -> None:
     ROTATION_AGE.labels(key.name, key.namespace, key_type).set(max(0.0, (now - since).total_seconds()))
 
 
-def certificate_ends(key: Key, at: datetime | None) -> None:
+def certificate_expiry(key: Key, at: datetime | None) -> None:
     if at is not None:
         CERTIFICATE_EXPIRY.labels(key.name, key.namespace).set(at.timestamp())
     else:
@@ -59,4 +59,4 @@ def db_sync_ended(key: Key, result: str, seconds: float | None) -> None:
 def forget(key: Key) -> None:
     for key_type in ("fernet", "credential"):
         ROTATION_AGE.remove_by_labels({"keystone": key.name, "namespace": key.namespace, "key_type": key_type})
-    certificate_ends(key, None)
+    certificate_expiry(key, None)

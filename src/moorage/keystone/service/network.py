@@ -14,7 +14,7 @@ from moorage.keystone.backend.render_inputs import Document
 from moorage.keystone.types.service import Keystone
 from moorage.openstack import workloads
 
-from .backends import Attached
+from .backends import AttachedBackend
 from .federation import pods as federated_pods
 
 _LDAP_PORTS: Final = {"ldap": 389, "ldaps": 636}
@@ -35,7 +35,9 @@ class Serving:
     """Ports that stay open for a backend whose spec cannot be read."""
 
 
-def network_policy(keystone: Keystone, backends: Iterable[Attached], serving: Serving = Serving()) -> JsonObject | None:
+def network_policy(
+    keystone: Keystone, backends: Iterable[AttachedBackend], serving: Serving = Serving()
+) -> JsonObject | None:
     """Build the policy, if one is declared."""
     desired = keystone.spec.network_policy
     if desired is None:
@@ -49,15 +51,15 @@ def network_policy(keystone: Keystone, backends: Iterable[Attached], serving: Se
     )
 
 
-def _egress_ports(keystone: Keystone, backends: Iterable[Attached]) -> set[int]:
+def _egress_ports(keystone: Keystone, backends: Iterable[AttachedBackend]) -> set[int]:
     found = workloads.common_egress_ports(keystone.spec.database, keystone.spec.cache)
     for item in backends:
         if item.terminating:
             continue
         if item.backend.spec.ldap is not None:
             found |= ldap_ports(item.backend.spec.ldap.url)
-        if isinstance(item.materials.document, Document):
-            found |= item.materials.document.ports
+        if isinstance(item.inputs.document, Document):
+            found |= item.inputs.document.ports
     return found
 
 

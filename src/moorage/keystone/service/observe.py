@@ -18,7 +18,7 @@ from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.backend.federation.sidecar import METADATA_SUFFIX, PAIR_SUFFIX
 from moorage.keystone.backend.ldap import rollout_gate
 from moorage.keystone.backend.ldap.variant import conf_key
-from moorage.keystone.backend.observe_files import materials_of
+from moorage.keystone.backend.observe_files import read_inputs
 from moorage.keystone.backend.precedence import precedence
 from moorage.keystone.backend.render import secret_names
 from moorage.keystone.backend.saml.variant import pair_secret
@@ -46,14 +46,14 @@ from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Caches, Index, Watch, by_index, owned
 
 from . import metrics
-from .backends import Attached
+from .backends import AttachedBackend
 from .domains import data_of
 from .federation import pods
-from .federation.proxy import ABSENT
+from .federation.proxy import HEALTH_CHECK_PATH
 from .federation.secrets import PASSPHRASE_SECRET, STAGED_SECRET
 from .keys.repository import rotated_at
 from .plan import Probe
-from .render import Inputs, wanted
+from .render import Inputs, desired_state
 from .state import Health, KeystoneState, mounted
 from .unparseable import with_unparseable
 
@@ -85,7 +85,7 @@ _SUFFIXES: Final[tuple[tuple[ResourceType, tuple[str, ...]], ...]] = (
 
 
 @dataclass
-class Memory:
+class HealthCache:
     """The last health check result of each Keystone, by UID."""
 
     health: dict[str, Health] = field(default_factory=dict)
@@ -95,24 +95,24 @@ class Memory:
         self.health.pop(self.names.pop(key, ""), None)
 
 
-async def observe(memory: Memory, ctx: ReconcileContext, key: Key) -> KeystoneState | None:
+async def observe(cache: HealthCache, ctx: ReconcileContext, key: Key) -> KeystoneState | None:
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
-        memory.forget(key)
+        cache.forget(key)
         metrics.forget(key)
         return None
     keystone = KIND.parse(obj)
-    memory.names[key] = keystone.metadata.uid
+    cache.names[key] = keystone.metadata.uid
     inputs = await _with_holds(ctx, _inputs(ctx, keystone))
     live = _live(ctx, key)
     state = KeystoneState(
         inputs=inputs,
-        wanted=wanted(inputs),
+        desired=desired_state(inputs),
         now=ctx.now(),
         stored=conditions.from_wire((obj.get("status") or {}).get("conditions")),
         live=live,
-        health=memory.health.get(keystone.metadata.uid),
-        troubles=await _troubles(ctx, key, inputs) if _struggles(live) else {},
+        health=cache.health.get(keystone.metadata.uid),
+        pod_failures=await _read_pod_failures(ctx, key, inputs) if _has_unfinished_work(live) else {},
     )
     _measure(state)
     return state
@@ -146,9 +146,9 @@ def _inputs(ctx: ReconcileContext, keystone: Keystone) -> Inputs:
     return inputs
 
 
-def _attached(ctx: ReconcileContext, obj: JsonObject, files: Mapping[str, str]) -> Attached:
+def _attached(ctx: ReconcileContext, obj: JsonObject, files: Mapping[str, str]) -> AttachedBackend:
     backend = BACKEND.parse(obj)
-    return Attached(backend, materials_of(ctx, backend), mounted=conf_key(backend.spec.domain.name) in files)
+    return AttachedBackend(backend, read_inputs(ctx, backend), mounted=conf_key(backend.spec.domain.name) in files)
 
 
 async def _with_holds(ctx: ReconcileContext, inputs: Inputs) -> Inputs:
@@ -157,14 +157,16 @@ async def _with_holds(ctx: ReconcileContext, inputs: Inputs) -> Inputs:
     for item in inputs.backends:
         if not item.mounted or item.recovered:
             continue
-        candidate = rollout_gate.candidate_of(ctx, item.backend, item.materials)
+        candidate = rollout_gate.candidate_of(ctx, item.backend, item.inputs)
         if isinstance(candidate, rollout_gate.Candidate) and candidate.replaces is not None:
             checks.append(_with_hold(ctx, item, candidate))
     checked = {item.name: item for item in await asyncio.gather(*checks)}
     return replace(inputs, backends=tuple(checked.get(item.name, item) for item in inputs.backends))
 
 
-async def _with_hold(ctx: ReconcileContext, item: Attached, candidate: rollout_gate.Candidate) -> Attached:
+async def _with_hold(
+    ctx: ReconcileContext, item: AttachedBackend, candidate: rollout_gate.Candidate
+) -> AttachedBackend:
     verdict = await rollout_gate.evaluate(ctx, candidate, await rollout_gate.start(ctx, candidate))
     kept = candidate.replaces
     if verdict.hold is None or kept is None:
@@ -188,7 +190,7 @@ def _live(ctx: ReconcileContext, key: Key) -> dict[tuple[str, str], JsonObject]:
     return found
 
 
-def _struggles(live: Mapping[tuple[str, str], JsonObject]) -> bool:
+def _has_unfinished_work(live: Mapping[tuple[str, str], JsonObject]) -> bool:
     """Whether a Job or rollout is unfinished. Pods are listed only then."""
     return any(
         (kind == JOB.kind and job_state(obj) in ("running", "failed"))
@@ -197,7 +199,7 @@ def _struggles(live: Mapping[tuple[str, str], JsonObject]) -> bool:
     )
 
 
-async def _troubles(ctx: ReconcileContext, key: Key, inputs: Inputs) -> dict[str, str]:
+async def _read_pod_failures(ctx: ReconcileContext, key: Key, inputs: Inputs) -> dict[str, str]:
     """Collect redacted pod failure messages, if the operator may list pods."""
     chosen = ",".join(f"{name}={value}" for name, value in PROFILE.selector(key.name).items())
     try:
@@ -205,38 +207,38 @@ async def _troubles(ctx: ReconcileContext, key: Key, inputs: Inputs) -> dict[str
     except Forbidden:
         return {}
     secrets = [data_of(secret) or {} for secret in (inputs.database, inputs.admin, inputs.passphrase)]
-    secrets += [data or {} for item in inputs.backends for data in item.materials.secrets.values()]
+    secrets += [data or {} for item in inputs.backends for data in item.inputs.secrets.values()]
     held = [data[key] for data in secrets for key in ("password", "passphrase", "clientSecret") if key in data]
-    return troubles(found.items, [value.decode(errors="replace").rstrip("\r\n") for value in held])
+    return redacted_failures(found.items, [value.decode(errors="replace").rstrip("\r\n") for value in held])
 
 
-def troubles(pods: Iterable[JsonObject], secrets: Sequence[str]) -> dict[str, str]:
+def redacted_failures(pods: Iterable[JsonObject], secrets: Sequence[str]) -> dict[str, str]:
     """Return the newest pod failure message of each Job, and of the API under `SERVING`, with secrets masked."""
     return pod_failures.troubles(pods, lambda text: redact(text, secrets))
 
 
-def _measure(seen: KeystoneState) -> None:
-    _measure_pair(seen)
+def _measure(state: KeystoneState) -> None:
+    _measure_pair(state)
     for key_type in ("fernet", "credential"):
-        live = seen.child(SECRET, f"{seen.name}-{key_type}-keys")
+        live = state.child(SECRET, f"{state.name}-{key_type}-keys")
         if live is not None:
-            metrics.age(seen.key, key_type, rotated_at(live), seen.now)
-    job, before = seen.child(JOB, f"{seen.name}-db-sync"), conditions.find(seen.stored, "DatabaseReady")
-    state = job_state(job)
-    if job is None or state not in ("complete", "failed"):
+            metrics.age(state.key, key_type, rotated_at(live), state.now)
+    job, before = state.child(JOB, f"{state.name}-db-sync"), conditions.find(state.stored, "DatabaseReady")
+    status = job_state(job)
+    if job is None or status not in ("complete", "failed"):
         return
-    if state == "complete" and before is not None and not before.is_true:
-        metrics.db_sync_ended(seen.key, "success", _seconds(job))
-    if state == "failed" and (before is None or before.reason != "DBSyncFailed"):
-        metrics.db_sync_ended(seen.key, "failure", None)
+    if status == "complete" and before is not None and not before.is_true:
+        metrics.db_sync_ended(state.key, "success", _seconds(job))
+    if status == "failed" and (before is None or before.reason != "DBSyncFailed"):
+        metrics.db_sync_ended(state.key, "failure", None)
 
 
 def _measure_pair(state: KeystoneState) -> None:
     """Record the expiry of the service provider certificate in use."""
     found = [item for item in state.inputs.backends if item.backend.spec.type == "SAML" and not item.terminating]
     first = min(found, key=lambda item: precedence(item.backend), default=None)
-    data = (first.materials.secrets.get(pair_secret(first.backend)) or {}) if first else {}
-    metrics.certificate_ends(state.key, not_after(data.get(CERTIFICATE, b"")) if first else None)
+    data = (first.inputs.secrets.get(pair_secret(first.backend)) or {}) if first else {}
+    metrics.certificate_expiry(state.key, not_after(data.get(CERTIFICATE, b"")) if first else None)
 
 
 def _seconds(job: JsonObject) -> float | None:
@@ -254,27 +256,27 @@ async def probe(ctx: ReconcileContext, ask: Probe) -> Health:
     leaves no entry in Keystone's log.
     """
     session = ctx.http.get("keystone-health")
-    ok, reason, message = await _look(session, ask.url)
-    if ok and not await _finds_nothing(session, ask.url.removesuffix("/v3") + ABSENT):
+    ok, reason, message = await _check_api(session, ask.url)
+    if ok and not await _database_responds(session, ask.url.removesuffix("/v3") + HEALTH_CHECK_PATH):
         reason = "DatabaseUnavailable"
         ok, message = False, f"Keystone answers, but nothing that needs its database ({ask.database})"
     return Health(ok, reason, message, ctx.now())
 
 
-async def _finds_nothing(session: aiohttp.ClientSession, url: str) -> bool:
+async def _database_responds(session: aiohttp.ClientSession, url: str) -> bool:
     """Accept any status below 500. Without a database, Keystone hangs or drops the connection."""
     try:
-        async with session.get(url, timeout=aiohttp.ClientTimeout(total=TIMEOUT), allow_redirects=False) as answer:
-            return answer.status < 500
+        async with session.get(url, timeout=aiohttp.ClientTimeout(total=TIMEOUT), allow_redirects=False) as result:
+            return result.status < 500
     except (TimeoutError, aiohttp.ClientError, OSError):
         return False
 
 
-async def _look(session: aiohttp.ClientSession, url: str) -> tuple[bool, str, str]:
+async def _check_api(session: aiohttp.ClientSession, url: str) -> tuple[bool, str, str]:
     limit = aiohttp.ClientTimeout(total=TIMEOUT)
     try:
-        async with session.get(url, timeout=limit, allow_redirects=False) as answer:
-            status = answer.status
+        async with session.get(url, timeout=limit, allow_redirects=False) as result:
+            status = result.status
     except TimeoutError:
         return False, "HealthCheckTimeout", f"GET {url} was not answered within {TIMEOUT:.0f} s"
     except aiohttp.ClientConnectorDNSError:

@@ -42,7 +42,7 @@ class Prune:
 
 
 @dataclass(frozen=True, slots=True)
-class MakeKeys:
+class GenerateKeys:
     """Create a repository with two new keys."""
 
     name: str
@@ -53,7 +53,7 @@ class StageKeys:
     """Write the keys of the next rotation to `<name>-rotation`."""
 
     name: str
-    most: int
+    max_keys: int
     repository: JsonObject = field(repr=False)
 
 
@@ -67,14 +67,14 @@ class CommitKeys:
 
 
 @dataclass(frozen=True, slots=True)
-class MakePassphrase:
+class GeneratePassphrase:
     """Create the Secret with the passphrase that encrypts sidecar sessions."""
 
     name: str
 
 
 @dataclass(frozen=True, slots=True)
-class MakePair:
+class GeneratePair:
     """Create a Secret with a new SAML key pair."""
 
     name: str
@@ -89,7 +89,7 @@ class SwitchPair:
 
 
 @dataclass(frozen=True, slots=True)
-class Tell:
+class Warn:
     """Emit a warning event about the preceding actions."""
 
     reason: str
@@ -110,13 +110,13 @@ Action: TypeAlias = (
     | Create
     | Remove
     | Prune
-    | MakeKeys
+    | GenerateKeys
     | StageKeys
     | CommitKeys
-    | MakePassphrase
-    | MakePair
+    | GeneratePassphrase
+    | GeneratePair
     | SwitchPair
-    | Tell
+    | Warn
     | Probe
 )
 

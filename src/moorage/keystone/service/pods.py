@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.backend.ldap.trust import SYSTEM_AUTHORITIES
+from moorage.keystone.backend.ldap.trust import SYSTEM_CA_DIR
 from moorage.keystone.types.service import PROFILE, Keystone
 from moorage.openstack.pods import (
     TMP,
@@ -22,7 +22,7 @@ from moorage.openstack.pods import (
 )
 
 from .conf import CREDENTIAL_KEYS, DOMAINS, FERNET_KEYS
-from .domains import AUTHORITIES
+from .domains import CA_BUNDLE_KEY
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +44,7 @@ class Mounts:
 def api_template(keystone: Keystone, mounts: Mounts, connection: str) -> JsonObject:
     """Build the API template. Key Secrets have fixed names, so a rotation does not restart the pods."""
     instance, spec = keystone.instance, keystone.spec
-    container = api_container(instance, spec.pods, spec.uwsgi, _authorities(mounts))
+    container = api_container(instance, spec.pods, spec.uwsgi, _ldap_ca_env(mounts))
     return deployment_template(instance, spec.pods, container, _volumes(keystone, mounts), connection=connection)
 
 
@@ -66,9 +66,9 @@ def _volumes(keystone: Keystone, mounts: Mounts) -> list[Volume]:
     return volumes
 
 
-def _authorities(mounts: Mounts) -> list[JsonObject]:
+def _ldap_ca_env(mounts: Mounts) -> list[JsonObject]:
     """Preset both CA sources for libldap. Each domain configures only one, and the first handshake fixes the context."""
     if not mounts.public:
         return []
-    found = {"LDAPTLS_CACERT": f"{DOMAINS}/{AUTHORITIES}", "LDAPTLS_CACERTDIR": SYSTEM_AUTHORITIES}
+    found = {"LDAPTLS_CACERT": f"{DOMAINS}/{CA_BUNDLE_KEY}", "LDAPTLS_CACERTDIR": SYSTEM_CA_DIR}
     return [{"name": name, "value": value} for name, value in found.items()]

@@ -20,12 +20,12 @@ from moorage.render.bundle import Bundle
 from moorage.runtime.children import Ensure
 
 from . import manifests, pods
-from .backends import Attached, Left
-from .conf import Facts, config_files, overridden
+from .backends import AttachedBackend, ExcludedBackend
+from .conf import ConfigInputs, config_files, overridden
 from .domains import Domains, data_of
 from .domains import project_all as domains_of
 from .federation import pods as federated_pods
-from .federation.projection import Federation, Ground, held_back
+from .federation.projection import Federation, SidecarSettings, held_back
 from .federation.projection import project_all as federation_of
 from .plan import Project
 
@@ -52,7 +52,7 @@ class Inputs:
     database: JsonObject | None = field(default=None, repr=False)
     admin: JsonObject | None = field(default=None, repr=False)
     policy: JsonObject | None = None
-    backends: tuple[Attached, ...] = ()
+    backends: tuple[AttachedBackend, ...] = ()
     passphrase: JsonObject | None = field(default=None, repr=False)
     pair: JsonObject | None = field(default=None, repr=False)
     staged: JsonObject | None = field(default=None, repr=False)
@@ -62,7 +62,7 @@ class Inputs:
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class DesiredState:
     """The rendered configuration. A value that could not be built is replaced by its fault.
 
     Args:
@@ -88,15 +88,15 @@ class Wanted:
         """The objects to mount. Requires a valid configuration."""
         assert isinstance(self.config, Bundle)
         name = self.domain_files.name if self.domain_files else None
-        return pods.Mounts(self.config.name, name, self.domains.paths, self.domains.trusts_the_system)
+        return pods.Mounts(self.config.name, name, self.domains.paths, self.domains.uses_system_cas)
 
     @property
     def attached(self) -> tuple[str, ...]:
         return tuple(sorted((*self.domains.attached, *self.federation.attached)))
 
     @property
-    def left(self) -> tuple[Left, ...]:
-        return tuple(sorted((*self.domains.left, *self.federation.left), key=lambda item: item.name))
+    def excluded(self) -> tuple[ExcludedBackend, ...]:
+        return tuple(sorted((*self.domains.excluded, *self.federation.excluded), key=lambda item: item.name))
 
     @property
     def total(self) -> int:
@@ -104,15 +104,15 @@ class Wanted:
         return self.domains.total + self.federation.total
 
 
-def wanted(inputs: Inputs) -> Wanted:
+def desired_state(inputs: Inputs) -> DesiredState:
     keystone = inputs.keystone
     name = keystone.metadata.name
-    domains, federation = domains_of(inputs.backends), federation_of(inputs.backends, ground(inputs))
+    domains, federation = domains_of(inputs.backends), federation_of(inputs.backends, sidecar_settings(inputs))
     if inputs.held_federation is not None:
         federation = held_back(federation, inputs.held_federation)
-    facts = Facts(inputs.policy, bool(domains.files), federation.facts)
+    facts = ConfigInputs(inputs.policy, bool(domains.files), federation.facts)
     files = Bundle(f"{name}-{FEDERATION_BASE}", federation.files) if federation.files else None
-    return Wanted(
+    return DesiredState(
         connection=resolve_connection(keystone.instance, inputs.database),
         password=_password(inputs),
         config=_config(keystone, facts),
@@ -126,9 +126,9 @@ def wanted(inputs: Inputs) -> Wanted:
     )
 
 
-def ground(inputs: Inputs) -> Ground:
+def sidecar_settings(inputs: Inputs) -> SidecarSettings:
     declared = inputs.keystone.spec.federation
-    return Ground(
+    return SidecarSettings(
         base=inputs.keystone.public_base,
         image=declared is not None and declared.proxy_image is not None,
         dashboards=(declared.trusted_dashboards if declared else None) or (),
@@ -172,9 +172,9 @@ def _sidecar(inputs: Inputs, federation: Federation, files: Bundle | None) -> fe
     return federated_pods.Sidecar(image, files.name, federation.mounts, elsewhere)
 
 
-def _stale(backends: Iterable[Attached]) -> Iterator[str]:
+def _stale(backends: Iterable[AttachedBackend]) -> Iterator[str]:
     for item in sorted(backends, key=lambda item: item.name):
-        document = item.materials.document
+        document = item.inputs.document
         if isinstance(document, Document) and document.stale and not item.terminating:
             yield f"{item.name} runs on the last good metadata of its provider: {document.why}"
 
@@ -187,7 +187,7 @@ def _password(inputs: Inputs) -> SecretText | SecretFault:
         return fault
 
 
-def _config(keystone: Keystone, facts: Facts) -> Bundle | ConfigFault:
+def _config(keystone: Keystone, facts: ConfigInputs) -> Bundle | ConfigFault:
     try:
         files = config_files(keystone, facts)
     except ConfigFault as fault:
@@ -195,7 +195,7 @@ def _config(keystone: Keystone, facts: Facts) -> Bundle | ConfigFault:
     return Bundle(f"{keystone.metadata.name}-{CONFIG_BASE}", files)
 
 
-def base_children(keystone: Keystone, found: Wanted) -> tuple[Ensure, ...]:
+def base_children(keystone: Keystone, found: DesiredState) -> tuple[Ensure, ...]:
     """Return the Secrets for the pods' environment, and the volume of an embedded database."""
     children = []
     if isinstance(found.connection, SecretText):
@@ -208,7 +208,7 @@ def base_children(keystone: Keystone, found: Wanted) -> tuple[Ensure, ...]:
     return tuple(children)
 
 
-def bundles(keystone: Keystone, found: Wanted) -> tuple[Project, ...]:
+def bundles(keystone: Keystone, found: DesiredState) -> tuple[Project, ...]:
     """Return the content-hashed configuration, domain and federation bundles."""
     assert isinstance(found.config, Bundle)
     projected = [Project(CONFIG_MAP, _bundle(keystone, found.config, secret=False))]
@@ -223,14 +223,14 @@ def _bundle(keystone: Keystone, bundle: Bundle, *, secret: bool) -> JsonObject:
     return make(keystone.metadata.namespace, keystone.ref, marks)
 
 
-def workload(keystone: Keystone, found: Wanted) -> tuple[Ensure, ...]:
+def workload(keystone: Keystone, found: DesiredState) -> tuple[Ensure, ...]:
     """Return the Services, Deployments and disruption budget, with dependencies first."""
     assert isinstance(found.connection, SecretText)
     plain, sidecar = pods.api_template(keystone, found.mounts, found.connection.reveal()), found.sidecar
     api = plain if sidecar is None else federated_pods.federated(keystone, plain, sidecar)
     return (
         Ensure(SERVICE, workloads.service(keystone.instance, sticky=sidecar is not None and sidecar.saml)),
-        *(() if sidecar is None or not sidecar.elsewhere else _saml(keystone, plain, sidecar)),
+        *(() if sidecar is None or not sidecar.forwards_saml else _saml(keystone, plain, sidecar)),
         Ensure(DEPLOYMENT, manifests.deployment(keystone, api)),
         Ensure(PDB, workloads.disruption_budget(keystone.instance, keystone.spec.replicas)),
     )

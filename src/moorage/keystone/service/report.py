@@ -12,14 +12,14 @@ from moorage.core import conditions
 from moorage.core.conditions import Condition, false, find, true
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Done, Failed, Outcome
-from moorage.keystone.types.service import LONGEST_CAUSE, MOST_SKIPPED
+from moorage.keystone.types.service import MAX_CAUSE_LENGTH, MAX_SKIPPED
 from moorage.openstack.kinds import DEPLOYMENT
 from moorage.runtime.pod_failures import SERVING
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event, Report
 
 from .catalogue import unknown_options
-from .decide import GROUPS, SHOWN, Answer, answers
+from .decide import GROUPS, MAX_LISTED, RuleResult, rule_results
 from .plan import Plan, Satisfied
 from .state import KeystoneState
 
@@ -81,57 +81,59 @@ def report(state: KeystoneState, outcome: Outcome) -> Report:
         return Report(conditions=state.stored)
     found = [*_parts(state, outcome), _extra_config(state)]
     ready = conditions.aggregate(found, REQUIRED)
-    told = (*found, ready)
-    return Report(conditions=told, status=_status(state), events=tuple(_events(state, told)))
+    reported = (*found, ready)
+    return Report(conditions=reported, status=_status(state), events=tuple(_events(state, reported)))
 
 
 def _parts(state: KeystoneState, outcome: Outcome) -> list[Condition]:
-    asked: dict[str, list[Answer | None]] = {}
-    for rule, answer in answers(state):
-        asked.setdefault(rule.condition, []).append(answer)
+    asked: dict[str, list[RuleResult | None]] = {}
+    for rule, result in rule_results(state):
+        asked.setdefault(rule.condition, []).append(result)
     order = [rule.condition for group in GROUPS for rule in group]
     refused = _STEPS[state.refusal.step] if state.refusal is not None and isinstance(outcome, Failed) else ""
     found = []
     for type_ in dict.fromkeys(order):
         if type_ == refused and isinstance(outcome, Failed):
             found.append(false(type_, outcome.reason, outcome.message))
-        elif condition := _condition(type_, asked[type_], _standing(state, type_)):
+        elif condition := _condition(type_, asked[type_], _fallback(state, type_)):
             found.append(condition)
     return sorted(found, key=lambda item: REQUIRED.index(item.type))
 
 
-def _standing(state: KeystoneState, type_: str) -> Condition | None:
+def _fallback(state: KeystoneState, type_: str) -> Condition | None:
     """Fall back to the stored condition, but never report a healthy API while every pod is failing."""
     before = find(state.stored, type_)
     if type_ != "KeystoneAPIReady" or before is None or not (before.is_true or before.reason == "NoReplicaReady"):
         return before
     if ((state.child(DEPLOYMENT, state.name) or {}).get("status") or {}).get("readyReplicas"):
         return before if before.is_true else true(type_, "APIHealthy")
-    said = state.troubles.get(SERVING)
-    return false(type_, "NoReplicaReady", f"no replica is ready; {said}") if said else before
+    detail = state.pod_failures.get(SERVING)
+    return false(type_, "NoReplicaReady", f"no replica is ready; {detail}") if detail else before
 
 
-def _condition(type_: str, said: list[Answer | None], before: Condition | None) -> Condition | None:
+def _condition(type_: str, detail: list[RuleResult | None], before: Condition | None) -> Condition | None:
     """Report the first unsatisfied rule, or the last rule if all are satisfied. Otherwise keep the stored condition."""
-    met: Satisfied | None = None
-    for answer in said:
-        if answer is None or isinstance(answer, Plan):
-            return before if before is not None or met is None else true(type_, met.reason, met.message)
-        if not isinstance(answer, Satisfied):
-            return _held(type_, answer)
-        met = answer
-    assert met is not None
-    return true(type_, met.reason, met.message)
+    satisfied: Satisfied | None = None
+    for result in detail:
+        if result is None or isinstance(result, Plan):
+            return (
+                before if before is not None or satisfied is None else true(type_, satisfied.reason, satisfied.message)
+            )
+        if not isinstance(result, Satisfied):
+            return _unsatisfied(type_, result)
+        satisfied = result
+    assert satisfied is not None
+    return true(type_, satisfied.reason, satisfied.message)
 
 
-def _held(type_: str, answer: Outcome) -> Condition:
-    assert not isinstance(answer, Done)
-    return false(type_, answer.reason, answer.message)
+def _unsatisfied(type_: str, result: Outcome) -> Condition:
+    assert not isinstance(result, Done)
+    return false(type_, result.reason, result.message)
 
 
 def _extra_config(state: KeystoneState) -> Condition:
     """Report overridden and unknown options. This does not affect Ready."""
-    overrides, unknown = state.wanted.overridden, unknown_options(state.keystone)
+    overrides, unknown = state.desired.overridden, unknown_options(state.keystone)
     if overrides:
         return false(EXTRA_CONFIG, "OwnedKeyOverridden", f"extraConfig overrides {', '.join(overrides)}")
     if unknown:
@@ -142,7 +144,7 @@ def _extra_config(state: KeystoneState) -> Condition:
 def _status(state: KeystoneState) -> JsonObject:
     stored, live = state.keystone.status, state.child(DEPLOYMENT, state.name)
     target = state.keystone.spec.image.tag
-    current = _runs_wanted_image(state, live)
+    current = _runs_desired_image(state, live)
     installed = target if current and rolled_out(live) else stored.installed_release
     rolling = target is not None and installed is not None and installed != target
     return {
@@ -158,13 +160,17 @@ def _skipped(state: KeystoneState) -> list[JsonObject]:
     """Publish the reasons for the backend controller, which cannot see conflicts in TLS trust or total size."""
     generations = {item.name: item.backend.metadata.generation for item in state.inputs.backends}
     return [
-        {"name": left.name, "observedGeneration": generations[left.name], "message": left.why[:LONGEST_CAUSE]}
-        for left in state.wanted.left
-        if left.fault
-    ][:MOST_SKIPPED]
+        {
+            "name": excluded.name,
+            "observedGeneration": generations[excluded.name],
+            "message": excluded.why[:MAX_CAUSE_LENGTH],
+        }
+        for excluded in state.desired.excluded
+        if excluded.fault
+    ][:MAX_SKIPPED]
 
 
-def _runs_wanted_image(state: KeystoneState, live: JsonObject | None) -> bool:
+def _runs_desired_image(state: KeystoneState, live: JsonObject | None) -> bool:
     if live is None:
         return False
     containers = live["spec"]["template"]["spec"]["containers"]
@@ -174,25 +180,27 @@ def _runs_wanted_image(state: KeystoneState, live: JsonObject | None) -> bool:
 def _backend_events(state: KeystoneState) -> Iterator[Event]:
     """Emit each warning once, using the stored condition message to detect repeats."""
     before = find(state.stored, "IdentityBackendsReady")
-    said = before.message if before else ""
-    for left in state.wanted.left[:SHOWN]:
-        own = left.reason if left.reason in EVENTS else ""
-        if (left.fault or own) and str(left) not in said:
+    detail = before.message if before else ""
+    for excluded in state.desired.excluded[:MAX_LISTED]:
+        own = excluded.reason if excluded.reason in EVENTS else ""
+        if (excluded.fault or own) and str(excluded) not in detail:
             yield Event(
-                "Warning", own or "IdentityBackendSkipped", f"identity backend {left.name} is skipped: {left.why}"
+                "Warning",
+                own or "IdentityBackendSkipped",
+                f"identity backend {excluded.name} is skipped: {excluded.why}",
             )
-    for text in state.wanted.stale[:SHOWN]:
-        if text not in said:
+    for text in state.desired.stale[:MAX_LISTED]:
+        if text not in detail:
             yield Event("Warning", "FederationMetadataStale", text)
 
 
-def _events(state: KeystoneState, told: tuple[Condition, ...]) -> Iterator[Event]:
+def _events(state: KeystoneState, reported: tuple[Condition, ...]) -> Iterator[Event]:
     yield from _backend_events(state)
-    extra, known = find(told, EXTRA_CONFIG), find(state.stored, EXTRA_CONFIG)
+    extra, known = find(reported, EXTRA_CONFIG), find(state.stored, EXTRA_CONFIG)
     if extra and extra.reason == "OwnedKeyOverridden" and (known is None or known.message != extra.message):
         yield Event("Warning", "ExtraConfigOwnedKeyOverride", extra.message)
-    for item in told:
+    for item in reported:
         old = find(state.stored, item.type)
         if item.reason in _WARNED and (old is None or old.reason != item.reason):
             yield Event("Warning", item.reason, item.message)
-    yield from state.notes
+    yield from state.events

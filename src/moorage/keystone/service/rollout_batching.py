@@ -14,52 +14,52 @@ from typing import Final
 
 from moorage.openstack.kinds import DEPLOYMENT
 
-from .backends import Attached
+from .backends import AttachedBackend
 from .state import KeystoneState
 
-YOUNG: Final = 10.0
+NEW_BACKEND_SECONDS: Final = 10.0
 """A skipped backend younger than this is expected to become ready by itself."""
-GATHER: Final = 2.0
+BATCH_SECONDS: Final = 2.0
 """How long a ready backend waits for others. Condition times are whole seconds, so it may be one second less."""
-LOOK: Final = 1.0
-CLOSING: Final = 10.0
+POLL_SECONDS: Final = 1.0
+DISABLE_SECONDS: Final = 10.0
 """How long a deleted backend gets to disable its identity provider."""
 
 
 def pause(state: KeystoneState) -> float:
     """Return the seconds to wait before changing the pods, or 0 to proceed."""
-    if closing(state):
-        return LOOK
+    if being_disabled(state):
+        return POLL_SECONDS
     if state.child(DEPLOYMENT, state.name) is None or not _expects_more(state):
         return 0.0
-    attached = set(state.wanted.attached)
+    attached = set(state.desired.attached)
     since = [_ready_since(item) for item in state.inputs.backends if item.name in attached and not item.projected]
     waited = [(state.now - time).total_seconds() for time in since if time is not None]
-    return LOOK if since and len(waited) == len(since) and max(waited) < GATHER else 0.0
+    return POLL_SECONDS if since and len(waited) == len(since) and max(waited) < BATCH_SECONDS else 0.0
 
 
-def closing(state: KeystoneState) -> list[str]:
+def being_disabled(state: KeystoneState) -> list[str]:
     """Return the deleted backends whose providers are about to be disabled."""
-    return [item.name for item in state.inputs.backends if _closes(item, state.now)]
+    return [item.name for item in state.inputs.backends if _is_being_disabled(item, state.now)]
 
 
-def _closes(item: Attached, now: datetime) -> bool:
+def _is_being_disabled(item: AttachedBackend, now: datetime) -> bool:
     since = _time(item.backend.metadata.deletion_timestamp)
     opened = any(c.type == "FederationObjectsReady" and c.status == "True" for c in item.backend.status.conditions)
-    return opened and since is not None and (now - since).total_seconds() < CLOSING
+    return opened and since is not None and (now - since).total_seconds() < DISABLE_SECONDS
 
 
 def _expects_more(state: KeystoneState) -> bool:
-    left = {item.name for item in state.wanted.left}
-    return any(item.name in left and _age(item, state.now) < YOUNG for item in state.inputs.backends)
+    excluded = {item.name for item in state.desired.excluded}
+    return any(item.name in excluded and _age(item, state.now) < NEW_BACKEND_SECONDS for item in state.inputs.backends)
 
 
-def _age(item: Attached, now: datetime) -> float:
-    born = _time(item.backend.metadata.creation_timestamp)
-    return (now - born).total_seconds() if born else YOUNG
+def _age(item: AttachedBackend, now: datetime) -> float:
+    created = _time(item.backend.metadata.creation_timestamp)
+    return (now - created).total_seconds() if created else NEW_BACKEND_SECONDS
 
 
-def _ready_since(item: Attached) -> datetime | None:
+def _ready_since(item: AttachedBackend) -> datetime | None:
     return next(
         (_time(c.last_transition_time) for c in item.backend.status.conditions if c.type == "DomainReady"), None
     )

@@ -16,7 +16,7 @@ from moorage.runtime.children import Create, Refusal, Remove
 from moorage.runtime.spec import Event
 
 from .plan import Plan, Step
-from .render import Inputs, Wanted
+from .render import DesiredState, Inputs
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,16 +42,16 @@ class KeystoneState:
     """
 
     inputs: Inputs
-    wanted: Wanted
+    desired: DesiredState
     now: datetime
     stored: tuple[Condition, ...] = ()
     live: Mapping[tuple[str, str], JsonObject] = field(default_factory=dict, repr=False)
     done: frozenset[Step] = frozenset()
     health: Health | None = None
     refusal: Refusal[Step] | None = None
-    notes: tuple[Event, ...] = ()
+    events: tuple[Event, ...] = ()
     namespace_ends: bool = False
-    troubles: Mapping[str, str] = field(default_factory=dict)
+    pod_failures: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def keystone(self) -> Keystone:
@@ -74,7 +74,7 @@ class KeystoneState:
     def job_step(self, step: Step, job: JsonObject, reasons: JobReasons) -> Plan | Waiting | Stalled | None:
         """Return what remains to be done for a Job, or None once it has completed."""
         name = job["metadata"]["name"]
-        result = next_step(job, self.child(JOB, name), reasons, self.now, self.troubles.get(name))
+        result = next_step(job, self.child(JOB, name), reasons, self.now, self.pod_failures.get(name))
         return Plan(step, (result,)) if isinstance(result, Create | Remove) else result
 
     def after(self, step: Step, written: Mapping[tuple[str, str], JsonObject | None]) -> KeystoneState:

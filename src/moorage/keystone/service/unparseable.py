@@ -22,8 +22,8 @@ from moorage.openstack.kinds import CONFIG_MAP, DEPLOYMENT
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.parsing import describe, text_at
 
-from .backends import Attached
-from .conf import FederationFacts
+from .backends import AttachedBackend
+from .conf import FederationConfig
 from .federation.projection import (
     BASE_KEY,
     CONFIG_VOLUME,
@@ -70,7 +70,7 @@ def _files(ctx: ReconcileContext, deployment: JsonObject, volume: str) -> dict[s
     return dict(files)
 
 
-def _mounted_ldap(ctx: ReconcileContext, deployment: JsonObject, obj: JsonObject) -> Attached | None:
+def _mounted_ldap(ctx: ReconcileContext, deployment: JsonObject, obj: JsonObject) -> AttachedBackend | None:
     domain = text_at(obj, "spec", "domain", "name")
     mounted = _files(ctx, deployment, "domains")
     if not domain and _was_served(obj):
@@ -89,7 +89,7 @@ def _mounted_ldap(ctx: ReconcileContext, deployment: JsonObject, obj: JsonObject
         extra_options=config.extra,
     )
     backend = without_spec(obj).model_copy(update={"spec": spec})
-    return Attached(backend, mounted=True, held=files, recovered=True)
+    return AttachedBackend(backend, mounted=True, held=files, recovered=True)
 
 
 def _was_served(obj: JsonObject) -> bool:
@@ -118,7 +118,7 @@ def _mounts(volumes: dict[str, JsonObject]) -> Iterator[Mount]:
             yield Mount(name, item["key"], item["path"])
 
 
-def _facts(keystone_conf: str) -> FederationFacts:
+def _facts(keystone_conf: str) -> FederationConfig:
     parser = configparser.ConfigParser(interpolation=None, strict=False, default_section="")
     try:
         parser.read_string(keystone_conf)
@@ -128,4 +128,4 @@ def _facts(keystone_conf: str) -> FederationFacts:
         raise _NotRecoverable
     # The other sections that can have this option come from extraConfig, which is still applied.
     protocols = (name for name in parser.sections() if name not in ("DEFAULT", "federation"))
-    return FederationFacts({name: key for name in protocols if (key := parser[name].get("remote_id_attribute"))})
+    return FederationConfig({name: key for name in protocols if (key := parser[name].get("remote_id_attribute"))})

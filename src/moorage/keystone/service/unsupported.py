@@ -10,7 +10,7 @@ from moorage.core.errors import InputError
 from moorage.keystone.types.service import Keystone, KeystoneSpec
 from moorage.schema.fielderror import FieldError, forbidden, invalid
 
-_SENTENCES: Final = {
+_MESSAGES: Final = {
     "spec.database.clusterRef": "is not supported by this release; set host, or embedded",
     "spec.database.credentialsMode": "Dynamic is not supported by this release; leave it out",
     "spec.database.tls": "is not supported by this release; leave it out, or set mode to disabled",
@@ -39,7 +39,7 @@ def not_supported(spec: KeystoneSpec) -> Iterator[FieldError]:
     }
     for path, is_set in present.items():
         if is_set:
-            yield forbidden(path, _SENTENCES[path])
+            yield forbidden(path, _MESSAGES[path])
 
 
 def schedules(spec: KeystoneSpec) -> Iterator[tuple[str, str]]:
@@ -68,7 +68,7 @@ def cron_fault(text: str) -> str:
     return ""
 
 
-def complaints(keystone: Keystone) -> list[str]:
+def error_messages(keystone: Keystone) -> list[str]:
     spec = keystone.spec
     found = [*not_supported(spec), *bad_schedules(spec)]
     if spec.database.embedded is not None and spec.replicas != 1:

@@ -38,8 +38,8 @@ PROFILE: Final = ServiceProfile(
     db_sync=("db_sync",),
     preload_module="keystone.server.wsgi",
 )
-MOST_SKIPPED: Final = 200
-LONGEST_CAUSE: Final = 1024
+MAX_SKIPPED: Final = 200
+MAX_CAUSE_LENGTH: Final = 1024
 """Limits on `status.skippedBackends`, which keep the status small enough to store."""
 
 _ONE_REPLICA = (
@@ -163,7 +163,7 @@ class SkippedBackend(Model):
 
     name: str = field(doc="Name of the KeystoneIdentityBackend.")
     observed_generation: int = field(doc="Its metadata.generation that was looked at.", format="int64")
-    message: str = field(doc="Why it is left out.", max_length=LONGEST_CAUSE)
+    message: str = field(doc="Why it is left out.", max_length=MAX_CAUSE_LENGTH)
 
 
 class KeystoneStatus(Model):
@@ -178,7 +178,7 @@ class KeystoneStatus(Model):
     skipped_backends: tuple[SkippedBackend, ...] = field(
         (),
         doc="Identity backends that are left out for a fault; not those that only wait.",
-        max_items=MOST_SKIPPED,
+        max_items=MAX_SKIPPED,
         default_in_schema=False,
     )
 

@@ -44,8 +44,8 @@ class Access:
         wanted: JsonObject = {"name": name, "domain_id": domain}
         if description is not None:
             wanted["description"] = description
-        answer = await self._caller.call("POST", "/groups", body={"group": wanted})
-        return str(member(answer, "group", "id")["id"])
+        response = await self._caller.call("POST", "/groups", body={"group": wanted})
+        return str(member(response, "group", "id")["id"])
 
     async def roles(self, needed: Collection[str] = ()) -> dict[str, str]:
         """Return the IDs of global roles by name. If Keystone truncates the list, look up the `needed` ones."""

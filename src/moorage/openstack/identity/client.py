@@ -48,10 +48,10 @@ class Identity(Caller):
 
     async def domain(self, id: str) -> Domain | None:
         try:
-            answer = await self.call("GET", f"/domains/{quoted(id)}")
+            response = await self.call("GET", f"/domains/{quoted(id)}")
         except NotFound:
             return None
-        return _domain(answer)
+        return _domain(response)
 
     async def domain_named(self, name: str) -> Domain | None:
         """Find a domain by name. Prefer the exact spelling, but accept a case-insensitive database's match."""
@@ -74,6 +74,6 @@ class Identity(Caller):
         await self.call("DELETE", f"/domains/{quoted(id)}")
 
 
-def _domain(answer: JsonObject) -> Domain:
-    item = member(answer, "domain", "id", "name")
+def _domain(response: JsonObject) -> Domain:
+    item = member(response, "domain", "id", "name")
     return Domain(item["id"], item["name"], bool(item.get("enabled", True)), str(item.get("description") or ""))

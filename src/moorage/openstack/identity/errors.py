@@ -80,8 +80,6 @@ def error_of(request: str, status: int, body: Any, secrets: Iterable[str]) -> Id
         secrets: values to mask if the server echoes them.
     """
     kind = _BY_STATUS.get(status, ServerFailed if status >= 500 else Refused)
-    said = body.get("error") if isinstance(body, Mapping) else None
-    sentence = redact(str(said.get("message") or ""), secrets) if isinstance(said, Mapping) else ""
-    return kind(
-        request, f"Keystone answered {status}: {sentence}" if sentence else f"Keystone answered {status}", status
-    )
+    error = body.get("error") if isinstance(body, Mapping) else None
+    message = redact(str(error.get("message") or ""), secrets) if isinstance(error, Mapping) else ""
+    return kind(request, f"Keystone answered {status}: {message}" if message else f"Keystone answered {status}", status)

@@ -65,15 +65,15 @@ class Federation:
             "domain_id": wanted.domain_id, "description": wanted.description, "enabled": wanted.enabled,
             "remote_ids": list(wanted.remote_ids),
         }  # fmt: skip
-        answer = await self._caller.call("PUT", f"{_PROVIDERS}/{quoted(wanted.id)}", body={"identity_provider": body})
-        return _provider(answer)
+        response = await self._caller.call("PUT", f"{_PROVIDERS}/{quoted(wanted.id)}", body={"identity_provider": body})
+        return _provider(response)
 
     async def update_provider(self, id: str, changes: Mapping[str, Any]) -> IdentityProvider:
         """Change `enabled`, `description` or `remote_ids`, but never the domain. Raises Conflict for a taken remote ID."""
-        answer = await self._caller.call(
+        response = await self._caller.call(
             "PATCH", f"{_PROVIDERS}/{quoted(id)}", body={"identity_provider": dict(changes)}
         )
-        return _provider(answer)
+        return _provider(response)
 
     async def delete_provider(self, id: str) -> None:
         """Delete a provider with its protocols and shadow users."""
@@ -130,8 +130,8 @@ def _rules(rules: Sequence[JsonObject]) -> JsonObject:
     return {"mapping": {"rules": list(rules)}}
 
 
-def _provider(answer: JsonObject) -> IdentityProvider:
-    item = member(answer, "identity_provider", "id")
+def _provider(response: JsonObject) -> IdentityProvider:
+    item = member(response, "identity_provider", "id")
     return IdentityProvider(
         id=item["id"],
         domain_id=str(item.get("domain_id") or ""),
@@ -141,11 +141,11 @@ def _provider(answer: JsonObject) -> IdentityProvider:
     )
 
 
-def _mapping(answer: JsonObject) -> MappingRules:
-    item = member(answer, "mapping", "id")
+def _mapping(response: JsonObject) -> MappingRules:
+    item = member(response, "mapping", "id")
     return MappingRules(item["id"], tuple(item.get("rules") or ()))
 
 
-def _protocol(answer: JsonObject) -> Protocol:
-    item = member(answer, "protocol", "id")
+def _protocol(response: JsonObject) -> Protocol:
+    item = member(response, "protocol", "id")
     return Protocol(item["id"], str(item.get("mapping_id") or ""), str(item.get("remote_id_attribute") or ""))

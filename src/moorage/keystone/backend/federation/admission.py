@@ -12,12 +12,12 @@ from moorage.core.urls import url_fault, without_user
 from moorage.keystone.backend.finding import Finding, control_characters
 from moorage.schema.fielderror import FieldError, invalid, required
 
-from .sidecar import NOBODY, provider_key
+from .sidecar import HEALTH_CHECK_PROVIDER, provider_key
 
 REMOTE_ID_LIMIT: Final = 64
 """Longest remote ID that Keystone 30 accepts (keystone.federation.schema)."""
 STOCK_PROTOCOLS: Final = frozenset({"openid", "mapped", "saml2", "x509"})
-OWN_METHODS: Final = frozenset(
+LOCAL_METHODS: Final = frozenset(
     {"application_credential", "ec2credential", "external", "kerberos", "oauth1", "password", "token", "totp"}
 )
 """Authentication methods of Keystone 30 that do not accept federated claims."""
@@ -56,7 +56,7 @@ def fits_idp_name(name: str) -> bool:
     return bool(_IDP_NAME.fullmatch(name))
 
 
-def embedded(path: str, value: str | None) -> Iterator[FieldError]:
+def check_embedded(path: str, value: str | None) -> Iterator[FieldError]:
     """Check a value that is embedded in the Apache configuration."""
     yield from control_characters(path, value)
     if value is not None and '"' in value:
@@ -70,7 +70,7 @@ def check_protocol(path: str, protocol: str, *, allowed: str = "") -> Iterator[F
     plain, usable = protocol.lower(), f"use one of {', '.join(sorted(STOCK_PROTOCOLS))}"
     if plain in OWNED_SECTIONS - {allowed}:
         yield invalid(path, protocol, "collides with a keystone.conf section that the operator owns")
-    elif plain in OWN_METHODS:
+    elif plain in LOCAL_METHODS:
         yield f"{path}: {protocol!r} is a method by which Keystone itself authenticates, it takes no claims: nobody can log in; {usable}"
     elif plain in OTHER_SECTIONS:
         yield f"{path}: {protocol!r} is a section of keystone.conf with another meaning, and no method: nobody can log in; {usable}"
@@ -87,7 +87,7 @@ def check_remote_id(path: str, value: str) -> Iterator[str]:
 
 def check_provider_name(path: str, resource: str, declared: str | None) -> Iterator[FieldError]:
     """Require an explicit provider name if the resource name cannot serve as the default."""
-    if provider_key(declared or resource) == NOBODY:
+    if provider_key(declared or resource) == HEALTH_CHECK_PROVIDER:
         detail = "is kept for the sidecar's health check, which asks for a provider that there never is"
         yield invalid(f"{path}.identityProviderName", declared or resource, detail)
     if not declared and not fits_idp_name(resource):
@@ -117,7 +117,7 @@ def check_fetched(path: str, url: str | None) -> Iterator[str]:
 _FLAG: Final = "--federation-metadata-allow-cidrs"
 
 
-_INSIDE: Final = {
+_INTERNAL_HINTS: Final = {
     "loopback": "for the sidecar that is its own pod",
     "special": "in a cloud the metadata service may answer there, with the machine's credentials",
     "private": "make sure that the provider answers there, and nothing else of the inner network",
@@ -135,7 +135,7 @@ def check_called(path: str, urls: Mapping[str, str | None]) -> Iterator[str]:
         if found := _internal(url):
             hosts.setdefault(found, []).append(field)
     for (host, kind, what), fields in hosts.items():
-        told = f"{host} is {what}, and no guard stands before the sidecar, which calls it at logins: {_INSIDE[kind]}"
+        told = f"{host} is {what}, and no guard stands before the sidecar, which calls it at logins: {_INTERNAL_HINTS[kind]}"
         yield f"{path}: {', '.join(fields)}: {told}"
 
 

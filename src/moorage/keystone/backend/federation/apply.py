@@ -15,9 +15,8 @@ from moorage.openstack.identity.errors import Refused
 from moorage.openstack.identity.federation import REMOTE_ID_LIMIT, IdentityProvider
 from moorage.runtime.spec import Event
 
-from .observe import holder
+from .observe import remote_id_owner
 from .state import (
-    CloseProvider,
     CreateGroups,
     CreateMapping,
     CreateProtocol,
@@ -25,11 +24,12 @@ from .state import (
     DeleteMapping,
     DeleteProtocol,
     DeleteProvider,
+    DisableProvider,
+    EnableProvider,
+    FederationObjects,
     GrantRoles,
-    LeaveMapping,
     ObjectPlan,
-    Objects,
-    OpenProvider,
+    RetainMapping,
     RevokeRoles,
     UpdateMapping,
     UpdateProtocol,
@@ -42,7 +42,7 @@ Item = TypeVar("Item")
 async def perform(state: BackendState, identity: Identity, plan: ObjectPlan) -> BackendState:
     """Apply one plan. Raises IdentityError if Keystone refuses it or does not respond."""
     match plan:
-        case CreateProvider() | UpdateProvider() | CloseProvider() | OpenProvider():
+        case CreateProvider() | UpdateProvider() | DisableProvider() | EnableProvider():
             return await _provider(state, identity, plan)
         case CreateMapping() | UpdateMapping():
             return await _mapping(state, identity, plan)
@@ -50,9 +50,9 @@ async def perform(state: BackendState, identity: Identity, plan: ObjectPlan) -> 
             return await _protocol(state, identity, plan)
         case DeleteProtocol() | DeleteMapping() | DeleteProvider():
             return await _delete(state, identity, plan)
-        case LeaveMapping(id, user):
+        case RetainMapping(id, user):
             told = Event("Warning", "MappingRetained", f"mapping {id} stays in Keystone: {user} uses it")
-            return _seen(state, _objects(state).without_mapping(id), told)
+            return _updated(state, _objects(state).without_mapping(id), told)
         case CreateGroups():
             return await _groups(state, identity, plan)
         case GrantRoles():
@@ -65,60 +65,60 @@ async def perform(state: BackendState, identity: Identity, plan: ObjectPlan) -> 
 
 
 async def _provider(
-    state: BackendState, identity: Identity, plan: CreateProvider | UpdateProvider | CloseProvider | OpenProvider
+    state: BackendState, identity: Identity, plan: CreateProvider | UpdateProvider | DisableProvider | EnableProvider
 ) -> BackendState:
     """On a conflict, record who has the remote ID, or the provider that was created concurrently."""
     id = plan.provider.id if isinstance(plan, CreateProvider) else plan.id
     try:
-        made = await _write_provider(identity, plan)
+        result = await _write_provider(identity, plan)
     except NotFound:
-        return _seen(state, _objects(state).without_provider(id))
+        return _updated(state, _objects(state).without_provider(id))
     except Conflict:
-        return await _contested(state, identity, plan, id)
+        return await _resolve_conflict(state, identity, plan, id)
     except Refused as error:
         raise _explained(error, state) from None
-    if ignored := _ignored(plan, made):
+    if ignored := _ignored(plan, result):
         return state.after(failure=Failure(plan, f"identity provider {id}: Keystone did not take over {ignored}"))
-    return _seen(state, _objects(state).with_provider(made), _told(plan, made))
+    return _updated(state, _objects(state).with_provider(result), _provider_event(plan, result))
 
 
 async def _write_provider(
-    identity: Identity, plan: CreateProvider | UpdateProvider | CloseProvider | OpenProvider
+    identity: Identity, plan: CreateProvider | UpdateProvider | DisableProvider | EnableProvider
 ) -> IdentityProvider:
     match plan:
         case CreateProvider(provider):
             return await identity.federation.create_provider(provider)
         case UpdateProvider(id, changes):
             return await identity.federation.update_provider(id, changes)
-        case CloseProvider(id, _, remote_ids):
+        case DisableProvider(id, _, remote_ids):
             more = {"remote_ids": list(remote_ids)} if remote_ids else {}
             return await identity.federation.update_provider(id, {"enabled": False, **more})
-        case OpenProvider(id):
+        case EnableProvider(id):
             return await identity.federation.update_provider(id, {"enabled": True})
 
 
-def _ignored(plan: ObjectPlan, made: IdentityProvider) -> str:
+def _ignored(plan: ObjectPlan, result: IdentityProvider) -> str:
     """List the requested changes that are missing from Keystone's response."""
     desired: dict[str, Any] = {}
     if isinstance(plan, UpdateProvider):
         desired = dict(plan.changes)
-    elif isinstance(plan, CloseProvider | OpenProvider):
-        desired = {"enabled": isinstance(plan, OpenProvider)}
+    elif isinstance(plan, DisableProvider | EnableProvider):
+        desired = {"enabled": isinstance(plan, EnableProvider)}
     if "remote_ids" in desired:
         desired["remote_ids"] = tuple(sorted(desired["remote_ids"]))
-    got = {"enabled": made.enabled, "description": made.description, "remote_ids": tuple(sorted(made.remote_ids))}
+    got = {"enabled": result.enabled, "description": result.description, "remote_ids": tuple(sorted(result.remote_ids))}
     return ", ".join(name for name, value in desired.items() if got[name] != value)
 
 
-async def _contested(state: BackendState, identity: Identity, plan: ObjectPlan, id: str) -> BackendState:
-    desired, objects = state.wanted_objects, _objects(state)
+async def _resolve_conflict(state: BackendState, identity: Identity, plan: ObjectPlan, id: str) -> BackendState:
+    desired, objects = state.desired_objects, _objects(state)
     present = await identity.federation.provider(id)
     if present is not None and isinstance(plan, CreateProvider):
         protocols = {**objects.protocols, id: await identity.federation.protocols(id)}
-        return _seen(state, objects.with_provider(present).after(protocols=protocols))
-    taken_by = await holder(state, desired, identity) if desired else ""
+        return _updated(state, objects.with_provider(present).after(protocols=protocols))
+    taken_by = await remote_id_owner(state, desired, identity) if desired else ""
     if taken_by:
-        return _seen(state, objects.after(taken_by=taken_by))
+        return _updated(state, objects.after(taken_by=taken_by))
     return state.after(
         failure=Failure(plan, f"identity provider {id}: Keystone answered 409, and nobody holds the remote id")
     )
@@ -126,26 +126,28 @@ async def _contested(state: BackendState, identity: Identity, plan: ObjectPlan, 
 
 def _explained(error: Refused, state: BackendState) -> IdentityError:
     """Replace Keystone's schema error with one that names the length limit."""
-    desired = state.wanted_objects
+    desired = state.desired_objects
     if error.status == 400 and desired is not None and len(desired.remote_id) > REMOTE_ID_LIMIT:
         why = f"this Keystone takes remote ids of at most {REMOTE_ID_LIMIT} characters, and the issuer or entityID has {len(desired.remote_id)}"
         return Refused("identity provider", why, error.status)
     return error
 
 
-def _told(plan: CreateProvider | UpdateProvider | CloseProvider | OpenProvider, made: IdentityProvider) -> Event:
+def _provider_event(
+    plan: CreateProvider | UpdateProvider | DisableProvider | EnableProvider, result: IdentityProvider
+) -> Event:
     match plan:
         case CreateProvider():
             return _normal(
                 "IdentityProviderCreated",
-                f"created identity provider {made.id}, closed until its configuration is projected",
+                f"created identity provider {result.id}, closed until its configuration is projected",
             )
         case UpdateProvider(_, _, what):
-            return _normal("IdentityProviderUpdated", f"changed {what} of identity provider {made.id}")
-        case CloseProvider(_, why):
-            return _normal("IdentityProviderDisabled", f"disabled identity provider {made.id}: {why}")
-        case OpenProvider():
-            return _normal("IdentityProviderEnabled", f"enabled identity provider {made.id}: people can log in")
+            return _normal("IdentityProviderUpdated", f"changed {what} of identity provider {result.id}")
+        case DisableProvider(_, why):
+            return _normal("IdentityProviderDisabled", f"disabled identity provider {result.id}: {why}")
+        case EnableProvider():
+            return _normal("IdentityProviderEnabled", f"enabled identity provider {result.id}: people can log in")
 
 
 # --- mappings and protocols
@@ -155,18 +157,18 @@ async def _mapping(state: BackendState, identity: Identity, plan: CreateMapping 
     created = isinstance(plan, CreateMapping)
     write = identity.federation.create_mapping if created else identity.federation.update_mapping
     try:
-        made = await write(plan.id, plan.rules)
+        result = await write(plan.id, plan.rules)
     except NotFound:
-        return _seen(state, _objects(state).without_mapping(plan.id))
+        return _updated(state, _objects(state).without_mapping(plan.id))
     except Conflict:
         found = await identity.federation.mapping(plan.id)
-        return _seen(state, _objects(state).with_mapping(plan.id, found.rules if found else ()))
+        return _updated(state, _objects(state).with_mapping(plan.id, found.rules if found else ()))
     event = (
         _normal("MappingCreated", f"created mapping {plan.id}")
         if created
         else _normal("MappingUpdated", f"updated mapping {plan.id}")
     )
-    return _seen(state, _objects(state).with_mapping(plan.id, plan.rules if made else ()), event)
+    return _updated(state, _objects(state).with_mapping(plan.id, plan.rules if result else ()), event)
 
 
 async def _protocol(state: BackendState, identity: Identity, plan: CreateProtocol | UpdateProtocol) -> BackendState:
@@ -174,16 +176,16 @@ async def _protocol(state: BackendState, identity: Identity, plan: CreateProtoco
     write = identity.federation.create_protocol if created else identity.federation.update_protocol
     name = f"protocol {plan.protocol.id} of identity provider {plan.provider}"
     try:
-        made = await write(plan.provider, plan.protocol)
+        result = await write(plan.provider, plan.protocol)
     except NotFound:
         if created:
-            return _seen(state, _objects(state).without_provider(plan.provider))
-        return _seen(state, _objects(state).without_protocol(plan.provider, plan.protocol.id))
+            return _updated(state, _objects(state).without_provider(plan.provider))
+        return _updated(state, _objects(state).without_protocol(plan.provider, plan.protocol.id))
     except Conflict:
         found = {**_objects(state).protocols, plan.provider: await identity.federation.protocols(plan.provider)}
-        return _seen(state, _objects(state).after(protocols=found))
+        return _updated(state, _objects(state).after(protocols=found))
     event = _normal("ProtocolCreated", f"created {name}") if created else _normal("ProtocolUpdated", f"updated {name}")
-    return _seen(state, _objects(state).with_protocol(plan.provider, made), event)
+    return _updated(state, _objects(state).with_protocol(plan.provider, result), event)
 
 
 # --- deletions
@@ -195,21 +197,21 @@ async def _delete(
     objects = _objects(state)
     match plan:
         case DeleteProtocol(provider, id):
-            there = await _gone(identity.federation.delete_protocol(provider, id))
-            return _seen(
+            there = await _delete_if_present(identity.federation.delete_protocol(provider, id))
+            return _updated(
                 state,
                 objects.without_protocol(provider, id),
                 *_deleted(there, f"protocol {id} of identity provider {provider}"),
             )
         case DeleteMapping(id):
-            there = await _gone(identity.federation.delete_mapping(id))
-            return _seen(state, objects.without_mapping(id), *_deleted(there, f"mapping {id}"))
+            there = await _delete_if_present(identity.federation.delete_mapping(id))
+            return _updated(state, objects.without_mapping(id), *_deleted(there, f"mapping {id}"))
         case DeleteProvider(id):
-            there = await _gone(identity.federation.delete_provider(id))
-            return _seen(state, objects.without_provider(id), *_deleted(there, f"identity provider {id}"))
+            there = await _delete_if_present(identity.federation.delete_provider(id))
+            return _updated(state, objects.without_provider(id), *_deleted(there, f"identity provider {id}"))
 
 
-async def _gone(deletion: Awaitable[None]) -> bool:
+async def _delete_if_present(deletion: Awaitable[None]) -> bool:
     """Await a deletion and return whether the object existed."""
     try:
         await deletion
@@ -226,23 +228,23 @@ def _deleted(there: bool, what: str) -> tuple[Event, ...]:
 
 
 async def _groups(state: BackendState, identity: Identity, plan: CreateGroups) -> BackendState:
-    made: dict[str, str] = {}
+    result: dict[str, str] = {}
     events: list[Event] = []
 
     async def create(item: tuple[str, str | None]) -> None:
         name, description = item
         try:
-            made[name] = await identity.access.create_group(plan.domain, name, description)
+            result[name] = await identity.access.create_group(plan.domain, name, description)
             events.append(_normal("FederationGroupCreated", f"created group {name!r}"))
         except Conflict as conflict:
-            made[name] = await identity.access.group(plan.domain, name)
-            if not made[name]:
+            result[name] = await identity.access.group(plan.domain, name)
+            if not result[name]:
                 raise conflict from None
 
     error = await _each(plan.groups, create)
-    ordered = {name: made[name] for name, _ in plan.groups if made.get(name)}
-    state = _seen(state, _objects(state).with_groups(ordered), *sorted(events, key=lambda event: event.message))
-    return _ended(state, plan, error)
+    ordered = {name: result[name] for name, _ in plan.groups if result.get(name)}
+    state = _updated(state, _objects(state).with_groups(ordered), *sorted(events, key=lambda event: event.message))
+    return _with_error(state, plan, error)
 
 
 async def _grant(state: BackendState, identity: Identity, plan: GrantRoles) -> BackendState:
@@ -254,8 +256,8 @@ async def _grant(state: BackendState, identity: Identity, plan: GrantRoles) -> B
 
     error = await _each(plan.grants, grant)
     events = [_normal("RolesGranted", f"granted {len(done)} role assignments to groups")] if done else []
-    state = _seen(state, _objects(state).after(grants=_objects(state).grants | done), *events)
-    return _ended(state, plan, error)
+    state = _updated(state, _objects(state).after(grants=_objects(state).grants | done), *events)
+    return _with_error(state, plan, error)
 
 
 async def _revoke(state: BackendState, identity: Identity, plan: RevokeRoles) -> BackendState:
@@ -263,27 +265,27 @@ async def _revoke(state: BackendState, identity: Identity, plan: RevokeRoles) ->
     events: list[Event] = []
 
     async def revoke(item: Any) -> None:
-        if await _gone(identity.access.revoke(item[0])):
+        if await _delete_if_present(identity.access.revoke(item[0])):
             events.append(_normal("RoleRevoked", f"revoked {item[1]}: it is declared no more"))
         done.add(item[0])
 
     error = await _each(plan.grants, revoke)
     objects = _objects(state)
     objects = objects.after(grants=objects.grants - done, revoked=objects.revoked | done)
-    return _ended(_seen(state, objects, *sorted(events, key=lambda event: event.message)), plan, error)
+    return _with_error(_updated(state, objects, *sorted(events, key=lambda event: event.message)), plan, error)
 
 
 async def _each(items: Iterable[Item], do: Callable[[Item], Awaitable[None]]) -> IdentityError | None:
     """Process every item, then return the first error."""
-    answers = await asyncio.gather(*map(do, items), return_exceptions=True)
-    errors = [answer for answer in answers if isinstance(answer, BaseException)]
+    results = await asyncio.gather(*map(do, items), return_exceptions=True)
+    errors = [result for result in results if isinstance(result, BaseException)]
     bug = next((error for error in errors if not isinstance(error, IdentityError)), None)
     if bug is not None:
         raise bug
     return next((error for error in errors if isinstance(error, IdentityError)), None)
 
 
-def _ended(state: BackendState, plan: ObjectPlan, error: IdentityError | None) -> BackendState:
+def _with_error(state: BackendState, plan: ObjectPlan, error: IdentityError | None) -> BackendState:
     if error is None:
         return state
     return state.after(failure=Failure(plan, str(error), refused=error.status == 400))
@@ -292,12 +294,12 @@ def _ended(state: BackendState, plan: ObjectPlan, error: IdentityError | None) -
 # --- state updates
 
 
-def _objects(state: BackendState) -> Objects:
-    return state.objects or Objects()
+def _objects(state: BackendState) -> FederationObjects:
+    return state.objects or FederationObjects()
 
 
-def _seen(state: BackendState, objects: Objects, *events: Event) -> BackendState:
-    return state.after(objects=objects, happened=state.tells(*events))
+def _updated(state: BackendState, objects: FederationObjects, *events: Event) -> BackendState:
+    return state.after(objects=objects, events=state.events_with(*events))
 
 
 def _normal(reason: str, message: str) -> Event:

@@ -11,56 +11,65 @@ from typing import Any, Final
 
 from moorage.core.outcome import Waiting
 from moorage.keystone.backend.decide_config import is_projected
-from moorage.keystone.backend.rule import OBJECT_POLL, Answer, Rule, evaluate, failed
+from moorage.keystone.backend.rule import OBJECT_POLL, Rule, RuleResult, evaluate, failed
 from moorage.keystone.backend.state import BackendState, DomainPlan
 from moorage.openstack.identity.federation import IdentityProvider, Protocol
 
 from .applied import covers
 from .decide_mappings import MAPPING_RULES, nothing_is_foreign, rules_are_declared
-from .desired import Wanted, adopts_objects, applied_of, mapping_of, marker, placeholder, recorded_provider
-from .ownership import both, is_open, is_owned, is_settled, owned_providers, owns_mapping, protocol_of, retired
+from .desired import DesiredObjects, adopts_objects, applied_of, mapping_of, marker, placeholder, recorded_provider
+from .ownership import (
+    desired_and_observed,
+    is_enabled,
+    is_owned,
+    is_up_to_date,
+    owned_providers,
+    owns_mapping,
+    protocol_of,
+    renamed_providers,
+)
 from .state import (
-    CloseProvider,
     CreateProtocol,
     CreateProvider,
     DeleteMapping,
     DeleteProtocol,
     DeleteProvider,
-    LeaveMapping,
+    DisableProvider,
+    EnableProvider,
     MappingPlan,
-    OpenProvider,
+    RetainMapping,
     UpdateProtocol,
     UpdateProvider,
 )
 
 
-def lost_providers_are_closed(state: BackendState) -> Answer:
+def unprotected_providers_are_disabled(state: BackendState) -> RuleResult:
     """Disable logins if the mapping rules or the projection are known to be gone. A failed lookup disables nothing."""
     if state.failure is not None or state.objects is None:
         return None
-    why = _why_closed(state)
-    opened = [item for item in owned_providers(state) if item.enabled]
-    return CloseProvider(opened[0].id, why) if why and opened else None
+    why = _disable_reason(state)
+    enabled = [item for item in owned_providers(state) if item.enabled]
+    return DisableProvider(enabled[0].id, why) if why and enabled else None
 
 
-def _why_closed(state: BackendState) -> str:
-    if state.wanted_objects is None or not state.wanted_objects.rules:
+def _disable_reason(state: BackendState) -> str:
+    if state.desired_objects is None or not state.desired_objects.rules:
         return "spec.mappings is empty"
     if state.mount.exists and not state.mount.carries:
         return "its Keystone no longer carries this backend's configuration"
     return ""
 
 
-def objects_step_worked(state: BackendState) -> Answer:
+def objects_step_worked(state: BackendState) -> RuleResult:
     failure = state.failure
     if failure is None or isinstance(failure.plan, DomainPlan | MappingPlan):
         return None
     return failed(failure)
 
 
-def remote_id_is_free(state: BackendState) -> Answer:
+def remote_id_is_free(state: BackendState) -> RuleResult:
     """Keystone requires remote IDs to be unique across identity providers."""
-    if (pair := both(state)) is None or not pair[1].taken_by:
+    if (pair := desired_and_observed(state)) is None or not pair[1].taken_by:
         return None
     message = (
         f"remote id {pair[0].remote_id} is registered with identity provider {pair[1].taken_by}, and Keystone takes it once only:"
@@ -69,16 +78,16 @@ def remote_id_is_free(state: BackendState) -> Answer:
     return Waiting("RemoteIDTaken", message, after=OBJECT_POLL)
 
 
-def intents_are_recorded(state: BackendState) -> Answer:
+def intents_are_recorded(state: BackendState) -> RuleResult:
     """Record names in the status before creating objects, so that interrupted work is found again."""
     if covers(state):
         return None
     return Waiting("WaitingForConfigProjection", "the objects are about to be created", after=0.0, keep=True)
 
 
-def provider_exists(state: BackendState) -> Answer:
+def provider_exists(state: BackendState) -> RuleResult:
     """Create the provider disabled. During a rename, it gets a placeholder remote ID."""
-    if (pair := both(state)) is None or pair[0].provider in pair[1].providers:
+    if (pair := desired_and_observed(state)) is None or pair[0].provider in pair[1].providers:
         return None
     desired = pair[0]
     remote_ids = tuple(_target_ids(state, desired, ())) or (placeholder(state.backend, desired.provider),)
@@ -87,9 +96,9 @@ def provider_exists(state: BackendState) -> Answer:
     )
 
 
-def provider_is_current(state: BackendState) -> Answer:
+def provider_is_current(state: BackendState) -> RuleResult:
     """Repair the description and remote IDs. A previous remote ID stays until the rollout completes."""
-    if (pair := both(state)) is None:
+    if (pair := desired_and_observed(state)) is None:
         return None
     desired, provider = pair[0], pair[1].providers[pair[0].provider]
     changes: dict[str, Any] = {}
@@ -101,18 +110,18 @@ def provider_is_current(state: BackendState) -> Answer:
     return UpdateProvider(provider.id, changes, ", ".join(changes)) if changes else None
 
 
-def _target_ids(state: BackendState, desired: Wanted, present: tuple[str, ...]) -> list[str]:
+def _target_ids(state: BackendState, desired: DesiredObjects, present: tuple[str, ...]) -> list[str]:
     """Return the remote IDs to set, or none while a renamed provider still has the desired one."""
-    if any(desired.remote_id in item.remote_ids for item in retired(state)):
+    if any(desired.remote_id in item.remote_ids for item in renamed_providers(state)):
         return []
     own = placeholder(state.backend, desired.provider)
     earlier = [] if is_projected(state) else [item for item in present if item not in (own, desired.remote_id)]
     return [*earlier, desired.remote_id]
 
 
-def protocol_uses_our_mapping(state: BackendState) -> Answer:
+def protocol_uses_our_mapping(state: BackendState) -> RuleResult:
     """Repair a protocol that points to another mapping, without waiting for the projection."""
-    if (pair := both(state)) is None:
+    if (pair := desired_and_observed(state)) is None:
         return None
     desired, objects = pair
     found = objects.protocol(desired.provider, desired.protocol)
@@ -121,9 +130,9 @@ def protocol_uses_our_mapping(state: BackendState) -> Answer:
     return UpdateProtocol(desired.provider, Protocol(found.id, desired.mapping, found.remote_id_attribute))
 
 
-def opening_is_safe(state: BackendState) -> Answer:
+def enabling_is_safe(state: BackendState) -> RuleResult:
     """Allow logins only once every replica protects the path and the mapping is current."""
-    if is_settled(state):
+    if is_up_to_date(state):
         return None
     if not is_projected(state):
         return Waiting("WaitingForConfigProjection", "the identity provider is opened once ConfigProjected is True")
@@ -132,20 +141,20 @@ def opening_is_safe(state: BackendState) -> Answer:
     return Waiting("WaitingForMappings", "the identity provider is opened once MappingsReady is True")
 
 
-def earlier_providers_are_closed(state: BackendState) -> Answer:
+def earlier_providers_are_disabled(state: BackendState) -> RuleResult:
     """After a rename has rolled out, disable the old provider and free its remote ID."""
     if not is_projected(state):
         return None
-    for provider in retired(state):
+    for provider in renamed_providers(state):
         none = (placeholder(state.backend, provider.id),)
         if provider.enabled or provider.remote_ids != none:
-            return CloseProvider(provider.id, "identityProviderName changed", none)
+            return DisableProvider(provider.id, "identityProviderName changed", none)
     return None
 
 
-def protocol_exists(state: BackendState) -> Answer:
+def protocol_exists(state: BackendState) -> RuleResult:
     """The protocol has its own remote ID attribute, so it does not depend on keystone.conf."""
-    if (pair := both(state)) is None or not is_projected(state):
+    if (pair := desired_and_observed(state)) is None or not is_projected(state):
         return None
     desired, objects = pair
     found = objects.protocol(desired.provider, desired.protocol)
@@ -154,36 +163,36 @@ def protocol_exists(state: BackendState) -> Answer:
     return UpdateProtocol(desired.provider, protocol_of(desired)) if found != protocol_of(desired) else None
 
 
-def provider_is_open(state: BackendState) -> Answer:
-    if (pair := both(state)) is None or not is_projected(state) or is_open(state):
+def provider_is_enabled(state: BackendState) -> RuleResult:
+    if (pair := desired_and_observed(state)) is None or not is_projected(state) or is_enabled(state):
         return None
-    return OpenProvider(pair[0].provider)
+    return EnableProvider(pair[0].provider)
 
 
-def earlier_objects_are_deleted(state: BackendState) -> Answer:
+def earlier_objects_are_deleted(state: BackendState) -> RuleResult:
     """Delete renamed protocols, then the objects of renamed providers."""
-    if (pair := both(state)) is None or not is_projected(state):
+    if (pair := desired_and_observed(state)) is None or not is_projected(state):
         return None
     desired = pair[0]
     record = recorded_provider(state.backend, desired.provider)
     for item in pair[1].protocols.get(desired.provider, ()):
-        made = item.mapping_id == desired.mapping and not adopts_objects(state.backend)
-        ours = made or (record is not None and item.id in record.protocols)
+        result = item.mapping_id == desired.mapping and not adopts_objects(state.backend)
+        ours = result or (record is not None and item.id in record.protocols)
         if ours and item.id != desired.protocol:
             return DeleteProtocol(desired.provider, item.id)
     return next((plan for provider in _earlier_names(state) if (plan := teardown(state, provider))), None)
 
 
 def _earlier_names(state: BackendState) -> Iterator[str]:
-    desired = state.wanted_objects
+    desired = state.desired_objects
     names = [item.name for item in applied_of(state.backend).identity_providers]
-    names += [provider.id for provider in retired(state)]
+    names += [provider.id for provider in renamed_providers(state)]
     return (name for name in dict.fromkeys(names) if desired is None or name != desired.provider)
 
 
 def teardown(
     state: BackendState, provider: str
-) -> DeleteProtocol | DeleteMapping | LeaveMapping | DeleteProvider | None:
+) -> DeleteProtocol | DeleteMapping | RetainMapping | DeleteProvider | None:
     """Return the next deletion for a disabled provider: its protocols, its mapping, then the provider itself.
 
     A mapping that a foreign protocol uses is retained, because its users would otherwise be locked out.
@@ -198,12 +207,12 @@ def teardown(
     mapping = record.mapping if record else mapping_of(provider)
     if mapping in objects.mappings and owns_mapping(state, provider, mapping):
         user = objects.users.get(mapping)
-        return LeaveMapping(mapping, user) if user else DeleteMapping(mapping)
+        return RetainMapping(mapping, user) if user else DeleteMapping(mapping)
     return DeleteProvider(provider) if ours else None
 
 
 OBJECT_RULES: Final[tuple[Rule, ...]] = (
     objects_step_worked, rules_are_declared, remote_id_is_free, nothing_is_foreign, intents_are_recorded, provider_exists,
-    provider_is_current, protocol_uses_our_mapping, opening_is_safe, earlier_providers_are_closed, protocol_exists, provider_is_open,
+    provider_is_current, protocol_uses_our_mapping, enabling_is_safe, earlier_providers_are_disabled, protocol_exists, provider_is_enabled,
     earlier_objects_are_deleted,
 )  # fmt: skip

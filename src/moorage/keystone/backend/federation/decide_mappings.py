@@ -5,43 +5,43 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.outcome import Stalled, Waiting
-from moorage.keystone.backend.rule import OBJECT_POLL, Answer, Rule, failed
+from moorage.keystone.backend.rule import OBJECT_POLL, Rule, RuleResult, failed
 from moorage.keystone.backend.state import BackendState
 
 from .applied import covers, revocable
 from .desired import same_rules
-from .ownership import both, foreign
+from .ownership import desired_and_observed, ownership_conflict
 from .state import CreateGroups, CreateMapping, GrantRoles, MappingPlan, RevokeRoles, UpdateMapping, ids
 
 
-def rules_are_declared(state: BackendState) -> Answer:
+def rules_are_declared(state: BackendState) -> RuleResult:
     """Keystone rejects a mapping without rules, and a protocol needs a mapping."""
-    if state.wanted_objects is None or state.wanted_objects.rules:
+    if state.desired_objects is None or state.desired_objects.rules:
         return None
     closed = " the identity provider is disabled" if state.objects and state.objects.providers else " nobody can log in"
     return Stalled("NoMappingRules", f"spec.mappings is empty, so{closed}; declare at least one rule")
 
 
-def nothing_is_foreign(state: BackendState) -> Answer:
+def nothing_is_foreign(state: BackendState) -> RuleResult:
     """Report objects that this backend does not own instead of taking them over."""
-    message = foreign(state)
+    message = ownership_conflict(state)
     return Waiting("ForeignFederationObject", message, after=OBJECT_POLL) if message else None
 
 
-def mappings_step_worked(state: BackendState) -> Answer:
+def mappings_step_worked(state: BackendState) -> RuleResult:
     failure = state.failure
     if failure is None or not isinstance(failure.plan, MappingPlan):
         return None
     return failed(failure)
 
 
-def undeclared_roles_are_revoked(state: BackendState) -> Answer:
+def undeclared_roles_are_revoked(state: BackendState) -> RuleResult:
     """Revoke assignments that are no longer declared, even if there are no mapping rules."""
     found = revocable(state)
     return RevokeRoles(found) if found and state.failure is None else None
 
 
-def mapping_intents_are_recorded(state: BackendState) -> Answer:
+def mapping_intents_are_recorded(state: BackendState) -> RuleResult:
     return (
         None
         if covers(state)
@@ -49,16 +49,16 @@ def mapping_intents_are_recorded(state: BackendState) -> Answer:
     )
 
 
-def provider_is_there(state: BackendState) -> Answer:
+def provider_was_created(state: BackendState) -> RuleResult:
     """The identity provider must exist first, because its description proves who owns the mapping."""
-    if (pair := both(state)) is None or pair[0].provider in pair[1].providers:
+    if (pair := desired_and_observed(state)) is None or pair[0].provider in pair[1].providers:
         return None
     return Waiting("ApplyingMappings", f"identity provider {pair[0].provider} does not exist yet", keep=True)
 
 
-def mapping_is_current(state: BackendState) -> Answer:
+def mapping_is_current(state: BackendState) -> RuleResult:
     """Create the mapping or update it in place. An edit never deletes it."""
-    if (pair := both(state)) is None:
+    if (pair := desired_and_observed(state)) is None:
         return None
     desired, objects = pair
     found = objects.mappings.get(desired.mapping)
@@ -67,24 +67,24 @@ def mapping_is_current(state: BackendState) -> Answer:
     return None if same_rules(found, desired.rules) else UpdateMapping(desired.mapping, desired.rules)
 
 
-def groups_exist(state: BackendState) -> Answer:
+def groups_exist(state: BackendState) -> RuleResult:
     """Create missing groups. Groups are never changed or deleted."""
-    if (pair := both(state)) is None:
+    if (pair := desired_and_observed(state)) is None:
         return None
     missing = tuple((group.name, group.description) for group in pair[0].groups if group.name not in pair[1].groups)
     return CreateGroups(state.domain_id, missing) if missing else None
 
 
-def roles_are_granted(state: BackendState) -> Answer:
+def roles_are_granted(state: BackendState) -> RuleResult:
     """Grant every assignment that can be resolved, without waiting for the others."""
-    if (pair := both(state)) is None:
+    if (pair := desired_and_observed(state)) is None:
         return None
     missing = ids(pair[1].resolved.values()) - pair[1].grants
     ordered = tuple(grant for grant in dict.fromkeys(pair[1].resolved.values()) if grant in missing)
     return GrantRoles(ordered) if ordered else None
 
 
-def names_are_resolved(state: BackendState) -> Answer:
+def names_are_resolved(state: BackendState) -> RuleResult:
     """Poll until the referenced roles and projects exist."""
     if state.objects is None or not state.objects.missing:
         return None
@@ -95,5 +95,5 @@ def names_are_resolved(state: BackendState) -> Answer:
 
 MAPPING_RULES: Final[tuple[Rule, ...]] = (
     mappings_step_worked, undeclared_roles_are_revoked, rules_are_declared, nothing_is_foreign, mapping_intents_are_recorded,
-    provider_is_there, mapping_is_current, groups_exist, roles_are_granted, names_are_resolved,
+    provider_was_created, mapping_is_current, groups_exist, roles_are_granted, names_are_resolved,
 )  # fmt: skip

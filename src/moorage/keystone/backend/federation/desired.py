@@ -28,7 +28,7 @@ class Project:
 
 
 @dataclass(frozen=True, slots=True)
-class Share:
+class Assignment:
     """A group's declared role assignment, by names. Without a project, it applies to the backend's domain."""
 
     group: str
@@ -37,7 +37,7 @@ class Share:
 
 
 @dataclass(frozen=True, slots=True)
-class Wanted:
+class DesiredObjects:
     """The federation objects of one backend. `attribute` is the WSGI key of the asserted remote ID."""
 
     provider: str
@@ -47,16 +47,16 @@ class Wanted:
     attribute: str
     rules: tuple[JsonObject, ...] = ()
     groups: tuple[FederationGroup, ...] = ()
-    shares: tuple[Share, ...] = field(default=(), repr=False)
+    assignments: tuple[Assignment, ...] = field(default=(), repr=False)
 
 
-def wanted_of(backend: KeystoneIdentityBackend) -> Wanted | None:
+def desired_objects_of(backend: KeystoneIdentityBackend) -> DesiredObjects | None:
     """Return the desired objects, or None if the backend is not federated."""
     block, provider = federated(backend), provider_name(backend)
     if block is None or backend.spec.type not in ("OIDC", "SAML"):
         return None
     groups = backend.spec.groups or ()
-    return Wanted(
+    return DesiredObjects(
         provider=provider,
         mapping=mapping_of(provider),
         protocol=block.protocol_id,
@@ -64,13 +64,17 @@ def wanted_of(backend: KeystoneIdentityBackend) -> Wanted | None:
         attribute=block.remote_id_attribute,
         rules=tuple(keystone_rules(backend.spec.mappings)),
         groups=groups,
-        shares=tuple(dict.fromkeys(share for group in groups for share in _shares(group, backend.spec.domain.name))),
+        assignments=tuple(
+            dict.fromkeys(
+                assignment for group in groups for assignment in _assignments(group, backend.spec.domain.name)
+            )
+        ),
     )
 
 
-def _shares(group: FederationGroup, domain: str) -> list[Share]:
+def _assignments(group: FederationGroup, domain: str) -> list[Assignment]:
     return [
-        Share(
+        Assignment(
             group.name,
             item.role,
             Project(item.project.domain_name or domain, item.project.name) if item.project else None,
@@ -89,16 +93,16 @@ def mapping_of(provider: str) -> str:
 
 def same_rules(one: Iterable[JsonObject], other: Iterable[JsonObject]) -> bool:
     """Compare mapping rules, ignoring members that have no effect."""
-    return bool(_normal(list(one)) == _normal(list(other)))
+    return bool(_normalize(list(one)) == _normalize(list(other)))
 
 
-def _normal(value: Any) -> Any:
+def _normalize(value: Any) -> Any:
     """Drop null, false and empty members. Order and strings are preserved."""
     if isinstance(value, Mapping):
-        found = {key: _normal(item) for key, item in value.items()}
+        found = {key: _normalize(item) for key, item in value.items()}
         return {key: item for key, item in found.items() if item or isinstance(item, str)}
     if isinstance(value, Sequence) and not isinstance(value, str):
-        return [_normal(item) for item in value]
+        return [_normalize(item) for item in value]
     return value
 
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.mapping.engine import Failure, Mapped, login
-from moorage.keystone.mapping.matching import Search, found
+from moorage.keystone.mapping.matching import Search, unlimited_search
 from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.types.backend import Spec
 
@@ -91,17 +91,17 @@ class Trial:
     domain: str = ""
 
 
-def try_rules(rules: Sequence[JsonObject], claims: Mapping[str, Any], search: Search = found) -> Trial:
+def try_rules(rules: Sequence[JsonObject], claims: Mapping[str, Any], search: Search = unlimited_search) -> Trial:
     """Evaluate rules in Keystone's JSON format against OIDC claims."""
     arrived = environ(claims, OIDC)
     return Trial(login(rules, arrived.values, search), arrived.values, arrived.lost)
 
 
-def try_backend(spec: Spec, claims: Mapping[str, Any], search: Search = found) -> Trial:
+def try_backend(spec: Spec, claims: Mapping[str, Any], search: Search = unlimited_search) -> Trial:
     """Evaluate a backend's rules against the claims that its sidecar would forward."""
     arrived = environ(claims, OIDC if spec.oidc else MELLON)
     values, notes = dict(arrived.values), [*arrived.lost]
-    notes += _conveyed(spec, values)
+    notes += _filter_forwarded(spec, values)
     attribute, identity = _identity(spec)
     if attribute not in values:
         values[attribute] = identity
@@ -123,7 +123,7 @@ def _identity(spec: Spec) -> tuple[str, str]:
     raise ValueError("a backend of type LDAP has no mapping")
 
 
-def _conveyed(spec: Spec, values: dict[str, str]) -> Iterator[str]:
+def _filter_forwarded(spec: Spec, values: dict[str, str]) -> Iterator[str]:
     """For SAML, drop attributes that are not forwarded and add missing forwarded ones as empty."""
     if not spec.saml:
         return

@@ -52,11 +52,11 @@ class _RegexChecker:
     stored: Collection[str]
     refused: int = field(default=0, init=False)
     slow: int = field(default=0, init=False)
-    passed_over: int = field(default=0, init=False)
+    unchecked: int = field(default=0, init=False)
 
-    def complaints(self, where: str, pattern: str) -> Iterator[Finding]:
+    def check(self, where: str, pattern: str) -> Iterator[Finding]:
         if self.refused >= MAX_SIMILAR:
-            self.passed_over += 1
+            self.unchecked += 1
             return
         try:
             compiled(pattern)
@@ -83,11 +83,11 @@ def patterns(spec: Spec) -> frozenset[str]:
 
 def check(spec: Spec, stored: Collection[str] = ()) -> Iterator[Finding]:
     """Validate spec.mappings and spec.groups. `stored` lists the regexes of the stored object."""
-    judge = _RegexChecker(stored)
+    checker = _RegexChecker(stored)
     for index, rule in enumerate(spec.mappings or ()):
-        yield from _check_rule(f"spec.mappings[{index}]", index, rule, judge)
-    if judge.passed_over:
-        yield f"spec.mappings: {judge.passed_over} more expressions were not looked at: mend those that are refused first"
+        yield from _check_rule(f"spec.mappings[{index}]", index, rule, checker)
+    if checker.unchecked:
+        yield f"spec.mappings: {checker.unchecked} more expressions were not looked at: mend those that are refused first"
     if spec.type != "LDAP" and not spec.mappings:
         yield "spec.mappings: is empty: nobody can log in, and the identity provider stays disabled until there is a rule"
     names = [group.name for group in spec.groups or ()]
@@ -98,14 +98,14 @@ def check(spec: Spec, stored: Collection[str] = ()) -> Iterator[Finding]:
     yield from find_warnings(spec)
 
 
-def _check_rule(path: str, number: int, rule: MappingRule, judge: _RegexChecker) -> Iterator[Finding]:
+def _check_rule(path: str, number: int, rule: MappingRule, checker: _RegexChecker) -> Iterator[Finding]:
     if not rule.local:
         yield required(f"{path}.local", "a mapping rule needs at least one local entry")
     if not rule.remote:
         yield required(f"{path}.remote", "a mapping rule needs at least one remote entry")
     for index, remote in enumerate(rule.remote):
         where = f"{path}.remote[{index}]"
-        yield from _check_remote(where, remote, judge)
+        yield from _check_remote(where, remote, checker)
         yield from _printable(where, remote)
     silent = [index for index, remote in enumerate(rule.remote) if remote.any_one_of or remote.not_any_of]
     for index, local in enumerate(rule.local):
@@ -115,7 +115,7 @@ def _check_rule(path: str, number: int, rule: MappingRule, judge: _RegexChecker)
             yield from _check_placeholders(place, text, number, len(rule.remote) - len(silent), silent)
 
 
-def _check_remote(path: str, remote: MappingRemote, judge: _RegexChecker) -> Iterator[Finding]:
+def _check_remote(path: str, remote: MappingRemote, checker: _RegexChecker) -> Iterator[Finding]:
     if not remote.type:
         yield required(f"{path}.type", "a remote entry needs the WSGI key of a claim")
     elif not _REMOTE_TYPE.fullmatch(remote.type):
@@ -128,15 +128,15 @@ def _check_remote(path: str, remote: MappingRemote, judge: _RegexChecker) -> Ite
     if len(filled) > 1:
         yield invalid(path, ", ".join(filled), "at most one of anyOneOf, notAnyOf, blacklist, whitelist may be set")
     if remote.regex:
-        yield from _check_regex(path, remote, judge)
+        yield from _check_regex(path, remote, checker)
 
 
-def _check_regex(path: str, remote: MappingRemote, judge: _RegexChecker) -> Iterator[Finding]:
+def _check_regex(path: str, remote: MappingRemote, checker: _RegexChecker) -> Iterator[Finding]:
     name, found = ("anyOneOf", remote.any_one_of) if remote.any_one_of else ("notAnyOf", remote.not_any_of)
     if not found:
         yield invalid(f"{path}.regex", True, "regex needs anyOneOf or notAnyOf")
     for index, pattern in enumerate(found or ()):
-        yield from judge.complaints(f"{path}.{name}[{index}]", pattern)
+        yield from checker.check(f"{path}.{name}[{index}]", pattern)
 
 
 def _is_anchored(pattern: str) -> bool:

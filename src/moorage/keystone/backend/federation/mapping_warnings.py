@@ -7,23 +7,23 @@ from collections.abc import Iterator
 from itertools import chain
 from typing import Final
 
-from moorage.keystone.mapping.matching import look
+from moorage.keystone.mapping.matching import match_entry
 from moorage.keystone.mapping.rules import remote_entry
 from moorage.keystone.types.backend import Spec
 from moorage.keystone.types.federation import MappingLocal, MappingRemote, MappingRule
 
-_CONVEYABLE: Final = re.compile(r"HTTP_[A-Za-z0-9_-]+")
-_ALWAYS_CONVEYED: Final = frozenset({"IDP", "NAME_ID"})
+_HEADER_KEY: Final = re.compile(r"HTTP_[A-Za-z0-9_-]+")
+_ALWAYS_FORWARDED: Final = frozenset({"IDP", "NAME_ID"})
 
 
-def doubts(spec: Spec) -> Iterator[str]:
+def find_warnings(spec: Spec) -> Iterator[str]:
     if not spec.mappings or spec.type == "LDAP":
         return
     for index, rule in enumerate(spec.mappings):
         path = f"spec.mappings[{index}]"
         for position, remote in enumerate(rule.remote):
             where = f"{path}.remote[{position}]"
-            yield from (f"{where}: {why}" for why in chain(_arrival(spec, remote), _unmatchable(spec, remote)))
+            yield from (f"{where}: {why}" for why in chain(_not_forwarded(spec, remote), _unmatchable(spec, remote)))
         yield from _contradictions(path, rule)
         for position, local in enumerate(rule.local):
             yield from (f"{path}.local[{position}].{why}" for why in _local(spec, local))
@@ -32,25 +32,25 @@ def doubts(spec: Spec) -> Iterator[str]:
         yield "spec.mappings: no rule gives the user a name or an id, so nobody can log in"
 
 
-def _arrival(spec: Spec, remote: MappingRemote) -> Iterator[str]:
+def _not_forwarded(spec: Spec, remote: MappingRemote) -> Iterator[str]:
     """Warn about keys that the sidecar never forwards. Claims reach Keystone as request headers."""
     kind = remote.type
     plain = kind.upper().replace("-", "_")
     prefix = "HTTP_OIDC_" if spec.type == "OIDC" else "HTTP_MELLON_"
     own = spec.oidc.remote_id_attribute if spec.oidc else spec.saml.remote_id_attribute if spec.saml else ""
-    if not _CONVEYABLE.fullmatch(kind):  # rejected by validation
+    if not _HEADER_KEY.fullmatch(kind):  # rejected by validation
         return
     if kind != plain:
         yield f"{kind} never arrives: environ keys are upper-case with underscores; write {plain}"
     elif kind != own and not kind.startswith(prefix):
         yield f"{kind} never arrives: the sidecar conveys the claims of this backend as {prefix}<CLAIM>"
-    elif spec.saml and kind != own and (name := kind.removeprefix(prefix)) not in _conveyed(spec):
+    elif spec.saml and kind != own and (name := kind.removeprefix(prefix)) not in _forwarded_attributes(spec):
         yield f"{kind} never arrives: add the attribute {name} to spec.saml.forwardAttributes"
 
 
-def _conveyed(spec: Spec) -> frozenset[str]:
+def _forwarded_attributes(spec: Spec) -> frozenset[str]:
     forwarded = (spec.saml.forward_attributes or ()) if spec.saml else ()
-    return _ALWAYS_CONVEYED | {name.upper() for name in forwarded}
+    return _ALWAYS_FORWARDED | {name.upper() for name in forwarded}
 
 
 def _unmatchable(spec: Spec, remote: MappingRemote) -> Iterator[str]:
@@ -61,7 +61,7 @@ def _unmatchable(spec: Spec, remote: MappingRemote) -> Iterator[str]:
     block = spec.oidc or spec.saml
     if block is None or remote.type != block.remote_id_attribute:
         return
-    if not look(0, remote_entry(remote), [block.remote_id], 0).matched:
+    if not match_entry(0, remote_entry(remote), [block.remote_id], 0).matched:
         field = "issuer" if spec.oidc else "idpEntityID"
         yield f"never matches: {remote.type} is always the {field}, {block.remote_id}, byte for byte"
 

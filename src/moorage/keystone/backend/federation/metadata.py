@@ -27,7 +27,7 @@ from moorage.keystone.types.federation import Oidc, Saml
 from moorage.openstack.types import SecretRef
 from moorage.runtime.context import ReconcileContext
 
-from .metadata_cache import Source, memory_of
+from .metadata_cache import Source, cache_of
 
 METADATA_KEY: Final = "idp-metadata.xml"
 """Data key of spec.saml.idpMetadata.secretRef."""
@@ -35,7 +35,7 @@ CA_KEY: Final = "ca.crt"
 """Data key of every caBundleSecretRef."""
 
 
-def look(
+def lookup(
     ctx: ReconcileContext,
     backend: KeystoneIdentityBackend,
     secrets: Mapping[str, Data | None],
@@ -51,13 +51,13 @@ def look(
     if not isinstance(found, Source):
         forget(ctx, backend.key)
         return found
-    found = replace(found, asked=(backend.metadata.annotations or {}).get(PROBE_AT, ""))
+    found = replace(found, probe_at=(backend.metadata.annotations or {}).get(PROBE_AT, ""))
     keystone = Key(backend.metadata.namespace, backend.spec.keystone_ref.name)
-    return memory_of(ctx.http).look(ctx, (backend.key, keystone), found, last_good)
+    return cache_of(ctx.http).lookup(ctx, (backend.key, keystone), found, last_good)
 
 
 def forget(ctx: ReconcileContext, key: Key) -> None:
-    memory_of(ctx.http).forget(key)
+    cache_of(ctx.http).forget(key)
 
 
 def source_of(

@@ -24,7 +24,7 @@ from moorage.runtime.context import ReconcileContext
 
 TTL: Final = timedelta(hours=1)
 """Longest refresh interval. cacheDuration, or half the time until validUntil, may shorten it."""
-SHORTEST: Final = timedelta(minutes=1)
+MIN_TTL: Final = timedelta(minutes=1)
 RETRY: Final = Backoff(base=15.0, cap=600.0)
 HINT: Final = "; the operator's log says why (a private address needs --federation-metadata-allow-cidrs)"
 """Identical for every failure, so that it reveals nothing about the target address."""
@@ -51,7 +51,7 @@ class Source:
     read: Read = field(compare=False)
     is_same: Callable[[bytes, bytes], bool] = field(compare=False)
     roots: bytes | None = field(default=None, repr=False)
-    asked: str = ""
+    probe_at: str = ""
 
 
 @dataclass
@@ -67,7 +67,7 @@ class _Entry:
     def is_idle(self) -> bool:
         return self.running is None or self.running.done()
 
-    def answer(self, now: datetime) -> Document | Fault:
+    def result(self, now: datetime) -> Document | Fault:
         if self.good is None:
             waits = Fault("MetadataUnavailable", f"{self.source.url} has not been fetched yet", pending=True)
             return self.failure or waits
@@ -80,21 +80,21 @@ class _Entry:
         return replace(self.good, stale=True, why=self.failure.message)
 
 
-class Memory:
+class MetadataCache:
     """The documents of all backends. `jitter` returns a number from 0 to 1 that spreads out refreshes."""
 
-    def __init__(self, chance: Callable[[], float] = random.random) -> None:
-        self._chance = chance
+    def __init__(self, jitter: Callable[[], float] = random.random) -> None:
+        self._jitter = jitter
         self._entries: dict[Key, _Entry] = {}
-        self._flights: dict[tuple[str, bytes | None], asyncio.Task[bytes]] = {}
-        self._gate = asyncio.Semaphore(_CONCURRENT)
+        self._fetches: dict[tuple[str, bytes | None], asyncio.Task[bytes]] = {}
+        self._semaphore = asyncio.Semaphore(_CONCURRENT)
 
     def forget(self, key: Key) -> None:
         found = self._entries.pop(key, None)
         if found is not None and found.running is not None:
             found.running.cancel()
 
-    def look(
+    def lookup(
         self, ctx: ReconcileContext, keys: tuple[Key, Key], source: Source, last_good: bytes | None
     ) -> Document | Fault:
         """Return the cached result and start a fetch if one is due. `keys` name the backend and its Keystone."""
@@ -104,37 +104,37 @@ class Memory:
             if entry.due is None or entry.due <= now:
                 entry.running = asyncio.create_task(self._refresh(ctx, keys, entry), name=f"metadata-{keys[0]}")
             else:
-                _wake(ctx, keys, _next(entry, now))
-        return entry.answer(now)
+                _enqueue(ctx, keys, _next(entry, now))
+        return entry.result(now)
 
     def _entry(self, key: Key, source: Source, last_good: bytes | None, now: datetime) -> _Entry:
         known = self._entries.get(key)
         if known is not None and known.source == source:
             return known
         self.forget(key)
-        made = self._entries[key] = _Entry(source)
+        result = self._entries[key] = _Entry(source)
         if known is not None and known.source.subject == source.subject:
-            made.good = known.good
+            result.good = known.good
         elif last_good is not None and isinstance(found := source.read(last_good, now), Document):
-            made.good = found
-        return made
+            result.good = found
+        return result
 
     async def _refresh(self, ctx: ReconcileContext, keys: tuple[Key, Key], entry: _Entry) -> None:
-        before = entry.answer(ctx.now())
-        found = await self._found(ctx, entry.source)
+        before = entry.result(ctx.now())
+        found = await self._load(ctx, entry.source)
         now = ctx.now()
         if isinstance(found, Document):
-            self._keep(entry, replace(found, fetched=now), now)
+            self._store(entry, replace(found, fetched=now), now)
         else:
             entry.failure = found
-            entry.due = now + timedelta(seconds=RETRY.delay(entry.failures, self._chance()))
+            entry.due = now + timedelta(seconds=RETRY.delay(entry.failures, self._jitter()))
             entry.failures += 1
-        if _differs(before, entry.answer(now)):
-            _wake(ctx, keys, 0.0)
+        if _differs(before, entry.result(now)):
+            _enqueue(ctx, keys, 0.0)
         else:
-            _wake(ctx, keys, _next(entry, now))
+            _enqueue(ctx, keys, _next(entry, now))
 
-    def _keep(self, entry: _Entry, found: Document, now: datetime) -> None:
+    def _store(self, entry: _Entry, found: Document, now: datetime) -> None:
         if entry.good is not None and entry.source.is_same(entry.good.content, found.content):
             found = replace(found, content=entry.good.content)
         entry.good, entry.failure, entry.failures = found, None, 0
@@ -143,11 +143,11 @@ class Memory:
             *([found.max_age] if found.max_age else []),
             *([(found.expires - now) / 2] if found.expires else []),
         ]
-        entry.due = now + max(SHORTEST, min(spans)) * (1.0 - 0.1 * self._chance())
+        entry.due = now + max(MIN_TTL, min(spans)) * (1.0 - 0.1 * self._jitter())
 
-    async def _found(self, ctx: ReconcileContext, source: Source) -> Document | Fault:
+    async def _load(self, ctx: ReconcileContext, source: Source) -> Document | Fault:
         try:
-            content = await asyncio.shield(self._flight(ctx.http, source))
+            content = await asyncio.shield(self._shared_fetch(ctx.http, source))
         except FetchFailed as error:
             return Fault("MetadataUnavailable", f"{error}{HINT}")
         except UnusableRoots as error:
@@ -160,22 +160,22 @@ class Memory:
             _log.warning("metadata refused", url=source.url, reason=found.reason, why=found.message)
         return found
 
-    def _flight(self, http: Sessions, source: Source) -> asyncio.Task[bytes]:
+    def _shared_fetch(self, http: Sessions, source: Source) -> asyncio.Task[bytes]:
         """Join the running fetch of this URL and trust roots, or start one."""
         key = (source.url, source.roots)
-        found = self._flights.get(key)
+        found = self._fetches.get(key)
         if found is None:
-            found = self._flights[key] = asyncio.create_task(self._fetch(http, source), name="metadata-fetch")
-            found.add_done_callback(lambda flight: self._landed(key, flight))
+            found = self._fetches[key] = asyncio.create_task(self._fetch(http, source), name="metadata-fetch")
+            found.add_done_callback(lambda task: self._fetch_done(key, task))
         return found
 
-    def _landed(self, key: tuple[str, bytes | None], flight: asyncio.Task[bytes]) -> None:
-        self._flights.pop(key, None)
-        if not flight.cancelled():
-            flight.exception()  # mark it as retrieved even if no caller is waiting
+    def _fetch_done(self, key: tuple[str, bytes | None], task: asyncio.Task[bytes]) -> None:
+        self._fetches.pop(key, None)
+        if not task.cancelled():
+            task.exception()  # mark it as retrieved even if no caller is waiting
 
     async def _fetch(self, http: Sessions, source: Source) -> bytes:
-        async with self._gate:
+        async with self._semaphore:
             return await http.fetch(source.url, limit=DOCUMENT_LIMIT, roots=source.roots)
 
 
@@ -194,17 +194,17 @@ def _next(entry: _Entry, now: datetime) -> float:
     return max(0.0, (min(moments) - now).total_seconds())
 
 
-def _wake(ctx: ReconcileContext, keys: tuple[Key, Key], after: float) -> None:
+def _enqueue(ctx: ReconcileContext, keys: tuple[Key, Key], after: float) -> None:
     ctx.wake(KIND.resource, keys[0], after)
     ctx.wake(KEYSTONE.resource, keys[1], after)
 
 
-_MEMORIES: WeakKeyDictionary[Sessions, Memory] = WeakKeyDictionary()
+_CACHES: WeakKeyDictionary[Sessions, MetadataCache] = WeakKeyDictionary()
 
 
-def memory_of(http: Sessions) -> Memory:
+def cache_of(http: Sessions) -> MetadataCache:
     """Return the cache that all controllers using these sessions share."""
-    found = _MEMORIES.get(http)
+    found = _CACHES.get(http)
     if found is None:
-        found = _MEMORIES[http] = Memory()
+        found = _CACHES[http] = MetadataCache()
     return found

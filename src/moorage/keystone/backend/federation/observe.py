@@ -18,44 +18,50 @@ from moorage.openstack.identity.access import Grant
 from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.openstack.identity.federation import IdentityProvider, Protocol
 
-from .desired import Share, Wanted, adopts_objects, applied_of, recorded_group, same_rules
-from .lookup_cache import CROWD, Names, Questions, fewest
+from .desired import Assignment, DesiredObjects, adopts_objects, applied_of, recorded_group, same_rules
+from .lookup_cache import COMMON_ROLE_THRESHOLD, AssignmentQueries, NameCache, plan_queries
 from .ownership import foreign_users, owned_providers
-from .state import Objects
+from .state import FederationObjects
 
 
-async def look(state: BackendState, identity: Identity, names: Names, now: datetime) -> Objects:
+async def observe_objects(
+    state: BackendState, identity: Identity, names: NameCache, now: datetime
+) -> FederationObjects:
     """Read everything except the domain. Raises IdentityError if any request fails."""
-    desired = state.wanted_objects
+    desired = state.desired_objects
     if desired is None:
-        return Objects()
+        return FederationObjects()
     providers, mappings = await asyncio.gather(
         _providers(state, desired, identity), _mappings(state, desired, identity)
     )
     protocols = await _protocols(providers, identity)
-    found = Objects(providers, protocols, mappings)
+    found = FederationObjects(providers, protocols, mappings)
     found = found.after(users=await _users(state.after(objects=found), desired, mappings, identity))
     if state.terminating:
         return found
     groups = await _groups(state, desired, identity)
     resolved, missing = await names.resolve(identity, desired, state, now)
-    resolved = {share: replace(grant, group=groups.get(share.group, "")) for share, grant in resolved.items()}
+    resolved = {
+        assignment: replace(grant, group=groups.get(assignment.group, "")) for assignment, grant in resolved.items()
+    }
     return found.after(
         groups=groups,
         resolved=resolved,
         missing=missing,
-        grants=await _Grants(identity, names, now).of(resolved, names.domains(state, desired, now)),
-        taken_by=await _holder(state, desired, identity),
+        grants=await _GrantReader(identity, names, now).of(resolved, names.domains(state, desired, now)),
+        taken_by=await _recheck_remote_id(state, desired, identity),
     )
 
 
-async def _providers(state: BackendState, desired: Wanted, identity: Identity) -> Mapping[str, IdentityProvider]:
+async def _providers(
+    state: BackendState, desired: DesiredObjects, identity: Identity
+) -> Mapping[str, IdentityProvider]:
     names = [desired.provider, *(item.name for item in applied_of(state.backend).identity_providers)]
     found = await asyncio.gather(*(identity.federation.provider(name) for name in dict.fromkeys(names)))
     return {item.id: item for item in found if item}
 
 
-async def _mappings(state: BackendState, desired: Wanted, identity: Identity) -> Mapping[str, list[JsonObject]]:
+async def _mappings(state: BackendState, desired: DesiredObjects, identity: Identity) -> Mapping[str, list[JsonObject]]:
     names = [desired.mapping, *(item.mapping for item in applied_of(state.backend).identity_providers)]
     found = await asyncio.gather(*(identity.federation.mapping(name) for name in dict.fromkeys(names)))
     return {item.id: list(item.rules) for item in found if item}
@@ -68,13 +74,13 @@ async def _protocols(providers: Iterable[str], identity: Identity) -> Mapping[st
 
 
 async def _users(
-    state: BackendState, desired: Wanted, mappings: Mapping[str, list[JsonObject]], identity: Identity
+    state: BackendState, desired: DesiredObjects, mappings: Mapping[str, list[JsonObject]], identity: Identity
 ) -> Mapping[str, str]:
     """Find foreign protocols that use a mapping about to be changed or deleted.
 
     Keystone lists protocols only per provider, so this queries every provider and runs only when needed.
     """
-    names = [id for id in mappings if _is_at_stake(state, desired, id, mappings[id])]
+    names = [id for id in mappings if _will_change(state, desired, id, mappings[id])]
     if not names:
         return {}
     everyone = await _protocols([item.id for item in await identity.federation.providers()], identity)
@@ -82,7 +88,7 @@ async def _users(
     return {id: user for id, user in found.items() if user}
 
 
-def _is_at_stake(state: BackendState, desired: Wanted, id: str, rules: list[JsonObject]) -> bool:
+def _will_change(state: BackendState, desired: DesiredObjects, id: str, rules: list[JsonObject]) -> bool:
     """Whether the mapping is about to be deleted, or overwritten by adoption."""
     if id != desired.mapping:
         return True
@@ -91,7 +97,7 @@ def _is_at_stake(state: BackendState, desired: Wanted, id: str, rules: list[Json
     return adopts_objects(state.backend) and not same_rules(rules, desired.rules)
 
 
-async def _groups(state: BackendState, desired: Wanted, identity: Identity) -> Mapping[str, str]:
+async def _groups(state: BackendState, desired: DesiredObjects, identity: Identity) -> Mapping[str, str]:
     """Return the IDs of existing declared and recorded groups, by the backend's spelling of their names."""
     if state.found is None:
         return {}
@@ -114,51 +120,51 @@ def _in_other_case(state: BackendState, name: str, found: Mapping[str, str]) -> 
 
 
 @dataclass(frozen=True, slots=True)
-class _Grants:
+class _GrantReader:
     """Reads role assignments with as few requests as possible."""
 
     identity: Identity
-    names: Names
+    names: NameCache
     now: datetime
 
-    async def of(self, resolved: Mapping[Share, Grant], domains: Mapping[str, str]) -> frozenset[Grant]:
+    async def of(self, resolved: Mapping[Assignment, Grant], domains: Mapping[str, str]) -> frozenset[Grant]:
         """Return the existing grants among `resolved`, and possibly others."""
-        questions = fewest(resolved, domains, self.names.crowded(self.identity.url, self.now))
+        queries = plan_queries(resolved, domains, self.names.common_roles(self.identity.url, self.now))
         try:
-            return await self._with(questions.roles) if questions.roles else await self._in(questions)
+            return await self._with(queries.roles) if queries.roles else await self._in(queries)
         except IdentityError:
-            if not questions.roles:
+            if not queries.roles:
                 raise
-            found = await self._in(fewest(resolved, domains, frozenset(questions.roles)))
-            self._note(questions.roles)  # other queries work, so these lists must be too long
+            found = await self._in(plan_queries(resolved, domains, frozenset(queries.roles)))
+            self._note(queries.roles)  # other queries work, so these lists must be too long
             return found
 
-    async def _in(self, questions: Questions) -> frozenset[Grant]:
+    async def _in(self, queries: AssignmentQueries) -> frozenset[Grant]:
         access = self.identity.access
-        asked = [access.grants_of(group) for group in questions.groups]
-        asked += [access.grants_on(scope) for scope in questions.scopes]
-        asked += [access.grants_below(domain) for domain in questions.domains]
+        asked = [access.grants_of(group) for group in queries.groups]
+        asked += [access.grants_on(scope) for scope in queries.scopes]
+        asked += [access.grants_below(domain) for domain in queries.domains]
         return frozenset().union(*await asyncio.gather(*asked))
 
     async def _with(self, roles: Sequence[str]) -> frozenset[Grant]:
         found = await asyncio.gather(*map(self.identity.access.grants_with, roles))
-        self._note([role for role, (_, total) in zip(roles, found, strict=True) if total >= CROWD])
+        self._note([role for role, (_, total) in zip(roles, found, strict=True) if total >= COMMON_ROLE_THRESHOLD])
         return frozenset().union(*(grants for grants, _ in found))
 
     def _note(self, roles: Iterable[str]) -> None:
         for role in roles:
-            self.names.crowd(self.identity.url, role, self.now)
+            self.names.mark_common(self.identity.url, role, self.now)
 
 
-async def _holder(state: BackendState, desired: Wanted, identity: Identity) -> str:
+async def _recheck_remote_id(state: BackendState, desired: DesiredObjects, identity: Identity) -> str:
     """Look up who has the remote ID, but only if the last reconcile found it taken."""
     stored = state.stored(FEDERATION_OBJECTS_READY)
     if stored is None or stored.reason != "RemoteIDTaken":
         return ""
-    return await holder(state, desired, identity)
+    return await remote_id_owner(state, desired, identity)
 
 
-async def holder(state: BackendState, desired: Wanted, identity: Identity) -> str:
+async def remote_id_owner(state: BackendState, desired: DesiredObjects, identity: Identity) -> str:
     """Return the foreign identity provider that has the desired remote ID, or ""."""
     own = {desired.provider, *(item.name for item in applied_of(state.backend).identity_providers)}
     for provider in await identity.federation.providers():

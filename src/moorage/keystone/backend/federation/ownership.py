@@ -12,17 +12,17 @@ from moorage.keystone.backend.state import BackendState
 from moorage.keystone.types.backend import ADOPT
 from moorage.openstack.identity.federation import IdentityProvider, Protocol
 
-from .desired import Wanted, adopts_objects, recorded_provider
-from .state import Objects
+from .desired import DesiredObjects, adopts_objects, recorded_provider
+from .state import FederationObjects
 
 ADOPTION: Final = f'; to take it over, annotate this backend with {ADOPT}="true"'
 
 
-def both(state: BackendState) -> tuple[Wanted, Objects] | None:
+def desired_and_observed(state: BackendState) -> tuple[DesiredObjects, FederationObjects] | None:
     """Return the desired and observed objects, or None if Keystone was not queried."""
-    if state.wanted_objects is None or state.objects is None:
+    if state.desired_objects is None or state.objects is None:
         return None
-    return state.wanted_objects, state.objects
+    return state.desired_objects, state.objects
 
 
 def is_owned(state: BackendState, provider: IdentityProvider) -> bool:
@@ -36,7 +36,7 @@ def is_owned(state: BackendState, provider: IdentityProvider) -> bool:
 
 def _adopts(state: BackendState) -> bool:
     """Adoption is suspended while a foreign protocol uses the mapping."""
-    desired, objects = state.wanted_objects, state.objects
+    desired, objects = state.desired_objects, state.objects
     contested = desired is not None and objects is not None and desired.mapping in objects.users
     return adopts_objects(state.backend) and not contested
 
@@ -56,9 +56,9 @@ def owns_mapping(state: BackendState, provider: str, id: str) -> bool:
     return (record is not None and record.mapping == id) or adopts_objects(state.backend)
 
 
-def foreign(state: BackendState) -> str:
+def ownership_conflict(state: BackendState) -> str:
     """Describe a foreign object that has one of the desired names, or return ""."""
-    if (pair := both(state)) is None:
+    if (pair := desired_and_observed(state)) is None:
         return ""
     desired, objects = pair
     if user := objects.users.get(desired.mapping):
@@ -84,7 +84,7 @@ def foreign(state: BackendState) -> str:
     return ""
 
 
-def _owns_protocol(state: BackendState, desired: Wanted, protocol: Protocol) -> bool:
+def _owns_protocol(state: BackendState, desired: DesiredObjects, protocol: Protocol) -> bool:
     record = recorded_provider(state.backend, desired.provider)
     known = record is not None and protocol.id in record.protocols
     return protocol.mapping_id == desired.mapping or known or adopts_objects(state.backend)
@@ -96,7 +96,7 @@ def foreign_users(state: BackendState, mapping: str, protocols: Mapping[str, Ite
     During adoption, unrecorded protocols of the backend's own provider also count as foreign, although they are deleted
     with the provider.
     """
-    desired, adopts = state.wanted_objects, adopts_objects(state.backend)
+    desired, adopts = state.desired_objects, adopts_objects(state.backend)
     for provider, found in protocols.items():
         record = recorded_provider(state.backend, provider)
         ours = record is not None or (desired is not None and provider == desired.provider)
@@ -107,27 +107,27 @@ def foreign_users(state: BackendState, mapping: str, protocols: Mapping[str, Ite
     return ""
 
 
-def is_open(state: BackendState) -> bool:
-    if (pair := both(state)) is None:
+def is_enabled(state: BackendState) -> bool:
+    if (pair := desired_and_observed(state)) is None:
         return False
     provider = pair[1].providers.get(pair[0].provider)
     return provider is not None and provider.enabled
 
 
-def is_settled(state: BackendState) -> bool:
+def is_up_to_date(state: BackendState) -> bool:
     """Whether the provider is enabled and has the declared protocol, mapping and remote ID."""
-    if (pair := both(state)) is None or not is_open(state):
+    if (pair := desired_and_observed(state)) is None or not is_enabled(state):
         return False
     desired, objects = pair
     has_id = desired.remote_id in objects.providers[desired.provider].remote_ids
     return has_id and objects.protocol(desired.provider, desired.protocol) == protocol_of(desired)
 
 
-def protocol_of(desired: Wanted) -> Protocol:
+def protocol_of(desired: DesiredObjects) -> Protocol:
     return Protocol(desired.protocol, desired.mapping, desired.attribute)
 
 
-def retired(state: BackendState) -> Iterator[IdentityProvider]:
+def renamed_providers(state: BackendState) -> Iterator[IdentityProvider]:
     """Yield the providers left by a rename."""
-    name = state.wanted_objects.provider if state.wanted_objects else ""
+    name = state.desired_objects.provider if state.desired_objects else ""
     return (provider for provider in owned_providers(state) if provider.id != name)

@@ -25,7 +25,7 @@ REDIRECT_PATH: Final = "/v3/OS-FEDERATION/redirect_uri"
 """The OIDC redirect path. It must not be a Keystone resource or a prefix of a protected path."""
 FLOWS: Final = ("code", "code id_token", "code id_token token", "code token", "id_token", "id_token token")
 """Response types that mod_auth_openidc supports. It falls back to the first."""
-NOBODY: Final = "moorage-health-check"
+HEALTH_CHECK_PROVIDER: Final = "moorage-health-check"
 """Reserved provider ID. The health check relies on Keystone returning 404 for it."""
 PAIR_SUFFIX: Final = "-saml-sp"
 """Name suffix of the Secret with the generated SAML key pair."""
@@ -35,16 +35,16 @@ KEY_LIMIT: Final = 253
 """Longest data key of a Secret."""
 RESERVED_KEYS: Final = frozenset({"proxy.conf", "httpd-base.conf"})
 """Keys of the federation Secret that all backends share."""
-JOINTS: Final = 9
+MAX_DASHES: Final = 9
 """A header name with n dashes has 2^n spellings to strip."""
-MOST_SPELLINGS: Final = 2048
+MAX_SPELLINGS: Final = 2048
 """Limit for all headers of one backend together."""
-_DEAREST: Final = 3
+_MAX_LISTED: Final = 3
 ID: Final = re.compile(r"[A-Za-z0-9_-]+")
 """Valid identity provider and protocol names."""
-SERVABLE: Final = "federation needs an http or https URL with a plain host name and no path but /v3"
+ENDPOINT_REQUIREMENT: Final = "federation needs an http or https URL with a plain host name and no path but /v3"
 _HOST: Final = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?")
-_ESSENTIAL: Final = re.compile(
+_RESERVED_HEADERS: Final = re.compile(
     r"ACCEPT(-.*)?|AUTHORIZATION|CONNECTION|CONTENT-.*|COOKIE|EXPECT|HOST|KEEP-ALIVE|ORIGIN|REFERER|TE|TRAILER|TRANSFER-ENCODING|UPGRADE"
     r"|USER-AGENT|VIA|X-AUTH-TOKEN|X-SUBJECT-TOKEN|X-FORWARDED-.*|FORWARDED|OPENSTACK-.*"
 )
@@ -52,7 +52,7 @@ _ESSENTIAL: Final = re.compile(
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class SidecarPart:
     """A backend's part of the sidecar configuration.
 
     Args:
@@ -77,7 +77,7 @@ class Part:
     pair: Pair | None = None
 
 
-class Base(NamedTuple):
+class PublicUrl(NamedTuple):
     """Keystone's parsed public URL. `port` is None if it is the scheme's default."""
 
     url: str
@@ -91,14 +91,16 @@ class Base(NamedTuple):
         return self.host if self.port is None else f"{self.host}:{self.port}"
 
 
-def base_of(url: str) -> Base | None:
+def base_of(url: str) -> PublicUrl | None:
     """Parse a public URL without `/v3`, or return None if it cannot serve federation."""
     if base_fault(url):
         return None
     parts = urlsplit(url)
     host, port = parts.hostname or "", parts.port
     own = port is None or port == {"http": 80, "https": 443}[parts.scheme]
-    return Base(f"{parts.scheme}://{host}" + ("" if own else f":{port}"), parts.scheme, host, None if own else port)
+    return PublicUrl(
+        f"{parts.scheme}://{host}" + ("" if own else f":{port}"), parts.scheme, host, None if own else port
+    )
 
 
 def base_fault(url: str) -> str:
@@ -120,10 +122,10 @@ def base_fault(url: str) -> str:
     return next((why for why, found in faults.items() if found), "")
 
 
-def endpoint_doubt(url: str) -> str:
+def endpoint_problem(url: str) -> str:
     """Explain why a declared public endpoint cannot serve federation, or return ""."""
     why = base_fault(url.rstrip("/").removesuffix("/v3").rstrip("/"))
-    return f"{why}, and {SERVABLE}" if why else ""
+    return f"{why}, and {ENDPOINT_REQUIREMENT}" if why else ""
 
 
 def federated(backend: KeystoneIdentityBackend) -> Oidc | Saml | None:
@@ -207,10 +209,10 @@ def claim_fault(key: str) -> str:
     name = header_of(key)
     if name is None:
         return "must be HTTP_ and the name of a request header"
-    if _ESSENTIAL.fullmatch(name):
+    if _RESERVED_HEADERS.fullmatch(name):
         return "is a header that every client sends: anybody could forge it"
-    if name.count("-") > JOINTS:
-        return f"has more than {JOINTS} underscores: it cannot be kept free of forged spellings"
+    if name.count("-") > MAX_DASHES:
+        return f"has more than {MAX_DASHES} underscores: it cannot be kept free of forged spellings"
     return ""
 
 
@@ -223,11 +225,11 @@ def header_of(key: str) -> str | None:
 def spellings(header: str) -> Iterator[str]:
     """Yield every name that a WSGI server reads as this header: each dash may be an underscore."""
     first, *others = header.split("-")
-    for joints in product("-_", repeat=len(others)):
-        yield first + "".join(joint + word for joint, word in zip(joints, others, strict=True))
+    for separators in product("-_", repeat=len(others)):
+        yield first + "".join(separator + word for separator, word in zip(separators, others, strict=True))
 
 
-def spelled(header: str) -> int:
+def spelling_count(header: str) -> int:
     return 1 << header.count("-")
 
 
@@ -236,29 +238,29 @@ def claims_fault(backend: KeystoneIdentityBackend) -> str:
     for key in claims(backend):
         if why := claim_fault(key):
             return f"{key} {why}; name another key in mappings or remoteIDAttribute"
-    return crowd_fault(backend)
+    return spelling_limit_fault(backend)
 
 
-def crowd_fault(backend: KeystoneIdentityBackend) -> str:
+def spelling_limit_fault(backend: KeystoneIdentityBackend) -> str:
     headers = _headers(backend)
-    many = sum(map(spelled, headers))
-    if many <= MOST_SPELLINGS:
+    many = sum(map(spelling_count, headers))
+    if many <= MAX_SPELLINGS:
         return ""
-    dearest = sorted(headers, key=lambda name: (-spelled(name), name))[:_DEAREST]
-    named = ", ".join(f"HTTP_{name.replace('-', '_')} ({spelled(name)})" for name in dearest)
+    costliest = sorted(headers, key=lambda name: (-spelling_count(name), name))[:_MAX_LISTED]
+    named = ", ".join(f"HTTP_{name.replace('-', '_')} ({spelling_count(name)})" for name in costliest)
     return (
-        f"its claims have {many} spellings, at most {MOST_SPELLINGS} are kept free of forged ones, and each underscore in a name doubles them:"
+        f"its claims have {many} spellings, at most {MAX_SPELLINGS} are kept free of forged ones, and each underscore in a name doubles them:"
         f" use fewer claims or shorter names; the longest: {named}"
     )
 
 
-def crowded(backend: KeystoneIdentityBackend) -> str:
+def costliest_field(backend: KeystoneIdentityBackend) -> str:
     """Return the field that contributes the most header spellings."""
     block = federated(backend)
     headers = _headers(backend)
     forwarded = {header_of(f"HTTP_MELLON_{name}") for name in _forwarded(block)} if block else set()
-    share = sum(spelled(name) for name in headers if name in forwarded)
-    return "spec.saml.forwardAttributes" if 2 * share > sum(map(spelled, headers)) else "spec.mappings"
+    assignment = sum(spelling_count(name) for name in headers if name in forwarded)
+    return "spec.saml.forwardAttributes" if 2 * assignment > sum(map(spelling_count, headers)) else "spec.mappings"
 
 
 def stripped(backend: KeystoneIdentityBackend) -> frozenset[str]:
@@ -267,9 +269,9 @@ def stripped(backend: KeystoneIdentityBackend) -> frozenset[str]:
     A backend that exceeds the spelling limit is never served, and only the headers that fit are stripped.
     """
     found: set[str] = set()
-    left = MOST_SPELLINGS
-    for name in sorted(_headers(backend), key=lambda item: (spelled(item), item)):
-        left -= spelled(name)
+    left = MAX_SPELLINGS
+    for name in sorted(_headers(backend), key=lambda item: (spelling_count(item), item)):
+        left -= spelling_count(name)
         if left < 0:
             break
         found.add(name)

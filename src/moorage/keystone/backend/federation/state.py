@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, TypeAlias
 
 from moorage.core.meta import JsonObject
 
-from .desired import Share
+from .desired import Assignment
 
 if TYPE_CHECKING:
     from moorage.openstack.identity.access import Grant
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Objects:
+class FederationObjects:
     """The desired and recorded objects that exist in Keystone.
 
     Args:
@@ -35,43 +35,43 @@ class Objects:
     mappings: Mapping[str, Sequence[JsonObject]] = field(default_factory=dict, repr=False)
     groups: Mapping[str, str] = field(default_factory=dict)
     grants: frozenset[Grant] = frozenset()
-    resolved: Mapping[Share, Grant] = field(default_factory=dict, repr=False)
+    resolved: Mapping[Assignment, Grant] = field(default_factory=dict, repr=False)
     missing: tuple[str, ...] = ()
     revoked: frozenset[Grant] = frozenset()
     taken_by: str = ""
     users: Mapping[str, str] = field(default_factory=dict)
 
-    def after(self, **changes: Any) -> Objects:
+    def after(self, **changes: Any) -> FederationObjects:
         return replace(self, **changes)
 
-    def with_provider(self, provider: IdentityProvider) -> Objects:
+    def with_provider(self, provider: IdentityProvider) -> FederationObjects:
         protocols = {provider.id: (), **self.protocols}
         return self.after(providers={**self.providers, provider.id: provider}, protocols=protocols, taken_by="")
 
-    def without_provider(self, id: str) -> Objects:
+    def without_provider(self, id: str) -> FederationObjects:
         return self.after(providers=_without(self.providers, id), protocols=_without(self.protocols, id))
 
-    def with_protocol(self, provider: str, protocol: Protocol) -> Objects:
+    def with_protocol(self, provider: str, protocol: Protocol) -> FederationObjects:
         others = [item for item in self.protocols.get(provider, ()) if item.id != protocol.id]
         return self.after(protocols={**self.protocols, provider: (*others, protocol)})
 
-    def without_protocol(self, provider: str, id: str) -> Objects:
+    def without_protocol(self, provider: str, id: str) -> FederationObjects:
         left = tuple(item for item in self.protocols.get(provider, ()) if item.id != id)
         return self.after(protocols={**self.protocols, provider: left})
 
-    def with_mapping(self, id: str, rules: Sequence[JsonObject]) -> Objects:
+    def with_mapping(self, id: str, rules: Sequence[JsonObject]) -> FederationObjects:
         return self.after(mappings={**self.mappings, id: rules})
 
-    def without_mapping(self, id: str) -> Objects:
+    def without_mapping(self, id: str) -> FederationObjects:
         return self.after(mappings=_without(self.mappings, id))
 
-    def with_groups(self, made: Mapping[str, str]) -> Objects:
+    def with_groups(self, result: Mapping[str, str]) -> FederationObjects:
         """Add groups and fill in their IDs in the resolved assignments."""
         resolved = {
-            share: replace(grant, group=made[share.group]) if share.group in made else grant
-            for share, grant in self.resolved.items()
+            assignment: replace(grant, group=result[assignment.group]) if assignment.group in result else grant
+            for assignment, grant in self.resolved.items()
         }
-        return self.after(groups={**self.groups, **made}, resolved=resolved)
+        return self.after(groups={**self.groups, **result}, resolved=resolved)
 
     def protocol(self, provider: str, id: str) -> Protocol | None:
         return next((item for item in self.protocols.get(provider, ()) if item.id == id), None)
@@ -101,7 +101,7 @@ class UpdateProvider:
 
 
 @dataclass(frozen=True, slots=True)
-class CloseProvider:
+class DisableProvider:
     """Stop logins through an identity provider. `why` appears in the event."""
 
     id: str
@@ -110,7 +110,7 @@ class CloseProvider:
 
 
 @dataclass(frozen=True, slots=True)
-class OpenProvider:
+class EnableProvider:
     id: str
 
 
@@ -137,7 +137,7 @@ class DeleteMapping:
 
 
 @dataclass(frozen=True, slots=True)
-class LeaveMapping:
+class RetainMapping:
     """Stop tracking a mapping that the foreign protocol `user` still uses. Nothing is written."""
 
     id: str
@@ -187,11 +187,11 @@ MappingPlan: TypeAlias = CreateMapping | UpdateMapping | CreateGroups | GrantRol
 ObjectPlan: TypeAlias = (
     CreateProvider
     | UpdateProvider
-    | CloseProvider
-    | OpenProvider
+    | DisableProvider
+    | EnableProvider
     | DeleteProvider
     | DeleteMapping
-    | LeaveMapping
+    | RetainMapping
     | CreateProtocol
     | UpdateProtocol
     | DeleteProtocol

@@ -9,9 +9,9 @@ from cryptography import x509
 from moorage.core.meta import JsonObject, Key
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend import conflicts
-from moorage.keystone.backend.render_inputs import Document, Materials
+from moorage.keystone.backend.render_inputs import Document, RenderInputs
 from moorage.keystone.backend.saml.variant import pair_secret
-from moorage.keystone.backend.state import Aside, BackendState
+from moorage.keystone.backend.state import BackendState, StatusDetails
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.kube.resources import SECRETS
 from moorage.runtime.context import ReconcileContext
@@ -22,14 +22,14 @@ BY_KEYSTONE: Final = "backend-by-keystone"
 """Index of backends by their Keystone's namespace and name."""
 
 
-def aside_of(ctx: ReconcileContext, state: BackendState, obj: JsonObject, materials: Materials) -> Aside:
+def details_of(ctx: ReconcileContext, state: BackendState, obj: JsonObject, inputs: RenderInputs) -> StatusDetails:
     backend = state.backend
-    if state.wanted_objects is None:
-        return Aside()
-    return Aside(
-        document=materials.document if isinstance(materials.document, Document) else None,
+    if state.desired_objects is None:
+        return StatusDetails()
+    return StatusDetails(
+        document=inputs.document if isinstance(inputs.document, Document) else None,
         sp_metadata=_sp_metadata(ctx, backend),
-        sp_ends=_end_of(backend, materials),
+        sp_expiry=_certificate_expiry(backend, inputs),
         cautions=() if state.terminating else _cautions(ctx, backend, obj),
     )
 
@@ -42,11 +42,11 @@ def _sp_metadata(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str
     return name if ctx.cache.get(SECRETS, Key(backend.metadata.namespace, name)) else ""
 
 
-def _end_of(backend: KeystoneIdentityBackend, materials: Materials) -> str:
+def _certificate_expiry(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> str:
     """Return the expiry of the service provider certificate, or "" if it is unreadable."""
     if backend.spec.saml is None:
         return ""
-    data = materials.secrets.get(pair_secret(backend)) or {}
+    data = inputs.secrets.get(pair_secret(backend)) or {}
     try:
         end = x509.load_pem_x509_certificates(data.get("tls.crt", b""))[0].not_valid_after_utc
     except (ValueError, IndexError):

@@ -19,7 +19,7 @@ _WORDS: Final = TRUE_WORDS | {"false", "0", "off", "no"}
 
 
 @dataclass(frozen=True, slots=True)
-class Form:
+class OptionType:
     """The type of an option.
 
     Args:
@@ -44,19 +44,21 @@ def _number(kind: Callable[[str], float], value: str, least: float | None = None
     return least is None or found >= least
 
 
-def _at_least(least: int) -> Form:
-    return Form(f"an integer of at least {least}", partial(_number, int, least=least), is_number=True)
+def _at_least(least: int) -> OptionType:
+    return OptionType(f"an integer of at least {least}", partial(_number, int, least=least), is_number=True)
 
 
-def _one_of(*words: str) -> Form:
-    return Form("one of " + ", ".join(words), frozenset(words).__contains__)
+def _one_of(*words: str) -> OptionType:
+    return OptionType("one of " + ", ".join(words), frozenset(words).__contains__)
 
 
-_TEXT: Final = Form("text", lambda _value: True)
-_TRUTH: Final = Form("true or false", lambda value: value.lower() in _WORDS)
-_DN: Final = Form("a DN such as cn=enabled_users,ou=groups,dc=example,dc=org", lambda value: not value or is_dn(value))
+_TEXT: Final = OptionType("text", lambda _value: True)
+_BOOLEAN: Final = OptionType("true or false", lambda value: value.lower() in _WORDS)
+_DN: Final = OptionType(
+    "a DN such as cn=enabled_users,ou=groups,dc=example,dc=org", lambda value: not value or is_dn(value)
+)
 
-_BY_FORM: Final[tuple[tuple[Form, str], ...]] = (
+_BY_TYPE: Final[tuple[tuple[OptionType, str], ...]] = (
     (_TEXT, """url user password suffix user_tree_dn user_filter user_objectclass user_id_attribute user_name_attribute
         user_description_attribute user_mail_attribute user_pass_attribute user_enabled_attribute user_enabled_default
         user_attribute_ignore user_default_project_id_attribute
@@ -66,8 +68,8 @@ _BY_FORM: Final[tuple[tuple[Form, str], ...]] = (
     (_at_least(-1), "debug_level connection_timeout pool_connection_timeout"),
     (_at_least(0), "page_size user_enabled_mask"),
     (_at_least(1), "pool_size pool_retry_max pool_connection_lifetime auth_pool_size auth_pool_connection_lifetime"),
-    (Form("a number", partial(_number, float), is_number=True), "pool_retry_delay"),
-    (_TRUTH, """randomize_urls chase_referrals user_enabled_invert user_enabled_emulation
+    (OptionType("a number", partial(_number, float), is_number=True), "pool_retry_delay"),
+    (_BOOLEAN, """randomize_urls chase_referrals user_enabled_invert user_enabled_emulation
         user_enabled_emulation_use_group_config group_members_are_ids group_ad_nesting use_tls use_pool use_auth_pool"""),
     (_one_of("one", "sub"), "query_scope"),
     (_one_of("never", "searching", "always", "finding", "default"), "alias_dereferencing"),
@@ -75,7 +77,7 @@ _BY_FORM: Final[tuple[tuple[Form, str], ...]] = (
     (_DN, "user_enabled_emulation_dn"),
 )  # fmt: skip
 
-KNOWN: Final[Mapping[str, Form]] = {name: form for form, names in _BY_FORM for name in names.split()}
+KNOWN: Final[Mapping[str, OptionType]] = {name: form for form, names in _BY_TYPE for name in names.split()}
 
 WRITABLE: Final = frozenset(
     f"{what}_allow_{verb}" for what in ("user", "group") for verb in ("create", "update", "delete")

@@ -27,15 +27,15 @@ from ldap3.core.exceptions import LDAPException, LDAPOperationResult
 
 from moorage.core.meta import Key
 from moorage.keystone.backend.ca_bundles import UnusableBundle
-from moorage.keystone.backend.state import Directory, Impact
+from moorage.keystone.backend.state import Impact, ProbeResult
 
-from .probe_errors import NO_LDAP, is_certificate_error, roots, sentence
+from .probe_errors import NO_LDAP, describe_error, is_certificate_error, roots
 from .search import DEFINITE_RESULTS, referral, search
 from .target import Target
 
 CONNECT_TIMEOUT: Final = 3.0
-ANSWER_TIMEOUT: Final = 5
-PATIENCE: Final = 2.0
+RESPONSE_TIMEOUT: Final = 5
+WAIT_SECONDS: Final = 2.0
 """Seconds that a reconcile waits for a probe. The next reconcile picks up a slower result."""
 FRESH: Final = timedelta(seconds=100)
 FRESH_FAILURE: Final = timedelta(seconds=50)
@@ -45,14 +45,14 @@ FRESH_MOUNTED: Final = timedelta(seconds=10)
 """Short, so that a held password rolls out soon after the directory switches to it."""
 BIND_BACKOFF: Final = tuple(timedelta(minutes=minutes) for minutes in (5, 35, 60))
 """Delays after rejected binds. The second outlasts a 30-minute lockout window, which then sees at most two failures."""
-PENDING: Final = Directory("Unknown", "ProbePending", "the directory has not answered yet")
+PENDING: Final = ProbeResult("Unknown", "ProbePending", "the directory has not answered yet")
 PROBE_AT: Final = "moorage.internal/probe-at"
 """Changing this annotation requests a fresh probe."""
 _CONCURRENT: Final = 4
 _log = structlog.get_logger("moorage.directory")
 
 
-async def refused(target: Target) -> Directory | None:
+async def refused(target: Target) -> ProbeResult | None:
     """Return a failure if no address accepts a connection, without using a thread.
 
     Return None if one does, or if a host name needs resolving, which could block.
@@ -60,7 +60,7 @@ async def refused(target: Target) -> Directory | None:
     loop, found = asyncio.get_running_loop(), None
     for url in target.urls:
         try:
-            host, port, _ = _place(target, url)
+            host, port, _ = _endpoint(target, url)
             ip_address(host)
         except ValueError:
             return None
@@ -69,16 +69,16 @@ async def refused(target: Target) -> Directory | None:
                 transport, _ = await loop.create_connection(asyncio.Protocol, host, port)
         except OSError as error:
             why = os.strerror(error.errno) if error.errno else "timed out"
-            found = Directory("False", "AddressUnreachable", f"{_shown(url)}: {why}")
+            found = ProbeResult("False", "AddressUnreachable", f"{_without_userinfo(url)}: {why}")
         else:
             transport.abort()
             return None
     return found
 
 
-def probe(target: Target) -> Directory:
+def probe(target: Target) -> ProbeResult:
     """Try each address until one responds. Blocks for up to a few seconds per address."""
-    found = Directory("Unknown", "ProbeNotPossible", "no address is declared")
+    found = ProbeResult("Unknown", "ProbeNotPossible", "no address is declared")
     impact = Impact.REJECTED
     for url in target.urls:
         found = _probe(target, url)
@@ -89,7 +89,7 @@ def probe(target: Target) -> Directory:
     return found
 
 
-def _probe(target: Target, url: str) -> Directory:
+def _probe(target: Target, url: str) -> ProbeResult:
     stage = "AddressUnreachable"
     try:
         server = _server(target, url, _trusted(target, url))
@@ -103,21 +103,23 @@ def _probe(target: Target, url: str) -> Directory:
             if not connection.bind(read_server_info=False):
                 return _unfinished_bind(connection, target, url)
             stage = "SearchFailed"
-            return search(connection, target, _shown(url))
+            return search(connection, target, _without_userinfo(url))
     except UnusableBundle as unusable:
-        return Directory("False", "TLSFailed", str(unusable), Impact.REJECTED)
+        return ProbeResult("False", "TLSFailed", str(unusable), Impact.REJECTED)
     except (LDAPException, OSError, ValueError, *NO_LDAP) as error:
         parts = urlsplit(url)
-        why = sentence(error, target, parts.hostname or "", secure=parts.scheme == "ldaps")
-        return Directory("False", stage, f"{_shown(url)}: {why}", _impact(error, target))
+        why = describe_error(error, target, parts.hostname or "", secure=parts.scheme == "ldaps")
+        return ProbeResult("False", stage, f"{_without_userinfo(url)}: {why}", _impact(error, target))
 
 
-def _unfinished_bind(connection: Connection, target: Target, url: str) -> Directory:
+def _unfinished_bind(connection: Connection, target: Target, url: str) -> ProbeResult:
     """Report the bind results for which ldap3 does not raise."""
     if urls := connection.result["referrals"]:
         found = referral(urls, target, "the username in the bind Secret")
-        return replace(found, message=f"{_shown(url)}: {found.message}")
-    return Directory("False", "BindFailed", f"{_shown(url)}: the bind returned {connection.result['description']}")
+        return replace(found, message=f"{_without_userinfo(url)}: {found.message}")
+    return ProbeResult(
+        "False", "BindFailed", f"{_without_userinfo(url)}: the bind returned {connection.result['description']}"
+    )
 
 
 def _impact(error: Exception, target: Target) -> Impact:
@@ -132,13 +134,13 @@ def _trusted(target: Target, url: str) -> str | None:
     return roots(target) if target.start_tls or url.startswith("ldaps://") else None
 
 
-def _shown(url: str) -> str:
+def _without_userinfo(url: str) -> str:
     """Remove user information, which may contain a password."""
     scheme, _, rest = url.partition("://")
     return f"{scheme}://{rest.rpartition('@')[2]}"
 
 
-def _place(target: Target, url: str) -> tuple[str, int, bool]:
+def _endpoint(target: Target, url: str) -> tuple[str, int, bool]:
     """Return the address, the port and whether it is ldaps. Raises ValueError for an invalid port."""
     parts = urlsplit(url)
     host, secure = parts.hostname or "", parts.scheme == "ldaps"
@@ -146,7 +148,7 @@ def _place(target: Target, url: str) -> tuple[str, int, bool]:
 
 
 def _server(target: Target, url: str, trusted: str | None) -> Server:
-    address, port, secure = _place(target, url)
+    address, port, secure = _endpoint(target, url)
     host = urlsplit(url).hostname or ""
     tls = Tls(
         validate=ssl.CERT_REQUIRED if target.verify else ssl.CERT_NONE,
@@ -174,7 +176,7 @@ def _connected(server: Server, target: Target) -> Iterator[Connection]:
         auto_referrals=False,  # ldap3 would send the password to the referred host
         check_names=False,  # ldap3 refuses DNs that servers accept, such as those with a space after a comma
         authentication=SIMPLE,
-        receive_timeout=ANSWER_TIMEOUT,
+        receive_timeout=RESPONSE_TIMEOUT,
         raise_exceptions=True,
         read_only=True,
     )
@@ -194,7 +196,7 @@ class _Account:
     """Shared by all backends with the same server and credentials, so a wrong password costs one bind in total."""
 
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
-    rejection: Directory | None = None
+    rejection: ProbeResult | None = None
 
 
 @dataclass
@@ -203,10 +205,10 @@ class _Entry:
 
     target: Target
     account: _Account
-    result: Directory | None = None
+    result: ProbeResult | None = None
     at: datetime | None = None
     running: asyncio.Task[None] | None = None
-    rejection: Directory | None = None
+    rejection: ProbeResult | None = None
     retried: bool = False
 
     def is_fresh(self, now: datetime, fresh: timedelta) -> bool:
@@ -216,7 +218,7 @@ class _Entry:
             return now < self.result.retry_at
         return now - self.at < (fresh if self.result.status == "True" else FRESH_FAILURE)
 
-    def record(self, result: Directory, at: datetime) -> None:
+    def record(self, result: ProbeResult, at: datetime) -> None:
         self.result, self.at = result, at
         if result.impact:
             self.rejection = result
@@ -227,19 +229,19 @@ class _Entry:
 class Probes:
     """Cache of probe results per backend. At most four probes run at once."""
 
-    def __init__(self, work: Callable[[Target], Directory] = probe, fresh: timedelta = FRESH) -> None:
+    def __init__(self, work: Callable[[Target], ProbeResult] = probe, fresh: timedelta = FRESH) -> None:
         self._work = work
         self._fresh = fresh
         self._entries: dict[Key, _Entry] = {}
         self._accounts: WeakValueDictionary[tuple[object, ...], _Account] = WeakValueDictionary()
-        self._down: dict[_Addresses, tuple[Directory, datetime]] = {}
-        self._gate = asyncio.Semaphore(_CONCURRENT)
+        self._down: dict[_Addresses, tuple[ProbeResult, datetime]] = {}
+        self._semaphore = asyncio.Semaphore(_CONCURRENT)
 
     def forget(self, key: Key) -> None:
         """Drop a backend's results."""
         self._entries.pop(key, None)
 
-    def restore(self, key: Key, target: Target, rejection: Directory) -> None:
+    def restore(self, key: Key, target: Target, rejection: ProbeResult) -> None:
         """Resume from a rejection recorded by an earlier process, unless this one has already probed the backend."""
         if key not in self._entries:
             entry = self._entry(key, target)
@@ -261,23 +263,23 @@ class Probes:
         if entry.running is not None or entry.is_fresh(now(), self._fresh):
             return
         known = self._down.get(_addresses(target))
-        if known is not None and not target.asked and now() - known[1] < DOWN:
+        if known is not None and not target.probe_at and now() - known[1] < DOWN:
             entry.record(*known)
         else:
             entry.running = asyncio.create_task(self._refresh(entry, now))
 
-    async def look(self, key: Key, target: Target, now: Callable[[], datetime]) -> Directory:
+    async def lookup(self, key: Key, target: Target, now: Callable[[], datetime]) -> ProbeResult:
         """Return the latest result, after waiting briefly for a running probe."""
         return (await self.check(key, target, now))[0]
 
     async def check(
         self, key: Key, target: Target, now: Callable[[], datetime], on_late: Callable[[], None] | None = None
-    ) -> tuple[Directory, Directory | None]:
+    ) -> tuple[ProbeResult, ProbeResult | None]:
         """Return the latest result and the last rejection. Calls `on_late` if the probe finishes after the wait."""
         self.begin(key, target, now)
         entry = self._entries[key]
         if (running := entry.running) is not None:
-            done, _ = await asyncio.wait({running}, timeout=PATIENCE)
+            done, _ = await asyncio.wait({running}, timeout=WAIT_SECONDS)
             if not done and on_late is not None:
                 running.add_done_callback(lambda _: on_late())
         return entry.result or PENDING, entry.rejection
@@ -286,9 +288,9 @@ class Probes:
         old = self._entries.get(key)
         if old is not None and old.target == target:
             return old
-        login = (target.urls, target.start_tls, target.user, target.password, target.asked)
+        login = (target.urls, target.start_tls, target.user, target.password, target.probe_at)
         entry = self._entries[key] = _Entry(target, self._accounts.setdefault(login, _Account()))
-        if old is not None and replace(old.target, asked=target.asked, addresses=target.addresses) == target:
+        if old is not None and replace(old.target, probe_at=target.probe_at, addresses=target.addresses) == target:
             entry.rejection = old.rejection
         return entry
 
@@ -298,7 +300,7 @@ class Probes:
         finally:
             entry.running = None
 
-    async def _run(self, target: Target, account: _Account, now: Callable[[], datetime]) -> Directory:
+    async def _run(self, target: Target, account: _Account, now: Callable[[], datetime]) -> ProbeResult:
         async with account.lock:
             last = account.rejection
             if last is not None and last.retry_at is not None and now() < last.retry_at:
@@ -312,12 +314,12 @@ class Probes:
                 account.rejection = None
             return result
 
-    async def _connect(self, target: Target, now: Callable[[], datetime]) -> Directory:
-        async with self._gate:
+    async def _connect(self, target: Target, now: Callable[[], datetime]) -> ProbeResult:
+        async with self._semaphore:
             down = await refused(target)
             if down is None:
                 self._down.pop(_addresses(target), None)
-                return await _off_loop(lambda: self._work(target))
+                return await _in_thread(lambda: self._work(target))
             self._down[_addresses(target)] = (down, now())
             return down
 
@@ -329,14 +331,14 @@ def _addresses(target: Target) -> _Addresses:
     return target.urls, target.addresses
 
 
-async def _off_loop(work: Callable[[], Directory]) -> Directory:
+async def _in_thread(work: Callable[[], ProbeResult]) -> ProbeResult:
     """Run in a daemon thread, so that a hanging directory cannot delay shutdown."""
     loop = asyncio.get_running_loop()
-    answer: asyncio.Future[Directory] = loop.create_future()
+    result: asyncio.Future[ProbeResult] = loop.create_future()
 
-    def settle(found: Directory) -> None:
-        if not answer.done():
-            answer.set_result(found)
+    def settle(found: ProbeResult) -> None:
+        if not result.done():
+            result.set_result(found)
 
     def run() -> None:
         found = _guarded(work)
@@ -344,13 +346,13 @@ async def _off_loop(work: Callable[[], Directory]) -> Directory:
             loop.call_soon_threadsafe(settle, found)
 
     threading.Thread(target=run, name="directory-probe", daemon=True).start()
-    return await answer
+    return await result
 
 
-def _guarded(work: Callable[[], Directory]) -> Directory:
+def _guarded(work: Callable[[], ProbeResult]) -> ProbeResult:
     try:
         return work()
     except Exception as error:  # noqa: BLE001  a library error must not fail the reconcile
         at = extract_tb(error.__traceback__)[-1]  # a full traceback is slow, and its locals contain the password
         _log.warning("directory_probe_broke", error=type(error).__name__, at=f"{at.filename}:{at.lineno}")
-        return Directory("Unknown", "ProbeNotPossible", "the probe itself broke, the log of moorage says how")
+        return ProbeResult("Unknown", "ProbeNotPossible", "the probe itself broke, the log of moorage says how")

@@ -35,7 +35,7 @@ _NO_TLS: Final = (
     "Connection reset",
     "closed",
 )
-_STRANGE: Final = (
+_PROTOCOL_ERRORS: Final = (
     "session terminated",
     "messageId",
     "Unable to convert",
@@ -56,12 +56,12 @@ def roots(target: Target) -> str | None:
     try:
         return b"".join(certificates(blocks(target.ca))).decode()
     except UnusableBundle as unusable:
-        raise UnusableBundle(f"key ca.crt of Secret {target.authority} {unusable}") from None
+        raise UnusableBundle(f"key ca.crt of Secret {target.ca_secret} {unusable}") from None
 
 
-def sentence(error: Exception, target: Target, host: str, *, secure: bool) -> str:
+def describe_error(error: Exception, target: Target, host: str, *, secure: bool) -> str:
     """Explain a failure. `host` is the name expected in the certificate, and `secure` means ldaps."""
-    return redact(_words(error, target, host, secure=secure))
+    return redact(_explain(error, target, host, secure=secure))
 
 
 def is_certificate_error(error: Exception) -> bool:
@@ -70,39 +70,39 @@ def is_certificate_error(error: Exception) -> bool:
     return isinstance(error, LDAPCertificateError) or "doesn't match" in text or "certificate verify failed" in text
 
 
-def _words(error: Exception, target: Target, host: str, *, secure: bool) -> str:
+def _explain(error: Exception, target: Target, host: str, *, secure: bool) -> str:
     if isinstance(error, LDAPOperationResult):
-        return _answered(error, target)
+        return _explain_result(error, target)
     text = getattr(error, "strerror", "") or str(error)
     if isinstance(error, LDAPCertificateError) or "doesn't match" in text or "mismatch" in text:
         return f"its certificate is made for other names than {host}: use a name that the certificate bears"
     if found := _VERIFY.search(text):
-        return _distrusted(found[1], target)
+        return _explain_verification(found[1], target)
     if "timed out" in text and isinstance(error, LDAPException):
         return "takes the connection and does not answer"
     if secure and any(mark in text for mark in _NO_TLS):
         return "does not answer with TLS; is it ldap://?"
-    if isinstance(error, NO_LDAP) or not text or any(mark in text for mark in _STRANGE):
+    if isinstance(error, NO_LDAP) or not text or any(mark in text for mark in _PROTOCOL_ERRORS):
         return f"does not answer as a directory; is it {'another port' if secure else 'ldaps://'}?"
-    return _foreign(_NOISE.sub(" ", text), target)
+    return _redacted(_NOISE.sub(" ", text), target)
 
 
-def _foreign(text: object, target: Target) -> str:
+def _redacted(text: object, target: Target) -> str:
     """Redact external text only. Masking part of a fixed message would reveal the password."""
     return redact(str(text), (target.password.reveal(),))
 
 
-def _answered(error: LDAPOperationResult, target: Target) -> str:
-    said = _foreign(f"{error.description} {error.message or ''}", target)
+def _explain_result(error: LDAPOperationResult, target: Target) -> str:
+    detail = _redacted(f"{error.description} {error.message or ''}", target)
     if error.description == "invalidCredentials":
-        return f"refuses the name or the password of the bind Secret: {said}"
-    return f"answers {said}"
+        return f"refuses the name or the password of the bind Secret: {detail}"
+    return f"answers {detail}"
 
 
-def _distrusted(why: str, target: Target) -> str:
+def _explain_verification(why: str, target: Target) -> str:
     """Explain OpenSSL's verification error `why`."""
     if not any(mark in why for mark in _UNTRUSTED):
-        return f"its certificate is not accepted: {_foreign(why, target)}"
+        return f"its certificate is not accepted: {_redacted(why, target)}"
     if target.ca is None:
         return "its certificate is signed by an authority that is not known: name it in spec.ldap.tls.caBundleSecretRef"
-    return f"its certificate is signed by an authority that is not in Secret {target.authority}, key ca.crt"
+    return f"its certificate is signed by an authority that is not in Secret {target.ca_secret}, key ca.crt"

@@ -14,11 +14,11 @@ from urllib.parse import urlsplit
 from moorage.core.digest import content_hash
 from moorage.core.meta import Key
 from moorage.core.timestamps import format_timestamp
-from moorage.keystone.backend.caches import memory_of
+from moorage.keystone.backend.caches import caches_of
 from moorage.keystone.backend.observe_files import VOLUMES, data_of, mounted_secret
 from moorage.keystone.backend.render import project, secret_names
-from moorage.keystone.backend.render_inputs import Fault, Materials
-from moorage.keystone.backend.state import Directory, Hold, Impact
+from moorage.keystone.backend.render_inputs import Fault, RenderInputs
+from moorage.keystone.backend.state import Hold, Impact, ProbeResult
 from moorage.keystone.types.backend import (
     CHANGE_HELD_BACK,
     FORCE_ROLLOUT,
@@ -55,14 +55,14 @@ class Candidate:
 class Verdict:
     """The latest probe result, the rejection to record in the status, and the hold, if any."""
 
-    directory: Directory
+    directory: ProbeResult
     rejection: DirectoryRejection | None
     hold: Hold | None
 
 
 def candidate_of(
-    ctx: ReconcileContext, backend: KeystoneIdentityBackend, materials: Materials
-) -> Candidate | Directory | None:
+    ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs: RenderInputs
+) -> Candidate | ProbeResult | None:
     """Return the settings to probe, the reason they cannot be probed, or None if the backend needs no probe.
 
     Do not await between reading `materials` and this call: the revision must describe the same Secrets.
@@ -70,63 +70,63 @@ def candidate_of(
     ldap = backend.spec.ldap
     if ldap is None or backend.metadata.deletion_timestamp:
         return None
-    bind = credentials(ldap, materials)
+    bind = credentials(ldap, inputs)
     if isinstance(bind, Fault):
-        return Directory("Unknown", "ProbeNotPossible", bind.message)
-    ca = materials.secrets.get(ldap.tls.ca_bundle_secret_ref.name) if ldap.tls else None
+        return ProbeResult("Unknown", "ProbeNotPossible", bind.message)
+    ca = inputs.secrets.get(ldap.tls.ca_bundle_secret_ref.name) if ldap.tls else None
     target = target_of(ldap, backend.spec.extra_options or {}, bind, (ca or {}).get("ca.crt"))
     annotations, revision = backend.metadata.annotations or {}, _revision(ctx, backend)
     forced = annotations.get(FORCE_ROLLOUT) in (revision, "true")
-    replaces = None if forced else _replaced_config(ctx, backend, materials)
-    return Candidate(backend, replace(target, asked=annotations.get(PROBE_AT, "")), revision, replaces)
+    replaces = None if forced else _replaced_config(ctx, backend, inputs)
+    return Candidate(backend, replace(target, probe_at=annotations.get(PROBE_AT, "")), revision, replaces)
 
 
 async def start(ctx: ReconcileContext, candidate: Candidate) -> Target:
     """Start probing in the background, unless a recent result or a recorded backoff applies."""
-    probes, key = memory_of(ctx).probes, candidate.backend.key
+    probes, key = caches_of(ctx).probes, candidate.backend.key
     target = await _resolved(ctx, candidate.target)
     stored = candidate.backend.status.directory_rejection
     if stored is not None and stored.revision == candidate.revision:
-        probes.restore(key, replace(target, asked=stored.probe_at or ""), _from_status(stored))
+        probes.restore(key, replace(target, probe_at=stored.probe_at or ""), _from_status(stored))
     probes.begin(key, target, ctx.now)
     return target
 
 
 async def evaluate(ctx: ReconcileContext, candidate: Candidate, target: Target) -> Verdict:
     """Wait briefly for the probe of the target that `start` returned, and decide whether to hold the change."""
-    memory, key = memory_of(ctx), candidate.backend.key
-    result, rejection = await _probe(ctx, memory.probes, candidate, target)
+    caches, key = caches_of(ctx), candidate.backend.key
+    result, rejection = await _probe(ctx, caches.probes, candidate, target)
     hold = None
     if candidate.replaces is None:
-        memory.mounted_probes.forget(key)
+        caches.mounted_probes.forget(key)
     elif rejection is not None:
         hold = await _compare(ctx, candidate, candidate.replaces, rejection)
         if hold is None and _was_held(candidate.backend):
             # The mounted password stopped working, probably because the directory now has the new one.
-            memory.probes.retry_once(key)
-            result, rejection = await _probe(ctx, memory.probes, candidate, target)
+            caches.probes.retry_once(key)
+            result, rejection = await _probe(ctx, caches.probes, candidate, target)
     elif result == PENDING:
         hold = Hold(candidate.revision)
     return Verdict(result, _to_status(candidate, rejection) if rejection else None, hold)
 
 
 async def _compare(
-    ctx: ReconcileContext, candidate: Candidate, mounted: MountedConfig, rejection: Directory
+    ctx: ReconcileContext, candidate: Candidate, mounted: MountedConfig, rejection: ProbeResult
 ) -> Hold | None:
     """Hold a rejected change unless the mounted configuration is known to be at least as broken."""
     target = target_of(mounted.ldap, mounted.extra, mounted.credentials, mounted.ca)
-    target = replace(target, authority=candidate.target.authority, asked=candidate.target.asked)
+    target = replace(target, ca_secret=candidate.target.ca_secret, probe_at=candidate.target.probe_at)
     if target == candidate.target:
         return None
     if rejection.impact is Impact.NO_GROUPS and rejection.status == "True" and target.groups is None:
         return None  # adding a group tree that is still empty takes nothing away
-    result, _ = await _probe(ctx, memory_of(ctx).mounted_probes, candidate, await _resolved(ctx, target))
+    result, _ = await _probe(ctx, caches_of(ctx).mounted_probes, candidate, await _resolved(ctx, target))
     return Hold(candidate.revision, rejection) if result.impact < rejection.impact else None
 
 
 async def _probe(
     ctx: ReconcileContext, probes: Probes, candidate: Candidate, target: Target
-) -> tuple[Directory, Directory | None]:
+) -> tuple[ProbeResult, ProbeResult | None]:
     backend = candidate.backend
 
     def wake() -> None:
@@ -152,14 +152,14 @@ def _revision(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
 
 
 def _replaced_config(
-    ctx: ReconcileContext, backend: KeystoneIdentityBackend, materials: Materials
+    ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs: RenderInputs
 ) -> MountedConfig | None:
     deployment, domain = ctx.cache.get(DEPLOYMENTS, _keystone_key(backend)), backend.spec.domain.name
     secret = mounted_secret(deployment, VOLUMES["LDAP"]) if deployment else ""
     mounted = data_of(ctx, backend.metadata.namespace, secret, (conf_key(domain), ca_key(domain)))
     if not mounted:
         return None
-    desired = project(backend, materials)
+    desired = project(backend, inputs)
     if isinstance(desired, Fault) or desired.stands_in(mounted):
         return None
     return mounted_config(domain, mounted, desired.files)
@@ -175,7 +175,7 @@ async def _resolved(ctx: ReconcileContext, target: Target) -> Target:
     return replace(target, addresses=tuple((host, address) for host, address in pairs if address))
 
 
-def _to_status(candidate: Candidate, rejection: Directory) -> DirectoryRejection:
+def _to_status(candidate: Candidate, rejection: ProbeResult) -> DirectoryRejection:
     return DirectoryRejection.model_validate(
         {
             "revision": candidate.revision,
@@ -184,13 +184,13 @@ def _to_status(candidate: Candidate, rejection: Directory) -> DirectoryRejection
             "impact": rejection.impact.value,
             "failedBinds": rejection.failed_binds or None,
             "retryAt": format_timestamp(rejection.retry_at) if rejection.retry_at else None,
-            "probeAt": (candidate.target.asked or None) if rejection.retry_at else None,
+            "probeAt": (candidate.target.probe_at or None) if rejection.retry_at else None,
         }
     )
 
 
-def _from_status(stored: DirectoryRejection) -> Directory:
-    return Directory(
+def _from_status(stored: DirectoryRejection) -> ProbeResult:
+    return ProbeResult(
         "True" if stored.reason == "DirectoryAnswers" else "False",
         stored.reason,
         stored.message,

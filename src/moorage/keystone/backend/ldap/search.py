@@ -10,7 +10,7 @@ from ldap3.core import results
 from ldap3.core.exceptions import LDAPInvalidFilterError
 
 from moorage.core.remote_errors import redact
-from moorage.keystone.backend.state import Directory, Impact
+from moorage.keystone.backend.state import Impact, ProbeResult
 
 from .target import Target, Tree
 
@@ -34,7 +34,7 @@ DEFINITE_RESULTS: Final = frozenset(
 _DEREFERENCE: Final = {"always": DEREF_ALWAYS, "finding": DEREF_BASE, "searching": DEREF_SEARCH}
 
 
-def search(connection: Connection, target: Target, url: str) -> Directory:
+def search(connection: Connection, target: Target, url: str) -> ProbeResult:
     """Search on a bound connection. `url` is the address to show in failure messages."""
     connection.raise_exceptions = False
     result = _sample(connection, target, url)
@@ -44,7 +44,7 @@ def search(connection: Connection, target: Target, url: str) -> Directory:
             ' cannot: in spec.extraOptions, set user_enabled_invert to "false" and user_enabled_default to "true"'
         )
         # The lowest impact that holds a change back: users without the attribute can still log in.
-        return Directory("False", "EnabledFlagInverted", f"{url}: {message}", Impact.NO_GROUPS)
+        return ProbeResult("False", "EnabledFlagInverted", f"{url}: {message}", Impact.NO_GROUPS)
     return result
 
 
@@ -54,25 +54,25 @@ def _has_enabled_flags(connection: Connection, target: Target) -> bool:
     return isinstance(flags, list) and any(flags)
 
 
-def _sample(connection: Connection, target: Target, url: str) -> Directory:
+def _sample(connection: Connection, target: Target, url: str) -> ProbeResult:
     users = _count(connection, target, Tree("users", target.base, target.query, target.name_attribute))
-    if isinstance(users, Directory):
+    if isinstance(users, ProbeResult):
         return replace(users, message=f"{url}: {users.message}")
     message = f"bind works and {_amount(users, 'user')} found below {target.base}"
     if not users:
-        return Directory("True", "DirectoryAnswers", message + _hint("users"), Impact.NO_USERS)
+        return ProbeResult("True", "DirectoryAnswers", message + _hint("users"), Impact.NO_USERS)
     if target.groups is None:
-        return Directory("True", "DirectoryAnswers", message)
+        return ProbeResult("True", "DirectoryAnswers", message)
     groups = _count(connection, target, target.groups)
-    if isinstance(groups, Directory):
+    if isinstance(groups, ProbeResult):
         return replace(groups, message=f"{url}: {groups.message}", impact=min(groups.impact, Impact.NO_GROUPS))
     message += f"; {_amount(groups, 'group')} found below {target.groups.base}"
     if not groups:
-        return Directory("True", "DirectoryAnswers", message + _hint("groups"), Impact.NO_GROUPS)
-    return Directory("True", "DirectoryAnswers", message)
+        return ProbeResult("True", "DirectoryAnswers", message + _hint("groups"), Impact.NO_GROUPS)
+    return ProbeResult("True", "DirectoryAnswers", message)
 
 
-def referral(urls: list[str], target: Target, field: str) -> Directory:
+def referral(urls: list[str], target: Target, field: str) -> ProbeResult:
     """Report a referral. It is inconclusive if Keystone is configured to follow it."""
     hosts = [url.partition("://")[2].partition("/")[0].rpartition("@")[2] for url in urls[:3]]
     shown = redact(", ".join(hosts), (target.password.reveal(),)) or "another server"
@@ -80,31 +80,31 @@ def referral(urls: list[str], target: Target, field: str) -> Directory:
         f"returned a referral to {shown}, which the probe never follows:"
         f" correct {field}, or set spec.ldap.url to the server that holds the entry"
     )
-    return Directory("False", "ReferralReturned", message, Impact.NONE if target.chase_referrals else Impact.REJECTED)
+    return ProbeResult("False", "ReferralReturned", message, Impact.NONE if target.chase_referrals else Impact.REJECTED)
 
 
-def _count(connection: Connection, target: Target, tree: Tree) -> int | Directory:
+def _count(connection: Connection, target: Target, tree: Tree) -> int | ProbeResult:
     """Count the entries that Keystone would list, up to SAMPLE, or explain the failure."""
     named = _names(connection, target, tree, f"(&{tree.query}({tree.name_attribute}=*))")
-    if isinstance(named, Directory):
+    if isinstance(named, ProbeResult):
         return named
     if count := sum(map(bool, named)):
         return count
     unnamed = _names(connection, target, tree, tree.query)
-    if isinstance(unnamed, Directory):
+    if isinstance(unnamed, ProbeResult):
         return unnamed
     if unnamed:
         message = (
             f"the {tree.kind} below {tree.base} have no readable attribute {tree.name_attribute}, so Keystone ignores"
             f" them: set spec.ldap.{tree.kind}.nameAttribute to an attribute that the directory returns"
         )
-        return Directory("False", "NameAttributeMissing", message, Impact.REJECTED)
+        return ProbeResult("False", "NameAttributeMissing", message, Impact.REJECTED)
     # Active Directory adds references to ordinary results, so they matter only when there are no entries.
     urls = [url for item in connection.response or () for url in item.get("uri") or ()]
     return referral(urls, target, f"spec.ldap.{tree.kind}.treeDN") if urls else 0
 
 
-def _names(connection: Connection, target: Target, tree: Tree, query: str) -> list[bytes] | Directory:
+def _names(connection: Connection, target: Target, tree: Tree, query: str) -> list[bytes] | ProbeResult:
     """Return each entry's name. Like Keystone, read only the first value and do not resolve attribute aliases."""
     try:
         connection.search(
@@ -117,25 +117,25 @@ def _names(connection: Connection, target: Target, tree: Tree, query: str) -> li
         )
     except LDAPInvalidFilterError:
         message = f"the search filter is invalid, see spec.ldap.{tree.kind}.filter: {tree.query}"
-        return Directory("False", "SearchFailed", redact(message), Impact.REJECTED)
+        return ProbeResult("False", "SearchFailed", redact(message), Impact.REJECTED)
     if connection.result["result"] not in (results.RESULT_SUCCESS, results.RESULT_SIZE_LIMIT_EXCEEDED):
         return _failure(connection, target, tree)
     entries = [item["raw_attributes"] for item in connection.response or () if item["type"] == "searchResEntry"]
     return [(entry.get(tree.name_attribute) or [b""])[0].strip() for entry in entries]
 
 
-def _failure(connection: Connection, target: Target, tree: Tree) -> Directory:
+def _failure(connection: Connection, target: Target, tree: Tree) -> ProbeResult:
     code, field = connection.result["result"], f"spec.ldap.{tree.kind}.treeDN"
     impact = Impact.REJECTED if code in DEFINITE_RESULTS else Impact.NONE
     if code == results.RESULT_REFERRAL:
         return referral(connection.result["referrals"] or [], target, field)
     if code == results.RESULT_NO_SUCH_OBJECT:
         message = f"base DN {tree.base} does not exist, or may not be read: check {field}"
-        return Directory("False", "BaseDNNotFound", message, impact)
+        return ProbeResult("False", "BaseDNNotFound", message, impact)
     if code == results.RESULT_INVALID_DN_SYNTAX:
-        return Directory("False", "SearchFailed", f"base DN {tree.base} is no DN: correct {field}", impact)
+        return ProbeResult("False", "SearchFailed", f"base DN {tree.base} is no DN: correct {field}", impact)
     description = redact(str(connection.result["description"]))
-    return Directory("False", "SearchFailed", f"searching {tree.kind} below {tree.base}: {description}", impact)
+    return ProbeResult("False", "SearchFailed", f"searching {tree.kind} below {tree.base}: {description}", impact)
 
 
 def _amount(count: int, noun: str) -> str:

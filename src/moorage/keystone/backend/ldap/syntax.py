@@ -25,12 +25,12 @@ _NAMES: Final = ("_attribute", "_objectclass")
 _VERIFIED: Final = ("demand", "hard")
 
 
-def doubt(option: str, value: str) -> str:
+def value_warning(option: str, value: str) -> str:
     """Explain what is wrong with a value and how to fix it, or return ""."""
     if option == "suffix" or option.endswith("_tree_dn"):
         return "" if _DN.fullmatch(value) else "is no DN: write one such as ou=people,dc=example,dc=org"
     if option.endswith("_filter"):
-        return _filter_doubt(value)
+        return _filter_warning(value)
     if option.endswith(_NAMES):
         return (
             "" if _NAME.fullmatch(value) else "is no name of an attribute or object class, such as uid or inetOrgPerson"
@@ -55,15 +55,15 @@ def _is_text(written: str) -> bool:
     if written.startswith("#"):
         bytes.fromhex(written[1:]).decode()
     else:
-        _ESCAPE.sub(_undone, written.encode()).decode()
+        _ESCAPE.sub(_unescape, written.encode()).decode()
     return True
 
 
-def _undone(escape: re.Match[bytes]) -> bytes:
+def _unescape(escape: re.Match[bytes]) -> bytes:
     return bytes.fromhex(escape[1].decode()) if len(escape[1]) == 2 else escape[1]
 
 
-def _filter_doubt(value: str) -> str:
+def _filter_warning(value: str) -> str:
     depth = 0
     for char in value:
         if char == ")":

@@ -8,7 +8,7 @@ from moorage.core.secret import SecretText
 from moorage.keystone.types.backend import Ldap, LdapGroups, LdapUsers
 
 from .options import TRUE_WORDS
-from .trust import is_proven
+from .trust import verifies_certificate
 from .variant import BindCredentials, uses_enabled_defaults
 
 
@@ -41,9 +41,9 @@ class Target:
     base: str
     query: str
     subtree: bool
-    authority: str = ""
+    ca_secret: str = ""
     addresses: tuple[tuple[str, str], ...] = ()
-    asked: str = ""
+    probe_at: str = ""
     name_attribute: str = "sn"
     groups: Tree | None = None
     aliases: str = "default"
@@ -56,14 +56,14 @@ def target_of(ldap: Ldap, extra: dict[str, str], credentials: BindCredentials, c
     return Target(
         urls=tuple(part.strip() for part in ldap.url.split(",")),
         start_tls=extra.get("use_tls", "").lower() in TRUE_WORDS,
-        verify=is_proven(extra),
+        verify=verifies_certificate(extra),
         ca=ca,
         user=credentials.username,
         password=SecretText(credentials.password),
         base=users.base,
         query=users.query,
         subtree=extra.get("query_scope") == "sub",
-        authority=ldap.tls.ca_bundle_secret_ref.name if ldap.tls else "",
+        ca_secret=ldap.tls.ca_bundle_secret_ref.name if ldap.tls else "",
         name_attribute=users.name_attribute,
         groups=_tree("groups", ldap.groups, "groupOfNames", "ou") if ldap.groups else None,
         aliases=extra.get("alias_dereferencing", "default"),

@@ -10,16 +10,16 @@ from urllib.parse import urlsplit
 
 from moorage.core.invisible import escaped
 from moorage.keystone.backend.finding import Finding, control_characters, fixed_keys
-from moorage.keystone.backend.render_inputs import Fault, Materials
-from moorage.keystone.backend.variant import Rendered, Skip, Variant, Wanted
+from moorage.keystone.backend.render_inputs import Fault, RenderInputs
+from moorage.keystone.backend.variant import Rendered, RequiredSecret, Skip, Variant
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Ldap, Option, Spec
 from moorage.render.ini import UnsafeValue, render_ini
 from moorage.schema.fielderror import invalid, required
 from moorage.schema.model import Model
 
 from .options import KNOWN, TRUE_WORDS, WRITABLE, unreadable
-from .syntax import doubt
-from .trust import SYSTEM_AUTHORITIES, own_trust, trusts_the_system
+from .syntax import value_warning
+from .trust import SYSTEM_CA_DIR, trust_conflict, uses_system_cas
 
 MOUNT: Final = "/etc/keystone/domains"
 CA_SUFFIX: Final = "-ca.pem"
@@ -103,7 +103,7 @@ def section(ldap: Ldap, extra: Mapping[str, str], credentials: BindCredentials, 
         values |= dict.fromkeys(WRITABLE, "false")
     if uses_enabled_defaults(extra):
         values |= {"user_enabled_invert": "true", "user_enabled_default": "false"}
-    public = {"tls_cacertdir": SYSTEM_AUTHORITIES} if trusts_the_system(ldap, extra) else {}
+    public = {"tls_cacertdir": SYSTEM_CA_DIR} if uses_system_cas(ldap, extra) else {}
     return {**values, **extra, **public}
 
 
@@ -127,16 +127,16 @@ def secrets(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
     return tuple(dict.fromkeys(names))
 
 
-def render(backend: KeystoneIdentityBackend, materials: Materials) -> Rendered:
+def render(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Rendered:
     ldap, domain, extra = backend.spec.ldap, backend.spec.domain.name, backend.spec.extra_options or {}
     if ldap is None:
         raise Skip("UnsupportedType", "spec.ldap is missing")
     _refuse_denied(ldap, extra)
     files: dict[str, bytes] = {}
     if ldap.tls:
-        bundle = Wanted("CA Secret", ldap.tls.ca_bundle_secret_ref.name, "CABundleUnavailable")
-        files[ca_key(domain)] = bundle.content(materials, "ca.crt")
-    values = section(ldap, extra, _credentials(ldap, materials), ca_key(domain) if ldap.tls else None)
+        bundle = RequiredSecret("CA Secret", ldap.tls.ca_bundle_secret_ref.name, "CABundleUnavailable")
+        files[ca_key(domain)] = bundle.content(inputs, "ca.crt")
+    values = section(ldap, extra, _credentials(ldap, inputs), ca_key(domain) if ldap.tls else None)
     _refuse_unreadable(values)
     files[conf_key(domain)] = _encode({"identity": {"driver": "ldap"}, "ldap": values}) + _renewals(backend)
     named = "spec.ldap.bindCredentialsSecretRef with spec.extraOptions"
@@ -149,21 +149,23 @@ def _renewals(backend: KeystoneIdentityBackend) -> bytes:
     return f"# status.domainRenewals: {count}\n".encode() if count else b""
 
 
-VARIANT: Final = Variant(secrets, render, volume="domains", sign=lambda backend: conf_key(backend.spec.domain.name))
+VARIANT: Final = Variant(
+    secrets, render, volume="domains", main_file=lambda backend: conf_key(backend.spec.domain.name)
+)
 
 
-def credentials(ldap: Ldap, materials: Materials) -> BindCredentials | Fault:
+def credentials(ldap: Ldap, inputs: RenderInputs) -> BindCredentials | Fault:
     """Read the bind DN and password, without trailing newlines."""
     try:
-        return _credentials(ldap, materials)
+        return _credentials(ldap, inputs)
     except Skip as skip:
         return skip.fault
 
 
-def _credentials(ldap: Ldap, materials: Materials) -> BindCredentials:
-    bind = Wanted("bind Secret", ldap.bind_credentials_secret_ref.name, "BindSecretUnavailable")
+def _credentials(ldap: Ldap, inputs: RenderInputs) -> BindCredentials:
+    bind = RequiredSecret("bind Secret", ldap.bind_credentials_secret_ref.name, "BindSecretUnavailable")
     why = ": anonymous binds are not supported"
-    return BindCredentials(bind.line(materials, "username", empty=why), bind.line(materials, "password", empty=why))
+    return BindCredentials(bind.line(inputs, "username", empty=why), bind.line(inputs, "password", empty=why))
 
 
 def _refuse_denied(ldap: Ldap, extra: Mapping[str, str]) -> None:
@@ -201,7 +203,7 @@ def check(spec: Spec) -> Iterator[Finding]:
     for option in OPTIONS:
         value = option.value(spec.ldap)
         yield from control_characters(option.path, value)
-        if value is not None and (why := doubt(option.name, value)):
+        if value is not None and (why := value_warning(option.name, value)):
             yield f"{option.path}: {value!r} {why}"
     yield from _check_url(spec.ldap.url)
     yield from fixed_keys(
@@ -210,7 +212,7 @@ def check(spec: Spec) -> Iterator[Finding]:
     if spec.ldap.tls:
         yield from fixed_keys("spec.ldap.tls.caBundleSecretRef", spec.ldap.tls.ca_bundle_secret_ref, "ca.crt")
     yield from _check_extra(spec.ldap, spec.extra_options or {})
-    if why := own_trust(spec.ldap, spec.extra_options or {}):
+    if why := trust_conflict(spec.ldap, spec.extra_options or {}):
         yield f"{why}, so this backend is not served beside another one that speaks TLS"
 
 
@@ -221,11 +223,11 @@ def _check_url(url: str) -> Iterator[Finding]:
         yield invalid("spec.ldap.url", url, "each address must start with ldap:// or ldaps://")
         return
     for number, address in enumerate(addresses, 1):
-        if why := _doubt(address):
+        if why := _address_warning(address):
             yield f"spec.ldap.url: address {number} {why}"
 
 
-def _doubt(address: str) -> str:
+def _address_warning(address: str) -> str:
     if any(char.isspace() for char in address):
         return "holds a blank: separate addresses by commas"
     try:
@@ -311,5 +313,5 @@ def _check_value(ldap: Ldap, path: str, name: str, value: str) -> Iterator[Findi
         yield invalid(path, value, _unreadable(*fault))
     elif name in KNOWN and KNOWN[name].is_number and not value.strip():
         yield f"{path}: is empty: leave the option out, or write {KNOWN[name].what}"
-    elif why := doubt(name, value):
+    elif why := value_warning(name, value):
         yield f"{path}: {value!r} {why}"

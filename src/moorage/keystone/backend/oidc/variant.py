@@ -14,17 +14,25 @@ from moorage.keystone.backend.ca_bundles import UnusableBundle, certificates
 from moorage.keystone.backend.federation import sidecar as federation
 from moorage.keystone.backend.federation.admission import (
     check_called,
+    check_embedded,
     check_fetched,
     check_protocol,
     check_provider_name,
     check_remote_id,
     check_url,
-    embedded,
 )
-from moorage.keystone.backend.federation.sidecar import Part
+from moorage.keystone.backend.federation.sidecar import SidecarPart
 from moorage.keystone.backend.finding import Finding, fixed_keys
-from moorage.keystone.backend.render_inputs import Document, Materials
-from moorage.keystone.backend.variant import Rendered, Skip, Variant, Wanted, checked, document, public
+from moorage.keystone.backend.render_inputs import Document, RenderInputs
+from moorage.keystone.backend.variant import (
+    Rendered,
+    RequiredSecret,
+    Skip,
+    Variant,
+    document,
+    require_public_url,
+    require_safe_names,
+)
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.federation import Oidc, OidcEndpoints
 from moorage.render import apache
@@ -78,13 +86,13 @@ def issuer_fault(issuer: str) -> str:
 
 def _check_text(oidc: Oidc) -> Iterator[FieldError]:
     for name in _EMBEDDED:
-        yield from embedded(f"spec.oidc.{_alias(oidc, name)}", getattr(oidc, name))
+        yield from check_embedded(f"spec.oidc.{_alias(oidc, name)}", getattr(oidc, name))
     for index, scope in enumerate(oidc.scopes):
-        yield from embedded(f"spec.oidc.scopes[{index}]", scope)
+        yield from check_embedded(f"spec.oidc.scopes[{index}]", scope)
     if why := issuer_fault(oidc.issuer):
         yield invalid("spec.oidc.issuer", oidc.issuer, why)
     for name in OidcEndpoints.model_fields if oidc.endpoints else ():
-        yield from embedded(f"spec.oidc.endpoints.{_alias(oidc.endpoints, name)}", getattr(oidc.endpoints, name))
+        yield from check_embedded(f"spec.oidc.endpoints.{_alias(oidc.endpoints, name)}", getattr(oidc.endpoints, name))
 
 
 _CALLED: Final = ("token_endpoint", "jwks_uri", "userinfo_endpoint", "introspection_endpoint")
@@ -156,21 +164,21 @@ def secrets(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
     return tuple(dict.fromkeys([oidc.client_secret_ref.name, *([bundle.name] if bundle else [])]))
 
 
-def render(backend: KeystoneIdentityBackend, materials: Materials) -> Rendered:
+def render(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Rendered:
     oidc = backend.spec.oidc
     if oidc is None:
         raise Skip("UnsupportedType", "spec.oidc is missing")
-    checked(backend, _check_text(oidc))
-    base, found = public(backend, materials), document(materials)
+    require_safe_names(backend, _check_text(oidc))
+    base, found = require_public_url(backend, inputs), document(inputs)
     _check_issuer(oidc, found)
-    secret = _client_secret(oidc, materials)
-    authorities = _authorities(oidc, materials)
+    secret = _client_secret(oidc, inputs)
+    ca_bundle = _ca_bundle(oidc, inputs)
     files = _documents(backend, oidc, found, secret)
     fragment = "\n".join([*_introspection(oidc, found, secret), *_locations(backend, oidc, base.url)])
     alone = "\n".join(_location(federation.global_websso_path(oidc.protocol_id), _websso(backend, oidc, base.url)))
     return Rendered(
         files,
-        Part(
+        SidecarPart(
             type="OIDC",
             provider=federation.provider_name(backend),
             protocol=oidc.protocol_id,
@@ -179,7 +187,7 @@ def render(backend: KeystoneIdentityBackend, materials: Materials) -> Rendered:
             fragment=fragment,
             alone=alone,
             documents=_file_names(backend, oidc),
-            authorities=authorities,
+            authorities=ca_bundle,
             shared={
                 "remoteIDAttribute": oidc.remote_id_attribute,
                 "sessionType": oidc.session_type,
@@ -196,7 +204,7 @@ VARIANT: Final = Variant(
     secrets,
     render,
     volume=federation.METADATA_VOLUME,
-    sign=lambda backend: federation.data_key(backend, "client"),
+    main_file=lambda backend: federation.data_key(backend, "client"),
     document="provider",
 )
 
@@ -211,10 +219,10 @@ def _check_issuer(oidc: Oidc, found: Document) -> None:
         raise Skip("MetadataMismatch", f"the issuer of the discovery document is not {oidc.issuer!r}")
 
 
-def _client_secret(oidc: Oidc, materials: Materials) -> str:
+def _client_secret(oidc: Oidc, inputs: RenderInputs) -> str:
     """Read the client secret, without trailing newlines."""
-    desired = Wanted(_CLIENT, oidc.client_secret_ref.name, "ClientSecretUnavailable")
-    secret = desired.line(materials, "clientSecret")
+    desired = RequiredSecret(_CLIENT, oidc.client_secret_ref.name, "ClientSecretUnavailable")
+    secret = desired.line(inputs, "clientSecret")
     # Recent versions of mod_auth_openidc also run a secret that they read from the client metadata file.
     if apache.is_command(secret):
         raise Skip(
@@ -223,12 +231,12 @@ def _client_secret(oidc: Oidc, materials: Materials) -> str:
     return secret
 
 
-def _authorities(oidc: Oidc, materials: Materials) -> bytes:
+def _ca_bundle(oidc: Oidc, inputs: RenderInputs) -> bytes:
     if oidc.ca_bundle_secret_ref is None:
         return b""
-    desired = Wanted("CA Secret", oidc.ca_bundle_secret_ref.name, "CABundleUnavailable")
+    desired = RequiredSecret("CA Secret", oidc.ca_bundle_secret_ref.name, "CABundleUnavailable")
     try:
-        return b"".join(certificates(desired.content(materials, "ca.crt")))
+        return b"".join(certificates(desired.content(inputs, "ca.crt")))
     except UnusableBundle as unusable:
         where = f"spec.oidc.caBundleSecretRef: key ca.crt of {desired.what} {desired.name}"
         raise Skip("CABundleUnusable", f"{where} {unusable}") from None
@@ -275,7 +283,12 @@ def _introspection(oidc: Oidc, found: Document, secret: str) -> Iterator[str]:
 def _locations(backend: KeystoneIdentityBackend, oidc: Oidc, base: str) -> apache.Lines:
     provider = federation.provider_name(backend)
     kind = "auth-openidc" if oidc.introspects else "openid-connect"
-    auth = (apache.directive("AuthType", kind), *_fence(oidc), _discovery(oidc, base), *_hop(backend))
+    auth = (
+        apache.directive("AuthType", kind),
+        *_require_issuer_and_client(oidc),
+        _discovery(oidc, base),
+        *_forward_claims(backend),
+    )
     return (
         *_location(federation.websso_path(provider, oidc.protocol_id), _websso(backend, oidc, base)),
         *_location(federation.auth_path(provider, oidc.protocol_id), auth),
@@ -290,10 +303,10 @@ def _websso(backend: KeystoneIdentityBackend, oidc: Oidc, base: str) -> apache.L
     """A browser with another provider's session is sent to log in again, since a refusal would be a dead end."""
     again = apache.directive("OIDCUnAutzAction", "auth")
     kind = apache.directive("AuthType", "openid-connect")
-    return (kind, *_fence(oidc), again, _discovery(oidc, base), *_hop(backend))
+    return (kind, *_require_issuer_and_client(oidc), again, _discovery(oidc, base), *_forward_claims(backend))
 
 
-def _hop(backend: KeystoneIdentityBackend) -> apache.Lines:
+def _forward_claims(backend: KeystoneIdentityBackend) -> apache.Lines:
     """Forward the mapped claims to Keystone, but not the access token.
 
     Header names use dashes, because some servers drop names with underscores. Values with control characters are
@@ -319,7 +332,7 @@ _PREFIX: Final = "OIDC-"
 _TOKENS: Final = ("OIDC_access_token", "OIDC_access_token_expires")
 
 
-def _fence(oidc: Oidc) -> apache.Lines:
+def _require_issuer_and_client(oidc: Oidc) -> apache.Lines:
     """Require this issuer and client. The module alone would accept a session or token from any provider."""
     issuer = apache.directive("Require", "claim", f"iss:{oidc.issuer}")
     audience = apache.directive("Require", "claim", f"aud:{oidc.client_id}")

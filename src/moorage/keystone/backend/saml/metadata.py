@@ -68,7 +68,7 @@ def parse(content: bytes | str, entity_id: str, *, now: datetime | None) -> Docu
     """
     try:
         root = _root(content)
-        if why := _other(root, entity_id):
+        if why := _entity_mismatch(root, entity_id):
             return Fault("MetadataMismatch", why)
         return _document(root, now)
     except _Refused as refused:
@@ -78,12 +78,12 @@ def parse(content: bytes | str, entity_id: str, *, now: datetime | None) -> Docu
 def identity_fault(content: bytes | str, entity_id: str) -> str:
     """Check only that the document is one EntityDescriptor with this entityID. Return the error, or ""."""
     try:
-        return _other(_root(content), entity_id)
+        return _entity_mismatch(_root(content), entity_id)
     except _Refused as refused:
         return str(refused)
 
 
-def _other(root: _Element, entity_id: str) -> str:
+def _entity_mismatch(root: _Element, entity_id: str) -> str:
     found = _value(root, "entityID")
     return "" if found == entity_id else f"its entityID is not idpEntityID {entity_id!r}{_hint(found, entity_id)}"
 
@@ -163,16 +163,16 @@ def _check_shape(root: _Element) -> None:
 
 def _document(root: _Element, now: datetime | None) -> Document:
     provider = _provider(root)
-    expires = min(filter(None, (_moment(item) for item in (root, provider))), default=None)
+    expires = min(filter(None, (_valid_until(item) for item in (root, provider))), default=None)
     if now is not None and expires is not None and expires <= now:
         raise _Refused(f"its validUntil has passed ({format_timestamp(expires)})")
     _check_sign_on(provider)
-    last = max(_certificate_ends(provider), default=None)
+    last = max(_certificate_expiries(provider), default=None)
     if last is None:
         raise _Refused("holds no signing certificate that can be read")
     max_age = min(filter(None, (_duration(item) for item in (root, provider))), default=None)
     return Document(
-        content=_settled(root),
+        content=_normalize(root),
         valid_until=min(last, expires) if expires else last,
         expires=expires,
         max_age=max_age,
@@ -205,7 +205,7 @@ def _is_url(text: str) -> bool:
     return parts.scheme in ("http", "https") and bool(parts.hostname)
 
 
-def _moment(element: _Element) -> datetime | None:
+def _valid_until(element: _Element) -> datetime | None:
     """Parse validUntil. SAML times without a zone are UTC."""
     if not (text := _value(element, "validUntil").strip()):
         return None
@@ -225,7 +225,7 @@ def _duration(element: _Element) -> timedelta | None:
     return timedelta(seconds=min(seconds, 10 * _SECONDS[0]))
 
 
-def _certificate_ends(provider: _Element) -> Iterator[datetime]:
+def _certificate_expiries(provider: _Element) -> Iterator[datetime]:
     """Yield the expiry of each signing certificate.
 
     Expired ones are accepted, because they only carry a key (SAML 2.0 Metadata Interoperability Profile, 2.6.1).
@@ -247,7 +247,7 @@ def _certificates(provider: _Element) -> Iterator[_Element]:
             yield from key.findall(f"{_DS}KeyInfo/{_DS}X509Data/{_DS}X509Certificate")
 
 
-def _settled(root: _Element) -> bytes:
+def _normalize(root: _Element) -> bytes:
     """Serialize without the IDs, lifetimes and signature that change on every download.
 
     This modifies the tree, so call it last. It avoids XML C14N, which in libxml2 is quadratic in the number of

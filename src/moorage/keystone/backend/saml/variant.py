@@ -8,17 +8,17 @@ from typing import TYPE_CHECKING, Final
 
 from moorage.keystone.backend.federation import sidecar as federation
 from moorage.keystone.backend.federation.admission import (
+    check_embedded,
     check_fetched,
     check_protocol,
     check_provider_name,
     check_remote_id,
     check_url,
-    embedded,
 )
-from moorage.keystone.backend.federation.sidecar import FOLDER, Part
+from moorage.keystone.backend.federation.sidecar import FOLDER, SidecarPart
 from moorage.keystone.backend.finding import Finding, fixed_keys
-from moorage.keystone.backend.render_inputs import Document, Fault, Materials
-from moorage.keystone.backend.variant import Rendered, Skip, Variant, checked, document, public
+from moorage.keystone.backend.render_inputs import Document, Fault, RenderInputs
+from moorage.keystone.backend.variant import Rendered, Skip, Variant, document, require_public_url, require_safe_names
 from moorage.keystone.types.backend import KeystoneIdentityBackend
 from moorage.keystone.types.federation import Saml, SamlIdpMetadata
 from moorage.render import apache
@@ -51,10 +51,10 @@ def check(backend: KeystoneIdentityBackend) -> Iterator[Finding]:
 
 
 def _check_text(saml: Saml) -> Iterator[FieldError]:
-    yield from embedded("spec.saml.idpEntityID", saml.idp_entity_id)
-    yield from embedded("spec.saml.protocolID", saml.protocol_id)
-    yield from embedded("spec.saml.identityProviderName", saml.identity_provider_name)
-    yield from embedded("spec.saml.idpMetadata.url", saml.idp_metadata.url)
+    yield from check_embedded("spec.saml.idpEntityID", saml.idp_entity_id)
+    yield from check_embedded("spec.saml.protocolID", saml.protocol_id)
+    yield from check_embedded("spec.saml.identityProviderName", saml.identity_provider_name)
+    yield from check_embedded("spec.saml.idpMetadata.url", saml.idp_metadata.url)
     if not _REMOTE_ID.fullmatch(saml.remote_id_attribute):
         detail = "must match ^HTTP_[A-Za-z0-9_]+$: it crosses the sidecar hop as a request header"
         yield invalid("spec.saml.remoteIDAttribute", saml.remote_id_attribute, detail)
@@ -121,42 +121,42 @@ def pair_secret(backend: KeystoneIdentityBackend) -> str:
     return own.name if own else f"{backend.spec.keystone_ref.name}{federation.PAIR_SUFFIX}"
 
 
-def pair_of(backend: KeystoneIdentityBackend, materials: Materials) -> Pair | Fault:
+def pair_of(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Pair | Fault:
     from moorage.keystone.key_pair import read_pair  # importing cryptography would slow down `lint`
 
     name = pair_secret(backend)
-    data = materials.secrets.get(name)
-    made = not (backend.spec.saml and backend.spec.saml.sp and backend.spec.saml.sp.certificate_secret_ref)
+    data = inputs.secrets.get(name)
+    result = not (backend.spec.saml and backend.spec.saml.sp and backend.spec.saml.sp.certificate_secret_ref)
     if data is None:
-        return Fault("KeyPairUnavailable", f"key pair Secret {name} does not exist", pending=made)
+        return Fault("KeyPairUnavailable", f"key pair Secret {name} does not exist", pending=result)
     found = read_pair(data)
     if not isinstance(found, str):
         return found
     anew = "delete the Secret to have a new pair made, then register the new SP metadata at the identity provider"
-    fix = anew if made else "put a PEM certificate and its RSA key there"
+    fix = anew if result else "put a PEM certificate and its RSA key there"
     return Fault("KeyPairUnavailable", f"key pair Secret {name}: {found}; {fix}")
 
 
-def render(backend: KeystoneIdentityBackend, materials: Materials) -> Rendered:
+def render(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Rendered:
     saml = backend.spec.saml
     if saml is None:
         raise Skip("UnsupportedType", "spec.saml is missing")
-    checked(backend, (*_check_text(saml), *_check_attributes(saml.forward_attributes or ())))
-    public(backend, materials)
-    found = document(materials)
+    require_safe_names(backend, (*_check_text(saml), *_check_attributes(saml.forward_attributes or ())))
+    require_public_url(backend, inputs)
+    found = document(inputs)
     _check_entity(saml, found)
-    pair = pair_of(backend, materials)
+    pair = pair_of(backend, inputs)
     if isinstance(pair, Fault):
         raise Skip(pair.reason, pair.message, pending=pair.pending)
     key = federation.data_key(backend, "idp-metadata.xml")
-    part = Part(
+    part = SidecarPart(
         type="SAML",
         provider=federation.provider_name(backend),
         protocol=saml.protocol_id,
         remote_id=saml.idp_entity_id,
         remote_id_attribute=saml.remote_id_attribute,
-        fragment="\n".join(_answered(backend, saml, key)),
-        alone="\n".join(_either(backend, saml, federation.global_websso_path(saml.protocol_id))),
+        fragment="\n".join(_directives(backend, saml, key)),
+        alone="\n".join(_protect_or_forward(backend, saml, federation.global_websso_path(saml.protocol_id))),
         documents={key: key},
         pair=pair,
     )
@@ -167,7 +167,7 @@ VARIANT: Final = Variant(
     secrets,
     render,
     volume=federation.MELLON_VOLUME,
-    sign=lambda backend: federation.data_key(backend, "idp-metadata.xml"),
+    main_file=lambda backend: federation.data_key(backend, "idp-metadata.xml"),
     document="idp-metadata.xml",
 )
 
@@ -178,15 +178,15 @@ def _check_entity(saml: Saml, found: Document) -> None:
         raise Skip("MetadataMismatch", "the metadata is not one EntityDescriptor of spec.saml.idpEntityID")
 
 
-def _answered(backend: KeystoneIdentityBackend, saml: Saml, key: str) -> apache.Lines:
+def _directives(backend: KeystoneIdentityBackend, saml: Saml, key: str) -> apache.Lines:
     provider, protocol = federation.provider_name(backend), saml.protocol_id
     endpoints = federation.mellon_path(provider, protocol)
     module = apache.section("Location", "/v3", _module(key, endpoints))
     own = apache.section("Location", endpoints, (apache.directive("ProxyPass", "!"),))
     return (
         *apache.section("IfDefine", HERE, (*module, *own)),
-        *_either(backend, saml, federation.websso_path(provider, protocol)),
-        *_either(backend, saml, federation.auth_path(provider, protocol)),
+        *_protect_or_forward(backend, saml, federation.websso_path(provider, protocol)),
+        *_protect_or_forward(backend, saml, federation.auth_path(provider, protocol)),
     )
 
 
@@ -211,7 +211,7 @@ def _module(key: str, endpoints: str) -> apache.Lines:
     )
 
 
-def _either(backend: KeystoneIdentityBackend, saml: Saml, path: str) -> apache.Lines:
+def _protect_or_forward(backend: KeystoneIdentityBackend, saml: Saml, path: str) -> apache.Lines:
     """Protect a path locally, or forward it to the sidecar that stores the sessions."""
     there = f"http://{backend.spec.keystone_ref.name}-saml.{backend.metadata.namespace}.svc.cluster.local:5050{path}"
     handed = (apache.directive("Require", "all", "granted"), apache.directive("ProxyPass", there, "disablereuse=on"))

@@ -11,7 +11,7 @@ SHARED: Final = "/run/keystone"
 """A directory that both containers mount."""
 _DRAINING: Final = f"{SHARED}/draining"
 """Locked while the sidecar's hook runs. The kernel releases the lock even if the hook is killed."""
-_HANDED_OVER: Final = f"""\
+_WAIT_FOR_SIDECAR: Final = f"""\
 def refuses():
     address = os.environ["POD_IP"]
     with socket.socket(socket.AF_INET6 if ":" in address else socket.AF_INET) as link:
@@ -46,11 +46,11 @@ second.
 """
 
 
-def behind(spec: KeystoneSpec, port: int) -> list[str]:
+def uwsgi_hook(spec: KeystoneSpec, port: int) -> list[str]:
     """Return uWSGI's hook, which waits a limited time for the sidecar on `port` to finish."""
-    return uwsgi.drain_hook(spec.pods, port, _HANDED_OVER)
+    return uwsgi.drain_hook(spec.pods, port, _WAIT_FOR_SIDECAR)
 
 
-def proxy(spec: KeystoneSpec) -> list[str]:
+def proxy_hook(spec: KeystoneSpec) -> list[str]:
     """Return the sidecar's hook."""
     return ["sh", "-c", _DRAIN, "drain", str(spec.pods.pre_stop)]

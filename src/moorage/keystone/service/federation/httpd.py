@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Final
 
-from moorage.keystone.backend.federation.sidecar import FOLDER, Base
+from moorage.keystone.backend.federation.sidecar import FOLDER, PublicUrl
 from moorage.render import apache
 
 _MODULES: Final = (
@@ -19,12 +19,12 @@ _LISTEN: Final = "Listen ${POD_IP}:5050"
 """The only variable that Apache is meant to expand."""
 
 
-def httpd_conf(base: Base | None) -> str:
+def httpd_conf(base: PublicUrl | None) -> str:
     """Render the file. ServerName includes https behind TLS, because mellon builds its URLs from it."""
     return apache.text((_process(base), _modules(), _limits(), (f"Include {FOLDER}/conf.d/*.conf",)))
 
 
-def _process(base: Base | None) -> apache.Lines:
+def _process(base: PublicUrl | None) -> apache.Lines:
     return (
         apache.directive("ServerRoot", FOLDER),
         apache.directive("PidFile", f"{_TEMPORARY}/apache2.pid"),
@@ -40,7 +40,7 @@ def _process(base: Base | None) -> apache.Lines:
     )
 
 
-def _server_name(base: Base | None) -> str:
+def _server_name(base: PublicUrl | None) -> str:
     if base is None:
         return "localhost"
     return f"https://{base.host}:{base.port or 443}" if base.scheme == "https" else base.authority

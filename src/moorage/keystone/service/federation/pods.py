@@ -37,7 +37,7 @@ class Sidecar:
     image: str
     secret: str
     mounts: tuple[Mount, ...]
-    elsewhere: bool = False
+    forwards_saml: bool = False
 
     @property
     def saml(self) -> bool:
@@ -54,8 +54,8 @@ def federated(keystone: Keystone, plain: JsonObject, sidecar: Sidecar, *, compon
     """Return the template with the sidecar added. `component` selects the API or SAML Deployment."""
     pod = plain["spec"]
     api, *others = pod["containers"]
-    here = sidecar.saml and (component == SAML or not sidecar.elsewhere)
-    containers = [_behind(keystone, api), *others, _proxy(keystone, sidecar, here=here)]
+    here = sidecar.saml and (component == SAML or not sidecar.forwards_saml)
+    containers = [_on_socket(keystone, api), *others, _proxy(keystone, sidecar, here=here)]
     labels = {**plain["metadata"]["labels"], "app.kubernetes.io/component": component}
     return {
         "metadata": {**plain["metadata"], "labels": labels},
@@ -63,21 +63,21 @@ def federated(keystone: Keystone, plain: JsonObject, sidecar: Sidecar, *, compon
     }
 
 
-def _behind(keystone: Keystone, api: JsonObject) -> JsonObject:
+def _on_socket(keystone: Keystone, api: JsonObject) -> JsonObject:
     """Move Keystone to the socket. The sidecar's readiness probe covers both containers."""
     plain = {name: value for name, value in api.items() if name not in ("ports", "readinessProbe")}
     return {
         **plain,
         "command": uwsgi.command(PROFILE, keystone.spec.uwsgi, keystone.spec.pods, socket=SOCKET),
         "volumeMounts": [*api["volumeMounts"], _RUN],
-        "startupProbe": {**_exec(_ASKS), "periodSeconds": 2, "timeoutSeconds": 8, "failureThreshold": 150},
-        "livenessProbe": {**_exec(_CONNECTS), "initialDelaySeconds": 15, "periodSeconds": 20, "timeoutSeconds": 8},
-        "lifecycle": {"preStop": {"exec": {"command": draining.behind(keystone.spec, PORT)}}},
+        "startupProbe": {**_exec(_HTTP_PROBE), "periodSeconds": 2, "timeoutSeconds": 8, "failureThreshold": 150},
+        "livenessProbe": {**_exec(_CONNECT_PROBE), "initialDelaySeconds": 15, "periodSeconds": 20, "timeoutSeconds": 8},
+        "lifecycle": {"preStop": {"exec": {"command": draining.uwsgi_hook(keystone.spec, PORT)}}},
     }
 
 
 _RUN: Final = {"name": "run", "mountPath": draining.SHARED}
-_CONNECTS: Final = f"""\
+_CONNECT_PROBE: Final = f"""\
 import socket
 link = socket.socket(socket.AF_UNIX)
 link.settimeout(7)
@@ -86,8 +86,8 @@ try:
 except OSError as error:
     raise SystemExit(f"{SOCKET}: {{error.strerror or error}}")
 """
-_ASKS: Final = (
-    _CONNECTS
+_HTTP_PROBE: Final = (
+    _CONNECT_PROBE
     + """\
 try:
     link.sendall(b"GET /v3 HTTP/1.0\\r\\nHost: localhost\\r\\n\\r\\n")
@@ -129,7 +129,7 @@ def _proxy(keystone: Keystone, sidecar: Sidecar, *, here: bool) -> JsonObject:
             "httpGet": {"path": "/v3", "port": PORT}, "periodSeconds": 5, "timeoutSeconds": 8, "failureThreshold": 3,
         },
         "livenessProbe": {"tcpSocket": {"port": PORT}, "initialDelaySeconds": 15, "periodSeconds": 20},
-        "lifecycle": {"preStop": {"exec": {"command": draining.proxy(keystone.spec)}}},
+        "lifecycle": {"preStop": {"exec": {"command": draining.proxy_hook(keystone.spec)}}},
         "volumeMounts": mounts,
         "securityContext": SECURITY_CONTEXT,
         "terminationMessagePolicy": "FallbackToLogsOnError",

@@ -11,17 +11,17 @@ from typing import Final, TypeAlias
 
 from moorage.keystone.backend.ca_bundles import certificates
 from moorage.keystone.backend.federation import sidecar as backend_federation
-from moorage.keystone.backend.federation.sidecar import Part, base_of, provider_name, stripped
+from moorage.keystone.backend.federation.sidecar import SidecarPart, base_of, provider_name, stripped
 from moorage.keystone.backend.render import Projected, project
 from moorage.keystone.backend.render_inputs import Fault
 from moorage.keystone.backend.saml import variant as saml
-from moorage.keystone.service.backends import Attached, Left, collisions, ranked
-from moorage.keystone.service.conf import FederationFacts
-from moorage.keystone.service.domains import BUDGET
+from moorage.keystone.service.backends import AttachedBackend, ExcludedBackend, collisions, ranked
+from moorage.keystone.service.conf import FederationConfig
+from moorage.keystone.service.domains import MAX_SECRET_BYTES
 
 from . import redirect
 from .httpd import httpd_conf
-from .proxy import Assembly, proxy_conf
+from .proxy import ProxyInputs, proxy_conf
 from .sp_metadata import SpMetadata, sp_metadata
 
 CONFIG_VOLUME: Final = "federation-proxy-config"
@@ -29,7 +29,7 @@ METADATA_VOLUME: Final = backend_federation.METADATA_VOLUME
 MELLON_VOLUME: Final = backend_federation.MELLON_VOLUME
 CONFIG_KEY: Final = "proxy.conf"
 BASE_KEY: Final = "httpd-base.conf"
-AUTHORITIES_KEY: Final = "ca-bundle.pem"
+CA_BUNDLE_KEY: Final = "ca-bundle.pem"
 
 Served: TypeAlias = tuple[str, Projected]
 """A backend's name and files."""
@@ -45,7 +45,7 @@ class Mount:
 
 
 @dataclass(frozen=True, slots=True)
-class Ground:
+class SidecarSettings:
     """The sidecar settings that come from the Keystone.
 
     Args:
@@ -78,9 +78,9 @@ class Federation:
     files: Mapping[str, bytes] = field(default_factory=dict, repr=False)
     mounts: tuple[Mount, ...] = ()
     attached: tuple[str, ...] = ()
-    left: tuple[Left, ...] = ()
+    excluded: tuple[ExcludedBackend, ...] = ()
     total: int = 0
-    facts: FederationFacts | None = None
+    facts: FederationConfig | None = None
     needs_passphrase: bool = False
     needs_pair: bool = False
     sp: SpMetadata | None = None
@@ -91,7 +91,7 @@ class Federation:
         return any(mount.volume == MELLON_VOLUME for mount in self.mounts)
 
 
-def project_all(backends: Iterable[Attached], ground: Ground) -> Federation:
+def project_all(backends: Iterable[AttachedBackend], settings: SidecarSettings) -> Federation:
     """Project the federated backends, ignoring terminating ones.
 
     While any provider may still be enabled in Keystone, the sidecar stays and denies its paths, even if the image is no
@@ -99,25 +99,25 @@ def project_all(backends: Iterable[Attached], ground: Ground) -> Federation:
     """
     everyone = list(backends)
     items = sorted((item for item in everyone if item.backend.spec.type != "LDAP"), key=lambda item: item.name)
-    alive = [item for item in items if not item.terminating]
-    order = ranked(everyone) if alive else []
+    active = [item for item in items if not item.terminating]
+    order = ranked(everyone) if active else []
     clashes = collisions(order)
-    served, left = _served(alive, clashes, ground)
-    first = [item for item in alive if item.name not in clashes]
-    sp = _sp(first, ground)
-    frame = _Frame(ground, frozenset().union(*(stripped(item.backend) for item in items)), sp)
-    kept, beyond = _fitting(served, frame, [item.name for item in order])
-    stays = (ground.image or ground.running) and any(map(_open, items))
-    files = frame.files(kept) if kept or stays else {}
+    served, excluded = _served(active, clashes, settings)
+    first = [item for item in active if item.name not in clashes]
+    sp = _sp(first, settings)
+    builder = _SecretBuilder(settings, frozenset().union(*(stripped(item.backend) for item in items)), sp)
+    kept, beyond = _fitting(served, builder, [item.name for item in order])
+    stays = (settings.image or settings.running) and any(map(_may_be_enabled, items))
+    files = builder.files(kept) if kept or stays else {}
     parts = [found.part for _, found in kept if found.part]
     return Federation(
         files=files,
         mounts=tuple(_mounts(kept, files)),
         attached=tuple(name for name, _ in kept),
-        left=tuple(sorted([*left, *beyond], key=lambda item: item.name)),
-        total=len(alive),
+        excluded=tuple(sorted([*excluded, *beyond], key=lambda item: item.name)),
+        total=len(active),
         facts=_facts(parts) if files else None,
-        needs_passphrase=ground.passphrase is None and any(item.backend.spec.oidc for item in alive),
+        needs_passphrase=settings.passphrase is None and any(item.backend.spec.oidc for item in active),
         needs_pair=any(_generates(item) for item in first),
         sp=sp,
     )
@@ -128,8 +128,8 @@ def held_back(desired: Federation, mounted: Federation) -> Federation:
     keys = {name: digest_key(name) for name in desired.attached}
     current = tuple(name for name, key in keys.items() if mounted.files.get(key) == desired.files[key])
     why = "the shared proxy configuration is kept until the backend that reports InvalidStoredObject is corrected"
-    waiting = (Left(name, why, fault=True) for name in desired.attached if name not in current)
-    return replace(mounted, attached=current, left=(*desired.left, *waiting), total=desired.total)
+    waiting = (ExcludedBackend(name, why, fault=True) for name in desired.attached if name not in current)
+    return replace(mounted, attached=current, excluded=(*desired.excluded, *waiting), total=desired.total)
 
 
 def digest_key(name: str) -> str:
@@ -137,40 +137,44 @@ def digest_key(name: str) -> str:
     return f"{name}.digest"
 
 
-def _served(alive: Sequence[Attached], clashes: Mapping[str, str], ground: Ground) -> tuple[list[Served], list[Left]]:
+def _served(
+    active: Sequence[AttachedBackend], clashes: Mapping[str, str], settings: SidecarSettings
+) -> tuple[list[Served], list[ExcludedBackend]]:
     served: list[Served] = []
-    left: list[Left] = []
-    for item in alive:
-        found = _one(item, clashes, ground)
-        if isinstance(found, Left):
-            left.append(found)
+    excluded: list[ExcludedBackend] = []
+    for item in active:
+        found = _project_one(item, clashes, settings)
+        if isinstance(found, ExcludedBackend):
+            excluded.append(found)
         else:
             served.append((item.name, found))
-    return served, left
+    return served, excluded
 
 
-def _one(item: Attached, clashes: Mapping[str, str], ground: Ground) -> Projected | Left:
+def _project_one(
+    item: AttachedBackend, clashes: Mapping[str, str], settings: SidecarSettings
+) -> Projected | ExcludedBackend:
     if why := clashes.get(item.name):
-        return Left(item.name, why, fault=True)
+        return ExcludedBackend(item.name, why, fault=True)
     if not item.domain_ready:
-        return Left(item.name, f'domain "{item.domain}" is not ready')
-    if not ground.image:
+        return ExcludedBackend(item.name, f'domain "{item.domain}" is not ready')
+    if not settings.image:
         why = "spec.federation.proxyImage of the Keystone is not set"
-        if ground.running and _open(item):
+        if settings.running and _may_be_enabled(item):
             why += "; the sidecar stays until the identity provider is closed"
-        return Left(item.name, why, reason="FederationProxyImageMissing")
-    found = project(item.backend, item.materials)
-    if isinstance(found, Projected) and item.backend.spec.oidc and not isinstance(ground.passphrase, str):
-        found = ground.passphrase or Fault(
+        return ExcludedBackend(item.name, why, reason="FederationProxyImageMissing")
+    found = project(item.backend, item.inputs)
+    if isinstance(found, Projected) and item.backend.spec.oidc and not isinstance(settings.passphrase, str):
+        found = settings.passphrase or Fault(
             "PassphraseUnavailable", "the Secret of the session passphrase does not exist yet"
         )
-        return Left(item.name, found.message, fault=ground.passphrase is not None, reason=found.reason)
+        return ExcludedBackend(item.name, found.message, fault=settings.passphrase is not None, reason=found.reason)
     if isinstance(found, Fault):
-        return Left(item.name, found.message, fault=not found.pending, reason=found.reason)
+        return ExcludedBackend(item.name, found.message, fault=not found.pending, reason=found.reason)
     return found
 
 
-def _open(item: Attached) -> bool:
+def _may_be_enabled(item: AttachedBackend) -> bool:
     """Whether the backend's provider may still be enabled in Keystone.
 
     A terminating backend needs no sidecar once it reports its provider disabled, which saves a rollout.
@@ -179,91 +183,93 @@ def _open(item: Attached) -> bool:
     objects = found.get("FederationObjectsReady")
     if item.terminating and objects is not None and objects.reason == "IdentityProviderDisabled":
         return False
-    said = (objects, found.get("ConfigProjected"))
-    return any(condition is not None and condition.status == "True" for condition in said)
+    detail = (objects, found.get("ConfigProjected"))
+    return any(condition is not None and condition.status == "True" for condition in detail)
 
 
-def _generates(item: Attached) -> bool:
+def _generates(item: AttachedBackend) -> bool:
     declared = item.backend.spec.saml
     return declared is not None and (declared.sp is None or declared.sp.certificate_secret_ref is None)
 
 
-def _sp(first: Sequence[Attached], ground: Ground) -> SpMetadata | None:
+def _sp(first: Sequence[AttachedBackend], settings: SidecarSettings) -> SpMetadata | None:
     """Build the service provider metadata. It does not depend on the identity provider's metadata."""
     found = next((item for item in first if item.backend.spec.saml), None)
-    base = base_of(ground.base)
+    base = base_of(settings.base)
     if found is None or base is None:
         return None
     backend = found.backend
-    pair = saml.pair_of(backend, found.materials)
+    pair = saml.pair_of(backend, found.inputs)
     if isinstance(pair, Fault) or backend.spec.saml is None:
         return None
-    staged = (ground.next_certificate,) if ground.next_certificate else ()
+    staged = (settings.next_certificate,) if settings.next_certificate else ()
     return sp_metadata(base.url, provider_name(backend), backend.spec.saml.protocol_id, (pair.certificate, *staged))
 
 
-def _facts(parts: Sequence[Part]) -> FederationFacts:
+def _facts(parts: Sequence[SidecarPart]) -> FederationConfig:
     """SAML's attribute wins if both types share a protocol name. Each protocol object also has its own."""
     oidc = {
         name: part.remote_id_attribute for part in parts if part.type == "OIDC" for name in ("openid", part.protocol)
     }
-    return FederationFacts(
+    return FederationConfig(
         {**oidc, **{part.protocol: part.remote_id_attribute for part in parts if part.type == "SAML"}}
     )
 
 
 @dataclass(frozen=True, slots=True)
-class _Frame:
+class _SecretBuilder:
     """Builds the federation Secret from the backends' files and the shared settings."""
 
-    ground: Ground
+    settings: SidecarSettings
     headers: frozenset[str]
     sp: SpMetadata | None
 
     def files(self, served: Sequence[Served]) -> dict[str, bytes]:
         parts = tuple(found.part for _, found in served if found.part)
-        base = base_of(self.ground.base)
-        passphrase = self.ground.passphrase if isinstance(self.ground.passphrase, str) else ""
-        assembly = Assembly(parts, self.headers, base, self.ground.dashboards, passphrase)
+        base = base_of(self.settings.base)
+        passphrase = self.settings.passphrase if isinstance(self.settings.passphrase, str) else ""
+        assembly = ProxyInputs(parts, self.headers, base, self.settings.dashboards, passphrase)
         files = {key: content for _, found in served for key, content in found.files.items()}
         files |= {CONFIG_KEY: proxy_conf(assembly).encode(), BASE_KEY: httpd_conf(base).encode()}
-        if authorities := b"".join(_once(parts)):
-            files[AUTHORITIES_KEY] = authorities
+        if authorities := b"".join(_distinct_certificates(parts)):
+            files[CA_BUNDLE_KEY] = authorities
         for pair in (part.pair for part in parts if part.pair):
             files |= {"sp-key.pem": pair.key, "sp-cert.pem": pair.certificate}
             files |= {"sp-metadata.xml": self.sp.document} if self.sp else {}
         return files
 
 
-def _once(parts: Sequence[Part]) -> Iterable[bytes]:
+def _distinct_certificates(parts: Sequence[SidecarPart]) -> Iterable[bytes]:
     return dict.fromkeys(pem for part in parts if part.authorities for pem in certificates(part.authorities))
 
 
-def _fitting(served: Sequence[Served], frame: _Frame, order: Sequence[str]) -> tuple[list[Served], list[Left]]:
+def _fitting(
+    served: Sequence[Served], builder: _SecretBuilder, order: Sequence[str]
+) -> tuple[list[Served], list[ExcludedBackend]]:
     """Select the backends that fit in one Secret, in priority order. Return them sorted by name."""
     kept: list[Served] = []
-    left: list[Left] = []
-    total = _size(frame.files(())) + (len(frame.sp.document) if frame.sp else 0) + _GLOBALS
+    excluded: list[ExcludedBackend] = []
+    total = _size(builder.files(())) + (len(builder.sp.document) if builder.sp else 0) + _GLOBALS
     for name, found in sorted(served, key=lambda item: order.index(item[0])):
-        if total + _weight(found) > BUDGET:
-            why = f"all files of the sidecar together would have more than {BUDGET} bytes; who is served already stays: {_LIGHTER}"
-            left.append(Left(name, why, fault=True, reason="TooLarge"))
+        if total + _projected_size(found) > MAX_SECRET_BYTES:
+            why = f"all files of the sidecar together would have more than {MAX_SECRET_BYTES} bytes; who is served already stays: {_SIZE_HINT}"
+            excluded.append(ExcludedBackend(name, why, fault=True, reason="TooLarge"))
         else:
-            total += _weight(found)
+            total += _projected_size(found)
             kept.append((name, found))
-    return sorted(kept, key=lambda item: item[0]), left
+    return sorted(kept, key=lambda item: item[0]), excluded
 
 
-_LIGHTER: Final = "make caBundleSecretRef or the metadata of a backend smaller, or use another Keystone"
+_SIZE_HINT: Final = "make caBundleSecretRef or the metadata of a backend smaller, or use another Keystone"
 _GLOBALS: Final = 16384
 """Upper bound for the server-wide directives, in bytes."""
 
 
-def _weight(found: Projected) -> int:
+def _projected_size(found: Projected) -> int:
     part = found.part
     shared = len(part.fragment.encode()) + len(part.alone.encode()) + len(part.authorities) if part else 0
     pair = len(part.pair.key) + len(part.pair.certificate) if part and part.pair else 0
-    login = redirect.weight(part.remote_id) if part else 0
+    login = redirect.issuer_size(part.remote_id) if part else 0
     return _size(found.files) + shared + pair + login
 
 
@@ -274,7 +280,7 @@ def _size(files: Mapping[str, bytes]) -> int:
 def _mounts(served: Sequence[Served], files: Mapping[str, bytes]) -> Iterator[Mount]:
     """Yield the files that the sidecar reads. Only the controllers read the digests."""
     own = {BASE_KEY: (CONFIG_VOLUME, BASE_KEY), CONFIG_KEY: (CONFIG_VOLUME, f"conf.d/{CONFIG_KEY}")}
-    own |= {AUTHORITIES_KEY: (METADATA_VOLUME, f"metadata/{AUTHORITIES_KEY}")}
+    own |= {CA_BUNDLE_KEY: (METADATA_VOLUME, f"metadata/{CA_BUNDLE_KEY}")}
     own |= {key: (MELLON_VOLUME, f"mellon/{key}") for key in ("sp-key.pem", "sp-cert.pem", "sp-metadata.xml")}
     for part in (found.part for _, found in served if found.part):
         volume, folder = (METADATA_VOLUME, "metadata") if part.type == "OIDC" else (MELLON_VOLUME, "mellon")

@@ -11,7 +11,14 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Final
 
-from moorage.keystone.backend.federation.sidecar import FOLDER, NOBODY, REDIRECT_PATH, Base, Part, spellings
+from moorage.keystone.backend.federation.sidecar import (
+    FOLDER,
+    HEALTH_CHECK_PROVIDER,
+    REDIRECT_PATH,
+    PublicUrl,
+    SidecarPart,
+    spellings,
+)
 from moorage.keystone.service.conf import trusted_dashboard
 from moorage.render import apache
 
@@ -19,9 +26,9 @@ from .redirect import redirect_uri
 
 SOCKET: Final = "/run/keystone/keystone.sock"
 """uWSGI's socket, in a directory that both containers mount."""
-AUTHORITIES: Final = f"{FOLDER}/metadata/ca-bundle.pem"
+CA_BUNDLE_PATH: Final = f"{FOLDER}/metadata/ca-bundle.pem"
 """The CA bundles of all providers. The image's system CAs remain trusted too."""
-ABSENT: Final = f"/v3/OS-FEDERATION/identity_providers/{NOBODY}/protocols/mapped/auth"
+HEALTH_CHECK_PATH: Final = f"/v3/OS-FEDERATION/identity_providers/{HEALTH_CHECK_PROVIDER}/protocols/mapped/auth"
 """The path of a nonexistent provider. Keystone's 404 proves database access without needing a token."""
 _UPSTREAM: Final = "http://localhost/"
 _EXCHANGES: Final = "^/+v3/+auth/+OS-FEDERATION/+saml2(/+ecp)?/*$"
@@ -49,12 +56,12 @@ _ORIGIN: Final = (
     "X-FORWARDED-SERVER",
 )
 _FOR: Final = "X-FORWARDED-FOR"
-_PATIENCE: Final = "10"
+_PROVIDER_TIMEOUT: Final = "10"
 """Seconds to wait for a provider. The module's default of 60 could tie up every worker."""
 
 
 @dataclass(frozen=True, slots=True)
-class Assembly:
+class ProxyInputs:
     """The inputs of proxy.conf.
 
     Args:
@@ -64,18 +71,18 @@ class Assembly:
         passphrase: encrypts session cookies. Required for OIDC.
     """
 
-    parts: tuple[Part, ...]
+    parts: tuple[SidecarPart, ...]
     stripped: frozenset[str]
-    base: Base | None
+    base: PublicUrl | None
     dashboards: tuple[str, ...] = ()
     passphrase: str = field(default="", repr=False)
 
     @property
-    def oidc(self) -> tuple[Part, ...]:
+    def oidc(self) -> tuple[SidecarPart, ...]:
         return tuple(part for part in self.parts if part.type == "OIDC")
 
 
-def proxy_conf(given: Assembly) -> str:
+def proxy_conf(given: ProxyInputs) -> str:
     """Render sections from general to specific, because the last match wins. Raises UnsafeText for a bad value."""
     return apache.text(
         (
@@ -83,19 +90,19 @@ def proxy_conf(given: Assembly) -> str:
             tuple(_module(given)),
             tuple(_strip(given.stripped | _ALWAYS)),
             tuple(_origin(given.base)),
-            _hop(),
+            _proxy_pass(),
             apache.section("LocationMatch", _FEDERATED, (apache.directive("Require", "all", "denied"),)),
-            apache.section("Location", ABSENT, (apache.directive("Require", "all", "granted"),)),
+            apache.section("Location", HEALTH_CHECK_PATH, (apache.directive("Require", "all", "granted"),)),
             # Keystone 30 fails an assertion and drops the connection on a GET, which would appear as a 502.
             apache.section("LocationMatch", _EXCHANGES, (apache.directive("AllowMethods", "POST", "OPTIONS"),)),
             *((part.fragment,) for part in given.parts),
             redirect_uri(part.remote_id for part in given.oidc) if given.oidc else (),
-            *((part.alone,) for part in _alone(given.parts)),
+            *((part.alone,) for part in _with_unique_protocol(given.parts)),
         )
     )
 
 
-def _module(given: Assembly) -> Iterator[str]:
+def _module(given: ProxyInputs) -> Iterator[str]:
     """Yield the server-wide mod_auth_openidc directives."""
     if not given.oidc or given.base is None:
         return
@@ -112,16 +119,16 @@ def _module(given: Assembly) -> Iterator[str]:
     yield apache.directive("OIDCCacheEncrypt", "On")
     yield apache.directive("OIDCOAuthTokenIntrospectionInterval", "-1")
     # An unresponsive provider occupies workers that all Keystone requests share.
-    yield apache.directive("OIDCHTTPTimeoutLong", _PATIENCE)
-    yield apache.directive("OIDCHTTPTimeoutShort", _PATIENCE)
+    yield apache.directive("OIDCHTTPTimeoutLong", _PROVIDER_TIMEOUT)
+    yield apache.directive("OIDCHTTPTimeoutShort", _PROVIDER_TIMEOUT)
     yield apache.directive("OIDCRedirectURLsAllowed", *_allowed(given.base, given.dashboards))
     if given.base.scheme == "https":
         yield apache.directive("OIDCXForwardedHeaders", "X-Forwarded-Host", "X-Forwarded-Proto")
     if any(part.authorities for part in given.oidc):
-        yield apache.directive("OIDCCABundlePath", AUTHORITIES)
+        yield apache.directive("OIDCCABundlePath", CA_BUNDLE_PATH)
 
 
-def _allowed(base: Base, dashboards: Iterable[str]) -> tuple[str, ...]:
+def _allowed(base: PublicUrl, dashboards: Iterable[str]) -> tuple[str, ...]:
     """Allow redirects to Keystone's own host and to the exact dashboard URLs."""
     own = f"^{re.escape(base.url)}/"
     return (own, *(f"^{re.escape(trusted_dashboard(url))}$" for url in dashboards))
@@ -134,7 +141,7 @@ def _strip(headers: frozenset[str]) -> Iterator[str]:
             yield apache.directive("RequestHeader", "unset", name, "early")
 
 
-def _origin(base: Base | None) -> Iterator[str]:
+def _origin(base: PublicUrl | None) -> Iterator[str]:
     """Replace the client's forwarding headers with values from the public URL and the connection."""
     yield apache.directive("RequestHeader", "unset", "FORWARDED", "early")
     # mod_proxy removes the headers listed in Connection, which would let a client drop claims and forwarding headers.
@@ -154,7 +161,7 @@ def _origin(base: Base | None) -> Iterator[str]:
         yield apache.directive("RequestHeader", "set", "X-Forwarded-Host", base.authority, "early")
 
 
-def _hop() -> apache.Lines:
+def _proxy_pass() -> apache.Lines:
     """Proxy everything to Keystone's socket, without Apache's own forwarding headers."""
     return (
         apache.directive("ProxyPreserveHost", "On"),
@@ -164,7 +171,7 @@ def _hop() -> apache.Lines:
     )
 
 
-def _alone(parts: tuple[Part, ...]) -> tuple[Part, ...]:
+def _with_unique_protocol(parts: tuple[SidecarPart, ...]) -> tuple[SidecarPart, ...]:
     """Return the backends whose protocol name alone identifies the provider."""
     used = Counter(part.protocol for part in parts)
     return tuple(part for part in parts if used[part.protocol] == 1)

@@ -27,7 +27,7 @@ _LITERAL: Final = frozenset(":/?@!$'()*,;=")
 
 def redirect_uri(issuers: Iterable[str]) -> apache.Lines:
     """Render the Location section. Raises UnsafeText for a bad issuer."""
-    known = (_query("=~", f"{_named(_ISSUER)}{_spelled(issuer)}(?:&|$)") for issuer in issuers)
+    known = (_query("=~", f"{_named(_ISSUER)}{_issuer_pattern(issuer)}(?:&|$)") for issuer in issuers)
     lines = (
         apache.directive("AuthType", "openid-connect"),
         # For other spellings of the path, the module would otherwise list all providers.
@@ -44,9 +44,9 @@ def redirect_uri(issuers: Iterable[str]) -> apache.Lines:
     return apache.section("Location", REDIRECT_PATH, lines)
 
 
-def weight(issuer: str) -> int:
+def issuer_size(issuer: str) -> int:
     """Estimate the bytes that an issuer adds."""
-    return 64 + len(_spelled(issuer))
+    return 64 + len(_issuer_pattern(issuer))
 
 
 def _query(operator: str, pattern: str) -> str:
@@ -58,7 +58,7 @@ def _named(name: str) -> str:
     return f"(?:^|&)(?:{name})="
 
 
-def _spelled(issuer: str) -> str:
+def _issuer_pattern(issuer: str) -> str:
     """Build a regex for every encoding of the issuer. It contains no backslash, `${` or double quote."""
     return "".join(_character(character) for character in issuer)
 

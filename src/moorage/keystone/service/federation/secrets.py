@@ -14,9 +14,9 @@ from moorage.keystone.backend.federation.sidecar import METADATA_SUFFIX, PAIR_SU
 from moorage.keystone.backend.precedence import precedence
 from moorage.keystone.key_pair import Pair, read_pair
 from moorage.keystone.service import manifests
-from moorage.keystone.service.backends import Attached
+from moorage.keystone.service.backends import AttachedBackend
 from moorage.keystone.service.domains import data_of
-from moorage.keystone.service.plan import MakePair, MakePassphrase, Plan, Satisfied, SwitchPair, Tell
+from moorage.keystone.service.plan import GeneratePair, GeneratePassphrase, Plan, Satisfied, SwitchPair, Warn
 from moorage.keystone.service.render import Inputs
 from moorage.keystone.service.state import KeystoneState
 from moorage.keystone.types.backend import ROLLOVER, STAGE, SWITCH
@@ -27,41 +27,43 @@ PASSPHRASE_SECRET: Final = "-oidc-crypto-passphrase"  # noqa: S105 - the end of 
 STAGED_SECRET: Final = "-saml-sp-next"  # noqa: S105
 
 
-def made(state: KeystoneState) -> Satisfied | Plan:
+def generated(state: KeystoneState) -> Satisfied | Plan:
     """Generate the passphrase and key pair on first need, so that SP metadata is available before the backend works."""
-    desired = state.wanted.federation
+    desired = state.desired.federation
     if desired.needs_passphrase:
-        return Plan("FederationSecrets", (MakePassphrase(f"{state.name}{PASSPHRASE_SECRET}"), *_forgotten(state)))
+        return Plan(
+            "FederationSecrets", (GeneratePassphrase(f"{state.name}{PASSPHRASE_SECRET}"), *_passphrase_lost(state))
+        )
     if desired.needs_pair and state.inputs.pair is None:
-        return Plan("FederationSecrets", (MakePair(f"{state.name}{PAIR_SUFFIX}"), *_lost(state)))
+        return Plan("FederationSecrets", (GeneratePair(f"{state.name}{PAIR_SUFFIX}"), *_pair_lost(state)))
     return _rollover(state) or Satisfied("FederationSecretsPresent")
 
 
-def _lost(state: KeystoneState) -> tuple[Tell, ...]:
+def _pair_lost(state: KeystoneState) -> tuple[Warn, ...]:
     """Warn when replacing a lost key pair, since the provider may have registered its certificate."""
     live = state.child(SECRET, f"{state.name}{METADATA_SUFFIX}")
     if live is None or not state.owns(live):
         return ()
     text = f'Secret "{state.name}{PAIR_SUFFIX}" was gone, so a new key pair was made: register the new SP metadata at the identity provider'
-    return (Tell("SAMLKeyPairLost", text),)
+    return (Warn("SAMLKeyPairLost", text),)
 
 
-def _forgotten(state: KeystoneState) -> tuple[Tell, ...]:
+def _passphrase_lost(state: KeystoneState) -> tuple[Warn, ...]:
     """Warn when replacing a lost passphrase that was in use."""
     if not any(item.projected and item.backend.spec.oidc for item in state.inputs.backends):
         return ()
     text = f'Secret "{state.name}{PASSPHRASE_SECRET}" was gone, so a new passphrase was made: people who signed in with OIDC sign in once more'
-    return (Tell("OIDCPassphraseLost", text),)
+    return (Warn("OIDCPassphraseLost", text),)
 
 
 def _rollover(state: KeystoneState) -> Plan | None:
     """Return the next idempotent step of the rollover that the annotation requests."""
-    alive = _saml(state) if state.wanted.federation.needs_pair else []
-    asked = {(item.backend.metadata.annotations or {}).get(ROLLOVER, "") for item in alive[:1]}
+    active = _saml(state) if state.desired.federation.needs_pair else []
+    asked = {(item.backend.metadata.annotations or {}).get(ROLLOVER, "") for item in active[:1]}
     present, staged = state.inputs.pair, state.inputs.staged
     if staged is None:
-        return Plan("FederationSecrets", (MakePair(f"{state.name}{STAGED_SECRET}"),)) if STAGE in asked else None
-    if not state.owns(staged) or (state.inputs.unparseable and not alive):
+        return Plan("FederationSecrets", (GeneratePair(f"{state.name}{STAGED_SECRET}"),)) if STAGE in asked else None
+    if not state.owns(staged) or (state.inputs.unparseable and not active):
         return None
     usable = isinstance(read_pair(data_of(staged) or {}), Pair)
     if usable and SWITCH in asked and present is not None and not _foreign(state, present):
@@ -77,7 +79,7 @@ def _foreign(state: KeystoneState, secret: JsonObject) -> bool:
 
 def exported(state: KeystoneState) -> Satisfied | Plan | Waiting:
     """Publish the SP metadata as soon as possible, and remove it with the last SAML backend."""
-    name, desired = f"{state.name}{METADATA_SUFFIX}", state.wanted.federation.sp
+    name, desired = f"{state.name}{METADATA_SUFFIX}", state.desired.federation.sp
     live = state.child(SECRET, name)
     if live is not None and not state.owns(live):
         why = f'Secret "{name}" exists and is not ours; delete or rename it: the metadata for the provider is to stand there'
@@ -90,23 +92,23 @@ def exported(state: KeystoneState) -> Satisfied | Plan | Waiting:
 
 
 def _export(state: KeystoneState, live: JsonObject | None) -> Plan:
-    desired = state.wanted.federation.sp
+    desired = state.desired.federation.sp
     assert desired is not None
     ensure = Ensure(SECRET, manifests.sp_metadata(state.keystone, desired))
     before = ((data_of(live) or {}).get("entityID") or b"").decode(errors="replace")
     if before in ("", desired.entity_id):
         return Plan("SPMetadata", (ensure,))
     text = f"the entityID of the service provider was {before} and is {desired.entity_id}: register the new SP metadata at the identity provider"
-    return Plan("SPMetadata", (ensure, Tell("SAMLEntityIDChanged", text)))
+    return Plan("SPMetadata", (ensure, Warn("SAMLEntityIDChanged", text)))
 
 
-def _saml(state: KeystoneState) -> list[Attached]:
+def _saml(state: KeystoneState) -> list[AttachedBackend]:
     """Return the SAML backends that are not terminating, in priority order."""
     found = [item for item in state.inputs.backends if item.backend.spec.saml is not None and not item.terminating]
     return sorted(found, key=lambda item: precedence(item.backend))
 
 
-def renewed(state: KeystoneState) -> Inputs:
+def refreshed_inputs(state: KeystoneState) -> Inputs:
     """Update the inputs with the live federation Secrets. Return the same object if none changed."""
     inputs = state.inputs
     live = {
@@ -120,8 +122,8 @@ def renewed(state: KeystoneState) -> Inputs:
     return replace(inputs, passphrase=now[0], pair=now[1], staged=now[2], backends=backends)
 
 
-def _with_pairs(item: Attached, pairs: dict[str, JsonObject | None]) -> Attached:
-    held = {name: data_of(obj) for name, obj in pairs.items() if name in item.materials.secrets}
+def _with_pairs(item: AttachedBackend, pairs: dict[str, JsonObject | None]) -> AttachedBackend:
+    held = {name: data_of(obj) for name, obj in pairs.items() if name in item.inputs.secrets}
     if not held:
         return item
-    return replace(item, materials=replace(item.materials, secrets={**item.materials.secrets, **held}))
+    return replace(item, inputs=replace(item.inputs, secrets={**item.inputs.secrets, **held}))

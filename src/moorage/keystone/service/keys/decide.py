@@ -15,7 +15,7 @@ from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.service.manifests import credential_migrate
-from moorage.keystone.service.plan import CommitKeys, MakeKeys, Plan, Satisfied, StageKeys, Step, Tell
+from moorage.keystone.service.plan import CommitKeys, GenerateKeys, Plan, Satisfied, StageKeys, Step, Warn
 from moorage.keystone.service.state import KeystoneState
 from moorage.keystone.types.service import KeyRepository
 from moorage.openstack.jobs import JobReasons, input_hash, job_state
@@ -40,7 +40,7 @@ __all__ = ["credential_keys", "credential_rotation", "fernet_keys", "rotations",
 
 @dataclass(frozen=True, slots=True)
 class _Repository:
-    word: str
+    key_type: str
     step: Step
     secret: str
     settings: KeyRepository
@@ -48,39 +48,39 @@ class _Repository:
     staging: JsonObject | None
 
 
-_WORDS: Final[dict[str, Step]] = {"Fernet": "FernetKeys", "Credential": "CredentialKeys"}
+_STEPS: Final[dict[str, Step]] = {"Fernet": "FernetKeys", "Credential": "CredentialKeys"}
 
 
-def _repository(seen: KeystoneState, word: str) -> _Repository:
-    secret = f"{seen.name}-{word.lower()}-keys"
-    spec = seen.keystone.spec
+def _repository(state: KeystoneState, key_type: str) -> _Repository:
+    secret = f"{state.name}-{key_type.lower()}-keys"
+    spec = state.keystone.spec
     return _Repository(
-        word=word,
-        step=_WORDS[word],
+        key_type=key_type,
+        step=_STEPS[key_type],
         secret=secret,
-        settings=spec.fernet if word == "Fernet" else spec.credential_keys,
-        live=seen.child(SECRET, secret),
-        staging=seen.child(SECRET, f"{secret}-rotation"),
+        settings=spec.fernet if key_type == "Fernet" else spec.credential_keys,
+        live=state.child(SECRET, secret),
+        staging=state.child(SECRET, f"{secret}-rotation"),
     )
 
 
 def fernet_keys(seen: KeystoneState) -> Satisfied | Plan | Stalled:
     """Create or rotate the token keys."""
     found = _repository(seen, "Fernet")
-    if answer := _usable(seen, found):
-        return answer
+    if result := _usable(seen, found):
+        return result
     assert found.live is not None
-    if answer := _staged(found):
-        return answer
+    if result := _staged(found):
+        return result
     if due(found.live, found.settings.rotation_schedule, found.settings.suspend, seen.now):
         return Plan(found.step, (StageKeys(found.secret, found.settings.max_active_keys, found.live),))
-    return _met(found)
+    return _satisfied(found)
 
 
 def credential_keys(seen: KeystoneState) -> Satisfied | Plan | Stalled:
     """Create the credential keys. `credential_rotation` runs later, once the database is available."""
     found = _repository(seen, "Credential")
-    return _usable(seen, found) or _met(found)
+    return _usable(seen, found) or _satisfied(found)
 
 
 def credential_rotation(seen: KeystoneState) -> Satisfied | Plan | Stalled | Waiting:
@@ -90,52 +90,52 @@ def credential_rotation(seen: KeystoneState) -> Satisfied | Plan | Stalled | Wai
     if plan := _staged(found):
         return plan
     if not due(found.live, found.settings.rotation_schedule, found.settings.suspend, seen.now):
-        return _without_job(seen, found) or _met(found)
-    job = credential_migrate(seen.keystone, seen.wanted.mounts.config, version_of(found.live))
-    answer = seen.job_step(found.step, job, JobReasons("MigratingCredentials", "CredentialMigrationFailed", 30))
-    if isinstance(answer, Waiting) and answer.reason == "MigratingCredentials":
-        return Satisfied(f"{found.word}KeysAvailable", "stored credentials are encrypted anew before the rotation")
-    return answer or Plan(found.step, (StageKeys(found.secret, found.settings.max_active_keys, found.live),))
+        return _without_job(seen, found) or _satisfied(found)
+    job = credential_migrate(seen.keystone, seen.desired.mounts.config, version_of(found.live))
+    result = seen.job_step(found.step, job, JobReasons("MigratingCredentials", "CredentialMigrationFailed", 30))
+    if isinstance(result, Waiting) and result.reason == "MigratingCredentials":
+        return Satisfied(f"{found.key_type}KeysAvailable", "stored credentials are encrypted anew before the rotation")
+    return result or Plan(found.step, (StageKeys(found.secret, found.settings.max_active_keys, found.live),))
 
 
-def _without_job(seen: KeystoneState, found: _Repository) -> Plan | None:
+def _without_job(state: KeystoneState, found: _Repository) -> Plan | None:
     """Remove the previous rotation's Job, so that it cannot be mistaken for the next one."""
     assert found.live is not None
-    live = seen.child(JOB, f"{seen.name}-credential-migrate")
-    if live is None or not seen.owns(live) or job_state(live) == "ending":
+    live = state.child(JOB, f"{state.name}-credential-migrate")
+    if live is None or not state.owns(live) or job_state(live) == "ending":
         return None
-    desired = credential_migrate(seen.keystone, seen.wanted.mounts.config, version_of(found.live))
+    desired = credential_migrate(state.keystone, state.desired.mounts.config, version_of(found.live))
     return None if input_hash(live) == input_hash(desired) else Plan(found.step, (Remove(JOB, live),))
 
 
-def _usable(seen: KeystoneState, found: _Repository) -> Plan | Stalled | None:
+def _usable(state: KeystoneState, found: _Repository) -> Plan | Stalled | None:
     """Never replace an invalid repository: it may contain the only keys for the stored data."""
     if found.live is None:
-        return Plan(found.step, (MakeKeys(found.secret), *_lost(seen, found)))
+        return Plan(found.step, (GenerateKeys(found.secret), *_lost(state, found)))
     if why := problem(keys_of(found.live)):
         text = f'Secret "{found.secret}": {why}. Restore it from a backup; to start anew, delete it'
-        return Stalled(f"{found.word}KeysInvalid", text)
+        return Stalled(f"{found.key_type}KeysInvalid", text)
     for secret in (found.live, found.staging):
-        if secret is not None and _foreign(seen, secret):
+        if secret is not None and _foreign(state, secret):
             return Stalled(
-                f"{found.word}KeysInvalid", f'Secret "{secret["metadata"]["name"]}" belongs to another object'
+                f"{found.key_type}KeysInvalid", f'Secret "{secret["metadata"]["name"]}" belongs to another object'
             )
     return None
 
 
-def _lost(seen: KeystoneState, found: _Repository) -> tuple[Tell, ...]:
+def _lost(state: KeystoneState, found: _Repository) -> tuple[Warn, ...]:
     """Warn about lost keys. An existing Deployment proves that there were keys before."""
-    if seen.child(DEPLOYMENT, seen.name) is None:
+    if state.child(DEPLOYMENT, state.name) is None:
         return ()
-    harm = "tokens of before are refused" if found.word == "Fernet" else "stored credentials cannot be read"
+    harm = "tokens of before are refused" if found.key_type == "Fernet" else "stored credentials cannot be read"
     text = f'Secret "{found.secret}" was gone, so new keys were made: {harm} until it is restored from a backup'
-    return (Tell(f"{found.word}KeysLost", text),)
+    return (Warn(f"{found.key_type}KeysLost", text),)
 
 
-def _foreign(seen: KeystoneState, secret: JsonObject) -> bool:
+def _foreign(state: KeystoneState, secret: JsonObject) -> bool:
     """Whether another object controls the Secret. User-supplied keys have no controller and are accepted."""
     owners = secret["metadata"].get("ownerReferences") or ()
-    return any(owner.get("controller") for owner in owners) and not seen.owns(secret)
+    return any(owner.get("controller") for owner in owners) and not state.owns(secret)
 
 
 def _staged(found: _Repository) -> Plan | None:
@@ -147,7 +147,7 @@ def _staged(found: _Repository) -> Plan | None:
     return Plan(found.step, (Remove(SECRET, found.staging),))
 
 
-def _met(found: _Repository) -> Satisfied:
+def _satisfied(found: _Repository) -> Satisfied:
     assert found.live is not None
     rotated = ROTATED_AT in (found.live["metadata"].get("annotations") or {})
     keys = keys_of(found.live)
@@ -157,13 +157,13 @@ def _met(found: _Repository) -> Satisfied:
     else:
         at = next_rotation(found.settings.rotation_schedule, rotated_at(found.live))
         text += f"next rotation {format_timestamp(at)}"
-    return Satisfied(f"{found.word}Keys{'Rotated' if rotated else 'Available'}", text)
+    return Satisfied(f"{found.key_type}Keys{'Rotated' if rotated else 'Available'}", text)
 
 
 def rotations(seen: KeystoneState) -> Iterator[datetime | None]:
     """Yield each repository's next rotation time, or None if it is missing or suspended."""
-    for word in _WORDS:
-        found = _repository(seen, word)
+    for key_type in _STEPS:
+        found = _repository(seen, key_type)
         if found.live is None or found.settings.suspend:
             yield None
         else:

@@ -22,7 +22,7 @@ from moorage.core.secret_data import secret_bytes
 ROTATED_AT: Final = "moorage.internal/rotated-at"
 ROTATES: Final = "moorage.internal/rotates"
 _FORM: Final = re.compile(r"[A-Za-z0-9_-]{43}=")
-LEAST: Final = 2
+MIN_KEYS: Final = 2
 """A repository needs a staged key and a primary."""
 
 Keys = Mapping[str, str]
@@ -33,23 +33,23 @@ def initial(staged: str, primary: str) -> dict[str, str]:
     return {"0": staged, "1": primary}
 
 
-def rotate(keys: Keys, fresh: str, most: int) -> dict[str, str]:
+def rotate(keys: Keys, fresh: str, max_keys: int) -> dict[str, str]:
     """Rotate once, keeping at most `max_keys` keys. A limit below 3 counts as 3."""
     indexes = sorted(int(index) for index in keys)
     rotated = {index: keys[str(index)] for index in indexes if index}
     rotated[indexes[-1] + 1] = keys["0"]
-    while len(rotated) + 1 > max(most, 3):
+    while len(rotated) + 1 > max(max_keys, 3):
         del rotated[min(rotated)]
     rotated[0] = fresh
     return {str(index): rotated[index] for index in sorted(rotated)}
 
 
-def problem(keys: Keys, most: int | None = None) -> str:
+def problem(keys: Keys, max_keys: int | None = None) -> str:
     """Explain why the keys are invalid without revealing them, or return ""."""
-    if most is not None and not LEAST + 1 <= len(keys) <= max(most, 3) + 1:
-        return f"{len(keys)} keys, wanted 3 to {max(most, 3) + 1}"
-    if len(keys) < LEAST:
-        return f"{len(keys)} keys, wanted at least {LEAST}"
+    if max_keys is not None and not MIN_KEYS + 1 <= len(keys) <= max(max_keys, 3) + 1:
+        return f"{len(keys)} keys, wanted 3 to {max(max_keys, 3) + 1}"
+    if len(keys) < MIN_KEYS:
+        return f"{len(keys)} keys, wanted at least {MIN_KEYS}"
     if any(not (index.isascii() and index.isdecimal() and str(int(index)) == index) for index in keys):
         return "a key index is no plain number"
     if "0" not in keys:
@@ -113,13 +113,13 @@ class Discard:
     why: str
 
 
-def staged_step(repository: JsonObject, staging: JsonObject, most: int) -> Commit | Discard:
+def staged_step(repository: JsonObject, staging: JsonObject, max_keys: int) -> Commit | Discard:
     """Commit the staged keys only if they keep the current primary and promote the current key 0."""
     origin = (staging["metadata"].get("annotations") or {}).get(ROTATES)
     if origin != version_of(repository):
         return Discard("it belongs to another version of the repository")
     staged, present = keys_of(staging), keys_of(repository)
-    if why := problem(staged, most):
+    if why := problem(staged, max_keys):
         return Discard(why)
     if present[str(primary(present))] not in staged.values():
         return Discard("it drops the primary key")

@@ -18,8 +18,8 @@ from tests.real.certificates import Authority
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.http.sessions import Sessions
 from moorage.http.ssrf import FetchFailed, UnusableRoots
-from moorage.keystone.backend.federation.metadata import forget, look
-from moorage.keystone.backend.federation.metadata_cache import HINT, RETRY, TTL, Memory, memory_of
+from moorage.keystone.backend.federation.metadata import forget, lookup
+from moorage.keystone.backend.federation.metadata_cache import HINT, RETRY, TTL, MetadataCache, cache_of
 from moorage.keystone.backend.render_inputs import Document, Fault
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.keystone.types.service import KIND as KEYSTONE
@@ -37,11 +37,11 @@ class Provider(Sessions):
     def __init__(self, *answers: Any) -> None:
         super().__init__()
         self.answers: list[Any] = list(answers)
-        self.asked: list[tuple[str, bytes | None]] = []
+        self.probe_at: list[tuple[str, bytes | None]] = []
         self.flying = self.most = 0
 
     async def fetch(self, url: str, *, limit: int, roots: bytes | None = None) -> bytes:
-        self.asked.append((url, roots))
+        self.probe_at.append((url, roots))
         self.flying += 1
         self.most = max(self.most, self.flying)
         try:
@@ -76,11 +76,11 @@ class Scene:
     def _waker(self, rt: ResourceType) -> Any:
         return lambda key, after: self.woken.append((rt.kind, key.name, after))
 
-    def look(
+    def lookup(
         self, backend: KeystoneIdentityBackend, last_good: bytes | None = None, **secrets: Any
     ) -> Document | Fault | None:
         """One pass."""
-        return look(self.world, backend, secrets, last_good)
+        return lookup(self.world, backend, secrets, last_good)
 
     async def settle(self) -> None:
         """Until no fetch is under way."""
@@ -91,9 +91,9 @@ class Scene:
         self, backend: KeystoneIdentityBackend, last_good: bytes | None = None, **secrets: Any
     ) -> Document | Fault | None:
         """A pass, the fetch that it begins, and the pass after it."""
-        self.look(backend, last_good, **secrets)
+        self.lookup(backend, last_good, **secrets)
         await self.settle()
-        return self.look(backend, last_good, **secrets)
+        return self.lookup(backend, last_good, **secrets)
 
     def later(self, span: timedelta) -> None:
         """Turn the clock."""
@@ -108,7 +108,7 @@ class Scene:
 
 def _steady(http: Sessions) -> None:
     """Backoff and lifetime without chance."""
-    memory_of(http)._chance = lambda: 0.0
+    cache_of(http)._chance = lambda: 0.0
 
 
 def _backend(
@@ -170,18 +170,18 @@ async def test_a_directory_has_no_document(here: Scene) -> None:
         "suffix": "dc=x",
         "users": {"treeDN": "dc=x"},
     }
-    assert here.look(_backend("a", "LDAP", block)) is None
+    assert here.lookup(_backend("a", "LDAP", block)) is None
 
 
 async def test_declared_documents_are_there_at_once_and_nothing_is_fetched(here: Scene) -> None:
     """Endpoints, inline, and from a Secret."""
     endpoints = {"authorizationEndpoint": "https://a/a", "tokenEndpoint": "https://a/t", "jwksURI": "https://a/k"}
-    assert document(here.look(oidc(endpoints=endpoints))).ports == {443}
-    inline = document(here.look(saml(inline=descriptor()))).content
-    from_secret = here.look(saml(secretRef={"name": "md"}), md={"idp-metadata.xml": descriptor().encode()})
+    assert document(here.lookup(oidc(endpoints=endpoints))).ports == {443}
+    inline = document(here.lookup(saml(inline=descriptor()))).content
+    from_secret = here.lookup(saml(secretRef={"name": "md"}), md={"idp-metadata.xml": descriptor().encode()})
     assert document(from_secret).content == inline
     await here.settle()
-    assert here.http.asked == []
+    assert here.http.probe_at == []
 
 
 @pytest.mark.case("B41")
@@ -202,7 +202,7 @@ async def test_declared_documents_are_there_at_once_and_nothing_is_fetched(here:
 )
 async def test_what_is_wrong_with_a_secret_is_named(here: Scene, data: Any, reason: str, says: str) -> None:
     """The Secret, the key and the rule; not its content."""
-    found = fault(here.look(saml(secretRef={"name": "md"}), md=data))
+    found = fault(here.lookup(saml(secretRef={"name": "md"}), md=data))
     assert found.reason == reason
     assert says in found.message
     assert "urn:other" not in found.message
@@ -211,9 +211,9 @@ async def test_what_is_wrong_with_a_secret_is_named(here: Scene, data: Any, reas
 async def test_an_inline_document_ends_with_its_valid_until(here: Scene) -> None:
     """Though nobody fetches it."""
     backend = saml(inline=descriptor(more='validUntil="2030-06-01T13:00:00Z"'))
-    assert document(here.look(backend)).expires == NOW + timedelta(hours=1)
+    assert document(here.lookup(backend)).expires == NOW + timedelta(hours=1)
     here.later(timedelta(hours=1))
-    assert "spec.saml.idpMetadata.inline: its validUntil has passed" in fault(here.look(backend)).message
+    assert "spec.saml.idpMetadata.inline: its validUntil has passed" in fault(here.lookup(backend)).message
 
 
 @pytest.mark.parametrize(
@@ -238,7 +238,7 @@ async def test_a_url_that_can_never_work_is_refused_by_its_field(
     """For resources that bypassed admission; the password is not told."""
     found = fault(await here.pass_(backend))
     assert (found.reason, says in found.message, "word" in found.message) == ("MetadataRefused", True, False)
-    assert here.http.asked == []
+    assert here.http.probe_at == []
 
 
 # --- fetched documents
@@ -246,13 +246,13 @@ async def test_a_url_that_can_never_work_is_refused_by_its_field(
 
 async def test_a_pass_never_waits_and_both_rooms_are_woken_when_the_document_is_there(here: Scene) -> None:
     """The first pass says that it is not fetched yet."""
-    assert fault(here.look(oidc())) == Fault("MetadataUnavailable", f"{URL} has not been fetched yet", pending=True)
+    assert fault(here.lookup(oidc())) == Fault("MetadataUnavailable", f"{URL} has not been fetched yet", pending=True)
     assert here.woken == []
     await here.settle()
     assert here.woken == [("KeystoneIdentityBackend", "a", 0.0), ("Keystone", "keystone", 0.0)]
-    found = document(here.look(oidc()))
+    found = document(here.lookup(oidc()))
     assert (found.fetched, found.stale, found.why) == (NOW, False, "")
-    assert here.http.asked == [(URL, None)]
+    assert here.http.probe_at == [(URL, None)]
 
 
 @pytest.mark.case("B30")
@@ -262,14 +262,14 @@ async def test_a_document_is_fetched_again_after_its_lifetime_and_equal_content_
     here.later(TTL - timedelta(seconds=1))
     assert document(await here.pass_(oidc())) == first
     assert here.woken[-2:] == [("KeystoneIdentityBackend", "a", 1.0), ("Keystone", "keystone", 1.0)]
-    assert len(here.http.asked) == 1
+    assert len(here.http.probe_at) == 1
     here.at_once()
     here.later(timedelta(seconds=1))
     here.http.answers = [discovered(response_types_supported=["none", "code"])]
     again = document(await here.pass_(oidc()))
     assert (again.content, again.fetched) == (first.content, here.now)
     assert here.at_once() == set()
-    assert len(here.http.asked) == 2
+    assert len(here.http.probe_at) == 2
 
 
 @pytest.mark.case("B30", "K16")
@@ -299,9 +299,9 @@ async def test_a_failed_fetch_keeps_the_last_good_document_and_is_tried_again_wi
         assert ("Keystone", "keystone", float(delay)) in here.woken
         assert here.at_once() == ({"KeystoneIdentityBackend", "Keystone"} if failures == 0 else set())
         here.later(timedelta(seconds=delay - 1))
-        asked = len(here.http.asked)
+        asked = len(here.http.probe_at)
         await here.pass_(oidc())
-        assert len(here.http.asked) == asked
+        assert len(here.http.probe_at) == asked
         here.later(timedelta(seconds=1))
     here.http.answers = [discovered()]
     healed = document(await here.pass_(oidc()))
@@ -351,7 +351,7 @@ async def test_after_a_restart_the_mounted_document_stands_in(here: Scene) -> No
     """Not stale until a fetch has failed; the same bytes when the provider says the same."""
     mounted = document(await here.pass_(oidc())).content
     restarted = Scene(Provider(FAILS))
-    first = document(restarted.look(oidc(), mounted))
+    first = document(restarted.lookup(oidc(), mounted))
     assert (first.content, first.stale, first.fetched) == (mounted, False, None)
     assert first.introspection_endpoint
     assert document(await restarted.pass_(oidc(), mounted)).stale
@@ -363,7 +363,7 @@ async def test_what_is_mounted_for_another_issuer_does_not_stand_in(here: Scene)
     """Nor does what is no document at all."""
     for mounted in (discovered("https://other.example"), b"", b"\xff"):
         scene = Scene(Provider(FAILS))
-        assert fault(scene.look(oidc(), mounted)).reason == "MetadataUnavailable"
+        assert fault(scene.lookup(oidc(), mounted)).reason == "MetadataUnavailable"
         await scene.settle()
 
 
@@ -382,7 +382,7 @@ async def test_fetched_metadata_ends_with_its_valid_until(here: Scene) -> None:
     assert document(await here.pass_(saml())).stale
     assert ("Keystone", "keystone", 5.0) in here.woken
     here.later(timedelta(seconds=5))
-    found = fault(here.look(saml()))
+    found = fault(here.lookup(saml()))
     assert found.reason == "MetadataRefused"
     assert "ended at 2030-06-01T13:00:00Z (validUntil)" in found.message
 
@@ -403,13 +403,13 @@ async def test_one_url_is_fetched_once_at_a_time(here: Scene) -> None:
     gate = asyncio.Event()
     here.http.answers = [gate]
     for name in ("a", "b", "c"):
-        here.look(oidc(name))
-        here.look(oidc(name))
+        here.lookup(oidc(name))
+        here.lookup(oidc(name))
     await asyncio.sleep(0)
     gate.set()
     await here.settle()
-    assert len(here.http.asked) == 1
-    assert all(isinstance(here.look(oidc(name)), Document) for name in ("a", "b", "c"))
+    assert len(here.http.probe_at) == 1
+    assert all(isinstance(here.lookup(oidc(name)), Document) for name in ("a", "b", "c"))
 
 
 async def test_four_fetches_at_once_are_the_most(here: Scene) -> None:
@@ -417,12 +417,12 @@ async def test_four_fetches_at_once_are_the_most(here: Scene) -> None:
     gate = asyncio.Event()
     here.http.answers = [gate]
     for number in range(20):
-        here.look(oidc(f"a{number}", providerMetadataURL=f"https://idp.example.org/{number}"))
+        here.lookup(oidc(f"a{number}", providerMetadataURL=f"https://idp.example.org/{number}"))
     while here.http.flying < 4:  # noqa: ASYNC110
         await asyncio.sleep(0)
     gate.set()
     await here.settle()
-    assert (here.http.most, len(here.http.asked)) == (4, 20)
+    assert (here.http.most, len(here.http.probe_at)) == (4, 20)
 
 
 @pytest.mark.case("P4")
@@ -431,7 +431,7 @@ async def test_one_provider_that_fails_does_not_mark_another(here: Scene) -> Non
     document(await here.pass_(oidc("a")))
     here.http.answers = [FAILS]
     assert fault(await here.pass_(oidc("b", providerMetadataURL="https://down.example/")))
-    assert not document(here.look(oidc("a"))).stale
+    assert not document(here.lookup(oidc("a"))).stale
 
 
 # --- changes of the declaration
@@ -444,16 +444,16 @@ async def test_another_address_or_authority_for_the_same_issuer_keeps_the_docume
     first = document(await here.pass_(oidc()))
     moved = oidc(providerMetadataURL="https://new.example/x", caBundleSecretRef={"name": "ca"})
     here.http.answers = [FAILS]
-    assert document(here.look(moved, ca={"ca.crt": b"pem"})).content == first.content
+    assert document(here.lookup(moved, ca={"ca.crt": b"pem"})).content == first.content
     await here.settle()
-    assert here.http.asked[-1] == ("https://new.example/x", b"pem")
-    assert document(here.look(moved, ca={"ca.crt": b"pem"})).stale
+    assert here.http.probe_at[-1] == ("https://new.example/x", b"pem")
+    assert document(here.lookup(moved, ca={"ca.crt": b"pem"})).stale
 
 
 async def test_another_issuer_starts_from_nothing(here: Scene) -> None:
     """The old provider's document is nobody's."""
     await here.pass_(oidc())
-    assert fault(here.look(oidc(issuer="https://other.example"))).reason == "MetadataUnavailable"
+    assert fault(here.lookup(oidc(issuer="https://other.example"))).reason == "MetadataUnavailable"
     await here.settle()
 
 
@@ -462,7 +462,7 @@ async def test_a_person_can_ask_for_a_fetch_now(here: Scene) -> None:
     await here.pass_(oidc())
     document(await here.pass_(oidc(annotations={"moorage.internal/probe-at": "now"})))
     document(await here.pass_(oidc(annotations={"moorage.internal/probe-at": "now"})))
-    assert len(here.http.asked) == 2
+    assert len(here.http.probe_at) == 2
 
 
 @pytest.mark.parametrize(
@@ -479,7 +479,7 @@ async def test_a_ca_bundle_that_is_missing_is_named(here: Scene, data: Any, says
         found = fault(await here.pass_(backend, ca=data))
         assert found.reason == "CABundleUnavailable"
         assert says in found.message
-    assert here.http.asked == []
+    assert here.http.probe_at == []
 
 
 async def test_a_ca_bundle_that_cannot_be_read_is_said(here: Scene) -> None:
@@ -493,15 +493,15 @@ async def test_a_backend_that_is_gone_is_forgotten(here: Scene) -> None:
     """Its fetch is cut short and nothing of it is kept, also when its document is declared from now on."""
     gate = asyncio.Event()
     here.http.answers = [gate]
-    here.look(oidc())
+    here.lookup(oidc())
     forget(here.world, Key("openstack", "a"))
     gate.set()
     await here.settle()
     assert here.woken == []
-    assert memory_of(here.http)._entries == {}
+    assert cache_of(here.http)._entries == {}
     await here.pass_(oidc())
-    here.look(saml("a", inline=descriptor()))
-    assert memory_of(here.http)._entries == {}
+    here.lookup(saml("a", inline=descriptor()))
+    assert cache_of(here.http)._entries == {}
     forget(here.world, Key("openstack", "never"))
 
 
@@ -509,19 +509,19 @@ async def test_backends_of_one_age_are_not_fetched_at_one_moment() -> None:
     """Up to a tenth of the lifetime is left to chance."""
     scene = Scene(Provider(discovered()))
     chances = iter([0.0, 1.0])
-    memory_of(scene.http)._chance = lambda: next(chances)
+    cache_of(scene.http)._chance = lambda: next(chances)
     await scene.pass_(oidc("a"))
     await scene.pass_(oidc("b", providerMetadataURL="https://idp.example.org/b"))
-    entries = memory_of(scene.http)._entries
+    entries = cache_of(scene.http)._entries
     assert {item.due for item in entries.values()} == {NOW + TTL, NOW + TTL * 0.9}
 
 
 def test_each_process_has_one_memory_for_both_rooms() -> None:
     """Keyed by its sessions, which all rooms share."""
     one, other = Sessions(), Sessions()
-    assert memory_of(one) is memory_of(one)
-    assert memory_of(one) is not memory_of(other)
-    assert isinstance(memory_of(one), Memory)
+    assert cache_of(one) is cache_of(one)
+    assert cache_of(one) is not cache_of(other)
+    assert isinstance(cache_of(one), MetadataCache)
 
 
 # --- the real wire
@@ -536,7 +536,7 @@ async def test_a_private_provider_is_fetched_with_its_own_authority(tmp_path: Pa
         scene = Scene(cast("Any", http))
         backend = saml(url=f"https://127.0.0.1:{server.port}/md", caBundleSecretRef={"name": "ca"})
         found = document(await scene.pass_(backend, ca={"ca.crt": authority.pem}))
-        assert found.content == document(scene.look(saml("b", inline=descriptor()))).content
+        assert found.content == document(scene.lookup(saml("b", inline=descriptor()))).content
         wrong = await scene.pass_(backend, ca={"ca.crt": Authority("another").pem})
         assert document(wrong).stale
         assert len(server.requests) == 1

@@ -11,7 +11,7 @@ from tests.keystone.service.test_federation import GROUND, backend, reasons
 from tests.real.certificates import Authority
 
 from moorage.keystone.backend.ca_bundles import UnusableBundle, certificates, readable
-from moorage.keystone.service.backends import Attached
+from moorage.keystone.service.backends import AttachedBackend
 from moorage.keystone.service.federation.projection import project_all
 
 ONE, OTHER = Authority("one").pem, Authority("other").pem
@@ -28,11 +28,11 @@ UNUSABLE = {
 }
 
 
-def trusting(name: str, bundle: bytes) -> Attached:
+def trusting(name: str, bundle: bytes) -> AttachedBackend:
     """A backend with this bundle."""
     found = backend(name, caBundleSecretRef={"name": f"ca-{name}"})
-    secrets = {**found.materials.secrets, f"ca-{name}": {"ca.crt": bundle}}
-    return Attached(found.backend, type(found.materials)(secrets, found.materials.base, found.materials.document))
+    secrets = {**found.inputs.secrets, f"ca-{name}": {"ca.crt": bundle}}
+    return AttachedBackend(found.backend, type(found.inputs)(secrets, found.inputs.base, found.inputs.document))
 
 
 @pytest.mark.case("P4")
@@ -42,7 +42,7 @@ def test_an_unreadable_bundle_is_the_fault_of_its_own_backend(what: str) -> None
     found = project_all([trusting("good", ONE), trusting("bad", UNUSABLE[what])], GROUND)
     assert found.attached == ("good",)
     assert found.files["ca-bundle.pem"] == ONE
-    assert [(left.name, left.reason, left.fault) for left in found.left] == [("bad", "CABundleUnusable", True)]
+    assert [(left.name, left.reason, left.fault) for left in found.excluded] == [("bad", "CABundleUnusable", True)]
     assert reasons(found)["bad"].startswith("spec.oidc.caBundleSecretRef: key ca.crt of CA Secret ca-bad")
 
 

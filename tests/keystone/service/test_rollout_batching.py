@@ -12,7 +12,13 @@ from tests.keystone.service import given
 from tests.keystone.service.machine import Machine, machine, served
 
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.service.rollout_batching import CLOSING, GATHER, LOOK, YOUNG, pause
+from moorage.keystone.service.rollout_batching import (
+    BATCH_SECONDS,
+    DISABLE_SECONDS,
+    NEW_BACKEND_SECONDS,
+    POLL_SECONDS,
+    pause,
+)
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.openstack.kinds import DEPLOYMENT
 
@@ -105,16 +111,16 @@ def one(name: str, *, age: float = 1.0, since: float | None = None, projected: b
 @pytest.mark.parametrize(
     ("backends", "wanted"),
     [
-        ([one("a", since=0), one("b")], LOOK),
-        ([one("a", since=1), one("b")], LOOK),
-        ([one("a", since=GATHER), one("b")], 0.0),
-        ([one("a", since=0), one("b", age=YOUNG)], 0.0),
+        ([one("a", since=0), one("b")], POLL_SECONDS),
+        ([one("a", since=1), one("b")], POLL_SECONDS),
+        ([one("a", since=BATCH_SECONDS), one("b")], 0.0),
+        ([one("a", since=0), one("b", age=NEW_BACKEND_SECONDS)], 0.0),
         ([one("a", since=0)], 0.0),
         ([one("a", since=0), one("b", since=0)], 0.0),
         ([one("b")], 0.0),
         ([one("a", since=500, projected=True), one("b")], 0.0),
         ([one("a", since=500), one("c", since=0), one("b")], 0.0),
-        ([one("a", since=500, projected=True), one("c", since=0), one("b")], LOOK),
+        ([one("a", since=500, projected=True), one("c", since=0), one("b")], POLL_SECONDS),
     ],
 )
 def test_it_waits_for_young_ones_only_and_only_for_a_moment(backends: list[JsonObject], wanted: float) -> None:
@@ -149,10 +155,10 @@ def leaver(*, type_: str = "OIDC", since: float = 0, closed: bool = False) -> Js
 @pytest.mark.parametrize(
     ("backend", "wanted"),
     [
-        (leaver(), LOOK),
-        (leaver(type_="SAML", since=CLOSING - 1), LOOK),
+        (leaver(), POLL_SECONDS),
+        (leaver(type_="SAML", since=DISABLE_SECONDS - 1), POLL_SECONDS),
         (leaver(closed=True), 0.0),
-        (leaver(since=CLOSING), 0.0),
+        (leaver(since=DISABLE_SECONDS), 0.0),
         (leaver(type_="LDAP", closed=True), 0.0),
     ],
 )

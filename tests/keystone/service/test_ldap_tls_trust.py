@@ -11,8 +11,8 @@ from tests.keystone.service import given
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, Directory, corp
 from tests.real.keystone import PASSWORD, keystone
 
-from moorage.keystone.backend.render_inputs import Materials
-from moorage.keystone.service.backends import Attached
+from moorage.keystone.backend.render_inputs import RenderInputs
+from moorage.keystone.service.backends import AttachedBackend
 from moorage.keystone.service.domains import project_all
 from moorage.keystone.service.pods import Mounts, api_template
 from moorage.keystone.types.backend import KIND as BACKEND
@@ -29,14 +29,14 @@ def directories(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, 
         yield {"one": one, "two": two, "public": public}
 
 
-def attached(name: str, directory: Directory) -> Attached:
+def attached(name: str, directory: Directory) -> AttachedBackend:
     """A backend as a person declares it."""
     obj = given.backend(
         {"name": name, "domain": name, "url": directory.tls_url, **({"ca": "ca"} if name != "public" else {})}
     )
     users = {"treeDN": f"ou=people,{CORP}", "idAttribute": "uid", "nameAttribute": "uid"}
     obj["spec"]["ldap"] |= {"suffix": CORP, "users": users}
-    return Attached(BACKEND.parse(obj), Materials({"bind": BIND, "ca": {"ca.crt": directory.authority.pem}}))
+    return AttachedBackend(BACKEND.parse(obj), RenderInputs({"bind": BIND, "ca": {"ca.crt": directory.authority.pem}}))
 
 
 def environment(mounts: Mounts) -> dict[str, str]:
@@ -55,7 +55,7 @@ async def test_users_of_all_directories_log_in_whoever_came_first(
     authorities = tmp_path / "authorities"
     authorities.mkdir()
     (authorities / "public.pem").write_bytes(directories["public"].authority.pem)
-    variables = environment(Mounts("config", "domains", found.paths, found.trusts_the_system))
+    variables = environment(Mounts("config", "domains", found.paths, found.uses_system_cas))
     with keystone(tmp_path / "keystone", public=authorities, **variables) as real:
         async with administrator(real.url, PASSWORD) as admin:
             for name in order:

@@ -10,7 +10,7 @@ from tests.crashpoints import passes
 
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.backend import CONTROLLER
-from moorage.keystone.backend.precedence import EDITED, NEW, SERVED, standing
+from moorage.keystone.backend.precedence import EDITED, NEW, SERVED, serving_rank
 from moorage.keystone.types.backend import KIND
 from moorage.runtime.spec import Event
 
@@ -128,4 +128,4 @@ def test_what_a_status_says_of_who_is_served(
     ]
     meta = {"name": "a", "namespace": "n", "generation": 2, **({"deletionTimestamp": since} if leaving else {})}
     obj = {**oidc("a"), "metadata": meta, "status": {"conditions": rows}}
-    assert standing(KIND.parse(obj)) == wanted
+    assert serving_rank(KIND.parse(obj)) == wanted

@@ -20,7 +20,7 @@ from moorage.keystone.backend.ldap import probe as directory
 from moorage.keystone.backend.ldap.probe import Probes, probe, refused
 from moorage.keystone.backend.ldap.target import Target, target_of
 from moorage.keystone.backend.ldap.variant import BindCredentials
-from moorage.keystone.backend.state import Directory as Found
+from moorage.keystone.backend.state import ProbeResult as Found
 from moorage.keystone.types.backend import KIND
 
 from .test_admission import changed
@@ -205,11 +205,11 @@ class Stage:
     """A probe whose answers the test gives, and a clock that it moves."""
 
     def __init__(self, *answers: Found) -> None:
-        self.answers, self.asked, self.time = list(answers), 0, NOON
+        self.answers, self.probe_at, self.time = list(answers), 0, NOON
 
     def __call__(self, _target: Target) -> Found:
-        self.asked += 1
-        return self.answers[min(self.asked, len(self.answers)) - 1]
+        self.probe_at += 1
+        return self.answers[min(self.probe_at, len(self.answers)) - 1]
 
     def now(self) -> datetime:
         return self.time
@@ -225,33 +225,33 @@ async def test_a_good_answer_is_kept_for_minutes_and_a_bad_one_for_less() -> Non
     probes = Probes(stage)
     for minutes, wanted, asked in ((0, GOOD, 1), (1, GOOD, 1), (2, BAD, 2), (2, BAD, 2), (3, GOOD, 3)):
         stage.time = NOON + timedelta(minutes=minutes)
-        assert await probes.look(KEY, WHERE, stage.now) == wanted
-        assert stage.asked == asked
+        assert await probes.lookup(KEY, WHERE, stage.now) == wanted
+        assert stage.probe_at == asked
 
 
 async def test_a_person_can_ask_at_once() -> None:
     """Another value of the annotation is another question."""
     stage = Stage(GOOD, BAD)
     probes = Probes(stage)
-    assert await probes.look(KEY, WHERE, stage.now) == GOOD
-    assert await probes.look(KEY, replace(WHERE, asked="now"), stage.now) == BAD
+    assert await probes.lookup(KEY, WHERE, stage.now) == GOOD
+    assert await probes.lookup(KEY, replace(WHERE, probe_at="now"), stage.now) == BAD
 
 
 async def test_changed_settings_are_asked_at_once() -> None:
     """A new password does not wait for the old answer to age; a backend that is gone is forgotten."""
     stage = Stage(BAD, GOOD)
     probes = Probes(stage)
-    assert await probes.look(KEY, WHERE, stage.now) == BAD
-    assert await probes.look(KEY, replace(WHERE, password=SecretText("b")), stage.now) == GOOD
+    assert await probes.lookup(KEY, WHERE, stage.now) == BAD
+    assert await probes.lookup(KEY, replace(WHERE, password=SecretText("b")), stage.now) == GOOD
     probes.forget(KEY)
-    await probes.look(KEY, replace(WHERE, password=SecretText("b")), stage.now)
-    assert stage.asked == 3
+    await probes.lookup(KEY, replace(WHERE, password=SecretText("b")), stage.now)
+    assert stage.probe_at == 3
 
 
 @pytest.mark.case("K20")
 async def test_a_slow_directory_never_holds_a_pass(monkeypatch: pytest.MonkeyPatch) -> None:
     """The pass goes on with what is known; the answer is read by the next one, and only one probe runs meanwhile."""
-    monkeypatch.setattr(directory, "PATIENCE", 0.01)
+    monkeypatch.setattr(directory, "WAIT_SECONDS", 0.01)
     release, asked = threading.Event(), 0
 
     def slow(_target: Target) -> Found:
@@ -262,10 +262,10 @@ async def test_a_slow_directory_never_holds_a_pass(monkeypatch: pytest.MonkeyPat
 
     probes = Probes(slow)
     for _ in range(3):
-        assert (await probes.look(KEY, WHERE, lambda: NOON)).reason == "ProbePending"
+        assert (await probes.lookup(KEY, WHERE, lambda: NOON)).reason == "ProbePending"
     release.set()
     async with asyncio.timeout(20):
-        while (await probes.look(KEY, WHERE, lambda: NOON)) != GOOD:
+        while (await probes.lookup(KEY, WHERE, lambda: NOON)) != GOOD:
             continue
     assert asked == 1
 
@@ -276,7 +276,7 @@ async def test_a_fault_of_the_library_is_no_fact_about_the_directory() -> None:
     def broken(_target: Target) -> Found:
         raise RuntimeError("bug")
 
-    found = await Probes(broken).look(KEY, WHERE, lambda: NOON)
+    found = await Probes(broken).lookup(KEY, WHERE, lambda: NOON)
     assert (found.status, found.reason) == ("Unknown", "ProbeNotPossible")
     assert found.message == "the probe itself broke, the log of moorage says how"
 
@@ -294,10 +294,10 @@ async def test_a_directory_that_is_down_costs_no_thread() -> None:
         wanted = probe(down)
         assert wanted.reason == "AddressUnreachable"
         stage = Stage(GOOD)
-        assert await Probes(stage).look(KEY, down, stage.now) == wanted
-        assert stage.asked == 0
+        assert await Probes(stage).lookup(KEY, down, stage.now) == wanted
+        assert stage.probe_at == 0
         taken.listen()
-        assert await Probes(stage).look(KEY, down, stage.now) == GOOD
+        assert await Probes(stage).lookup(KEY, down, stage.now) == GOOD
 
 
 async def test_names_are_not_resolved_on_the_loop() -> None:

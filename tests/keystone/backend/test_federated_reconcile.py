@@ -14,7 +14,7 @@ from moorage.core.meta import JsonObject, Key, Ref, owner_reference
 from moorage.core.outcome import Done
 from moorage.keystone.backend import CONTROLLER
 from moorage.keystone.backend.state import domain_id_of
-from moorage.keystone.key_pair import make_pair
+from moorage.keystone.key_pair import generate_pair
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
 from moorage.runtime.reconciler import Reconciler
@@ -233,7 +233,7 @@ async def test_a_role_that_everybody_has_is_asked_for_once(
     """Then the groups are asked one by one, be it that the list was long or that it could not be had; what is missing is seen either way."""
     groups = five_places(here, 4)
     await attached_in(here, groups, 4)
-    monkeypatch.setattr("moorage.keystone.backend.federation.observe.CROWD", 5)
+    monkeypatch.setattr("moorage.keystone.backend.federation.observe.COMMON_ROLE_THRESHOLD", 5)
     here.stub.requests.clear()
     if lost == "too long":
         here.stub.fail("GET /v3/role_assignments", 500, body="x")
@@ -249,9 +249,9 @@ async def test_a_role_that_everybody_has_is_asked_for_once(
 
 
 def _forget_look(world: Any) -> None:
-    from moorage.keystone.backend.caches import memory_of
+    from moorage.keystone.backend.caches import caches_of
 
-    memory_of(world).looks.forget(KEY)
+    caches_of(world).looks.forget(KEY)
 
 
 async def test_a_thousand_role_assignments_are_seen_with_forty_requests(here: Scene) -> None:
@@ -893,7 +893,7 @@ async def test_sp_metadata_and_certificate_are_shown_as_soon_as_they_are_there(h
     assert stored is not None
     assert "samlSPMetadataSecretName" not in stored["status"]
     assert "metadata Secret not-there does not exist" in message(stored, "ConfigProjected")
-    pair = make_pair("keystone", datetime(2026, 1, 1, tzinfo=UTC))
+    pair = generate_pair("keystone", datetime(2026, 1, 1, tzinfo=UTC))
     await here.secret("keystone-saml-sp", **{"tls.crt": pair.certificate.decode(), "tls.key": pair.key.decode()})
     await here.secret("keystone-saml-sp-metadata", entityID="https://keystone")
     await settle(here)

@@ -18,10 +18,10 @@ from tests.real.directory import Directory, corp
 
 from moorage.core.secret import SecretText
 from moorage.keystone.backend.ldap.probe import probe
-from moorage.keystone.backend.ldap.probe_errors import sentence
-from moorage.keystone.backend.state import Directory as Found
+from moorage.keystone.backend.ldap.probe_errors import describe_error
+from moorage.keystone.backend.state import ProbeResult as Found
 
-from .test_directory import WHERE, target
+from .test_probe import WHERE, target
 
 PYTHON = re.compile(r"Error|_ssl|\[SSL|\('|Errno|cadata|wrapping")
 """What only a programmer would understand."""
@@ -115,7 +115,7 @@ def test_plain_and_tls_ports_that_are_taken_for_each_other_are_named(served: Dir
 def test_an_unknown_authority_is_named_with_the_secret_that_lacks_it(served: Directory, start_tls: bool) -> None:
     """Or, where none is declared, with the field that declares one."""
     url = served.url if start_tls else served.tls_url
-    asked = target(served, urls=(url,), start_tls=start_tls, authority="corp-ca", ca=Authority().pem)
+    asked = target(served, urls=(url,), start_tls=start_tls, ca_secret="corp-ca", ca=Authority().pem)
     assert said(probe(asked)) == ("its certificate is signed by an authority that is not in Secret corp-ca, key ca.crt")
     assert said(probe(replace(asked, ca=None))).endswith("name it in spec.ldap.tls.caBundleSecretRef")
 
@@ -126,10 +126,10 @@ def test_an_unknown_authority_is_named_with_the_secret_that_lacks_it(served: Dir
 )
 def test_a_bundle_without_certificate_is_told_where_tls_is_spoken(served: Directory, ca: bytes) -> None:
     """A plain connection does not read it."""
-    found = probe(target(served, urls=(served.tls_url,), ca=ca, authority="corp-ca"))
+    found = probe(target(served, urls=(served.tls_url,), ca=ca, ca_secret="corp-ca"))
     assert found.reason == "TLSFailed"
     assert said(found).startswith(NO_CERTIFICATE)
-    assert said(probe(target(served, start_tls=True, ca=ca, authority="corp-ca"))).startswith(NO_CERTIFICATE)
+    assert said(probe(target(served, start_tls=True, ca=ca, ca_secret="corp-ca"))).startswith(NO_CERTIFICATE)
     assert probe(target(served, ca=ca)).status == "True"
 
 
@@ -143,8 +143,8 @@ def test_what_stands_around_a_certificate_does_no_harm(served: Directory) -> Non
 def test_a_password_is_blotted_out_of_what_others_say_only() -> None:
     """A gap in our own words would tell that it is one of them."""
     asked = replace(WHERE, password=SecretText("ldap"))
-    assert sentence(LDAPSocketReceiveError("session terminated"), asked, "h", secure=False) == NO_DIRECTORY
-    assert sentence(LDAPSocketReceiveError("no ldap today"), asked, "h", secure=False) == "no *** today"
+    assert describe_error(LDAPSocketReceiveError("session terminated"), asked, "h", secure=False) == NO_DIRECTORY
+    assert describe_error(LDAPSocketReceiveError("no ldap today"), asked, "h", secure=False) == "no *** today"
 
 
 @pytest.mark.e2e

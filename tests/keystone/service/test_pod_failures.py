@@ -16,7 +16,7 @@ from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
 from moorage.http.sessions import Sessions
 from moorage.keystone.service import manifests
-from moorage.keystone.service.observe import ABSENT, probe, troubles
+from moorage.keystone.service.observe import HEALTH_CHECK_PATH, probe, redacted_failures
 from moorage.keystone.service.plan import Probe
 from moorage.openstack.database import CHECK_COMMAND, connection_url
 from moorage.openstack.jobs import JobReasons
@@ -35,7 +35,7 @@ def pod(created: str, job: str = "", **status: object) -> JsonObject:
 def test_the_last_line_of_the_newest_pod_speaks_for_each_job_and_for_the_api() -> None:
     """One line each, secrets blotted out; a container that waits in CrashLoopBackOff tells what it ended with."""
     restarting = {"lastState": ENDED, "state": {"waiting": {"reason": "CrashLoopBackOff", "message": "back-off 10s"}}}
-    found = troubles(
+    found = redacted_failures(
         [
             pod("2026-01-01", "keystone-db-sync", phase="Failed", containerStatuses=[{"state": {"terminated": {"exitCode": 2, "message": "old"}}}]),
             pod("2026-01-02", "keystone-db-sync", phase="Failed", initContainerStatuses=[{"state": ENDED}]),
@@ -59,11 +59,13 @@ def test_pods_that_work_or_wait_in_the_ordinary_way_say_nothing() -> None:
         pod("2026-01-01", phase="Pending", containerStatuses=[creating]),
         ending,
     ]
-    assert troubles(quiet, []) == {}
+    assert redacted_failures(quiet, []) == {}
     missing = {"state": {"waiting": {"reason": "ImageNotFound", "message": "no recipe"}}}
-    assert troubles([pod("2026-01-01", containerStatuses=[missing])], []) == {SERVING: "ImageNotFound: no recipe"}
+    assert redacted_failures([pod("2026-01-01", containerStatuses=[missing])], []) == {
+        SERVING: "ImageNotFound: no recipe"
+    }
     unmounted = {"state": {"waiting": {"reason": "ContainerCreating", "message": 'secret "tls" not found'}}}
-    found = troubles([pod("2026-01-01", containerStatuses=[unmounted])], [])
+    found = redacted_failures([pod("2026-01-01", containerStatuses=[unmounted])], [])
     assert found == {SERVING: 'FailedMount: secret "tls" not found'}
 
 
@@ -77,8 +79,8 @@ def test_a_job_that_fails_says_what_its_pod_said(kind: str) -> None:
         "world": "settled",
         "live": [{"kind": "Job", "name": "keystone-db-sync", "merge": {"status": {"conditions": [], **status}}}],
     }
-    seen = given.replace(given.snapshot(case), troubles={"keystone-db-sync": "database db:3306: Access denied"})
-    job = manifests.db_sync(seen.keystone, seen.wanted.mounts.config)
+    seen = given.replace(given.snapshot(case), pod_failures={"keystone-db-sync": "database db:3306: Access denied"})
+    job = manifests.db_sync(seen.keystone, seen.desired.mounts.config)
     answer = seen.job_step("Database", job, JobReasons("DBSyncInProgress", "DBSyncFailed", 30))
     assert isinstance(answer, Waiting)
     assert "database db:3306: Access denied" in answer.message
@@ -139,7 +141,7 @@ async def test_the_health_look_asks_a_question_that_needs_the_database() -> None
             world = types.SimpleNamespace(http=http, now=lambda: given.time(given.NOW))
             ask = Probe("http://keystone.openstack.svc.cluster.local:5000/v3", "MySQL at db:3306")
             assert (await probe(world, ask)).ok  # type: ignore[arg-type]
-            stub.drops = ABSENT
+            stub.drops = HEALTH_CHECK_PATH
             found = await probe(world, ask)  # type: ignore[arg-type]
     finally:
         await stub.stop()

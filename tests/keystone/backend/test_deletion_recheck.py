@@ -13,8 +13,8 @@ from moorage.keystone.backend.state import DeleteDomain, DisableDomain
 from moorage.runtime.spec import Event, Finalized
 
 from .scene import BACKENDS, KEY, Scene, conditions, scene
-from .test_rivals import look
-from .test_walk import attached, deleted
+from .test_conflicts import look
+from .test_reconcile import attached, deleted
 from .waiting import settle
 
 RETAIN = {"spec": {"domain": {"deletionPolicy": "Retain"}}}

@@ -27,7 +27,7 @@ def declared() -> list[dict[str, Any]]:
 def test_whoever_is_complained_of_is_met() -> None:
     """Every pair of the corpus: what is said of two backends is said of two that share a value."""
     backends = declared()
-    known = [(obj, KIND.parse(obj), frozenset(conflicts.meets(obj))) for obj in backends]
+    known = [(obj, KIND.parse(obj), frozenset(conflicts.conflict_keys(obj))) for obj in backends]
     spoken = 0
     for (mine, parsed, met), (theirs, _, others_met) in itertools.permutations(known, 2):
         if list(conflicts.check(parsed, conflicts.others(mine, [theirs]))):
@@ -41,7 +41,7 @@ def test_directories_of_other_domains_are_not_looked_at() -> None:
     ldap = complete(folders.given(folders.ROOT / "admission" / "09-immutable-base")["object"])
 
     def named(domain: str) -> frozenset[str]:
-        return frozenset(conflicts.meets({**ldap, "spec": {**ldap["spec"], "domain": {"name": domain}}}))
+        return frozenset(conflicts.conflict_keys({**ldap, "spec": {**ldap["spec"], "domain": {"name": domain}}}))
 
     assert not named("one") & named("two")
     assert named("One") == named("oNE")

@@ -16,7 +16,7 @@ from moorage.core.secret import SecretText
 from moorage.http.client import Call, Calls, Server
 from moorage.keystone.backend import KIND
 from moorage.keystone.backend.render import Projected, project
-from moorage.keystone.backend.render_inputs import Materials
+from moorage.keystone.backend.render_inputs import RenderInputs
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import Conflict, Forbidden, NotFound, Refused, Unauthorized
 
@@ -135,7 +135,7 @@ async def test_a_user_of_the_directory_logs_in_through_the_rendered_file(tmp_pat
         with corp(tmp_path / "slapd") as directory:
             bind = {"username": CORP_READER.encode(), "password": f"{CORP_PASSWORD}\n".encode()}
             found = project(
-                KIND.parse(backend(directory)), Materials({"bind": bind, "ca": {"ca.crt": directory.authority.pem}})
+                KIND.parse(backend(directory)), RenderInputs({"bind": bind, "ca": {"ca.crt": directory.authority.pem}})
             )
             assert isinstance(found, Projected)
             for name, content in found.files.items():
