@@ -33,10 +33,11 @@ RENAMED = {
     "ROOM": "CONTROLLER",
     "ROOMS": "CONTROLLERS",
     "Room": "ControllerSpec",
-    "Walk": "Reconciler",
     "World": "ReconcileContext",
     "nobody": "no_keys",
 }
+ADAPTERS = {"moorage.runtime.walk": {"Walk": "moorage.runtime.deprecated"}}
+"""For an old module, the names that need more than an alias, and where they are defined."""
 
 
 def current_name(name: str) -> str:
@@ -61,8 +62,10 @@ class _MovedModules:
         target = import_module(module.__spec__.loader_state)
         warnings.warn(f"{module.__name__} has moved to {target.__name__}", DeprecationWarning, stacklevel=2)
         exported = getattr(target, "__all__", [name for name in vars(target) if not name.startswith("_")])
+        adapters = ADAPTERS.get(module.__name__, {})
         vars(module).update(
-            __all__=[*exported, *(old for old, new in RENAMED.items() if new in exported)],
+            {name: getattr(import_module(source), name) for name, source in adapters.items()},
+            __all__=[*exported, *adapters, *(old for old, new in RENAMED.items() if new in exported)],
             __getattr__=lambda name: getattr(target, current_name(name)),
         )
 

@@ -73,3 +73,11 @@ def test_a_moved_module_warns_and_supports_star_imports(old):
         module = importlib.import_module(f"moorage.{old}")
     assert all(hasattr(module, name) for name in module.__all__)
     assert {line.split()[2] for line in released("py") if line.split()[1] == module.__name__} <= set(module.__all__)
+
+
+def test_the_old_reconciler_keeps_its_parameter_and_attribute_names():
+    from moorage.runtime.deprecated import Walk
+
+    walk = Walk(room="spec", world="context", tell=print)
+    walk.room = "other"
+    assert (walk.spec, walk.ctx, walk.record_event) == (walk.room, walk.world, walk.tell) == ("other", "context", print)

@@ -229,13 +229,13 @@ async def test_a_leader_cut_off_from_the_server_stops_before_another_one_starts(
             proxy.silence()
             await until(second.working.is_set)
             with pytest.raises(NotLeading):  # from the moment the second works, the first may not write ...
-                first.world.leading()
+                first.ctx.leading()
             await until(lambda: not first.working.is_set())  # ... and its controllers end
             await client.create(WIDGETS, widget("w"))
             await until(lambda: ready(client, "w"))
             proxy.resume()
             with pytest.raises(NotLeading):
-                await first.world.create(CONFIG_MAPS, {"metadata": {"name": "late", "namespace": "default"}})
+                await first.ctx.create(CONFIG_MAPS, {"metadata": {"name": "late", "namespace": "default"}})
             stop.set()
             await asyncio.gather(one, two)
     assert await find(client, CONFIG_MAPS, "late") is None
@@ -483,16 +483,16 @@ async def test_something_besides_the_api_server_wakes_a_key(client: Client) -> N
         return await ROOM.observe(world, key)
 
     async with operating(client, [replace(ROOM, observe=counted)]) as operator:
-        operator.world.wake(CONFIG_MAPS, Key("default", "nobody-works-on-this"))
-        operator.world.wake(WIDGETS, Key("default", "gone"))
-        operator.world.wake(WIDGETS, Key("default", "later"), 3600.0)
+        operator.ctx.wake(CONFIG_MAPS, Key("default", "nobody-works-on-this"))
+        operator.ctx.wake(WIDGETS, Key("default", "gone"))
+        operator.ctx.wake(WIDGETS, Key("default", "later"), 3600.0)
         await client.create(WIDGETS, widget("w"))
         await until(lambda: ready(client, "w"))
         await until(lambda: operator.controllers[ROOM.name].queue.working() == {})
         before = len(passes)
-        operator.world.of_pass(lambda: None).wake(WIDGETS, Key("default", "w"))
+        operator.ctx.of_pass(lambda: None).wake(WIDGETS, Key("default", "w"))
         await until(lambda: len(passes) > before)
-    operator.world.wake(WIDGETS, Key("default", "w"))
+    operator.ctx.wake(WIDGETS, Key("default", "w"))
 
 
 async def test_a_stop_before_all_is_listed_begins_no_pass(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:

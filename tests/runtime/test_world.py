@@ -143,7 +143,7 @@ async def test_an_event_told_again_counts_up_also_after_a_restart(client: Client
         recorder = Recorder(client, "moorage")
         task = asyncio.create_task(recorder.run())
         for _ in range(3):
-            recorder.tell(about, event)
+            recorder.record(about, event)
         await recorder.drain()
         task.cancel()
         await asyncio.gather(task, return_exceptions=True)
@@ -157,14 +157,14 @@ async def test_events_are_bounded_and_a_refused_one_stops_nothing(client: Client
     recorder = Recorder(client, "moorage", bounds=Bounds(waiting=30), dropped=dropped.append)
     about = await owner(client)
     for number in range(40):
-        recorder.tell(about, Event("Normal", "R", str(number)))
+        recorder.record(about, Event("Normal", "R", str(number)))
     for number in range(10):
-        recorder.tell(about._replace(uid=str(number)), Event("Normal", "R", "x"))
+        recorder.record(about._replace(uid=str(number)), Event("Normal", "R", "x"))
     assert (dropped.count("spam"), dropped.count("full")) == (15, 5)
-    recorder.tell(about, Event("Normal", "R", "one too many"))
+    recorder.record(about, Event("Normal", "R", "one too many"))
     task = asyncio.create_task(recorder.run())
     await recorder.drain()
-    recorder.tell(Ref("v1", "ConfigMap", Key("no-such-namespace", "x"), "u"), Event("Normal", "R", "x"))
+    recorder.record(Ref("v1", "ConfigMap", Key("no-such-namespace", "x"), "u"), Event("Normal", "R", "x"))
     await until(lambda: "refused" in dropped)
     task.cancel()
     await asyncio.gather(task, return_exceptions=True)

@@ -31,7 +31,7 @@ from moorage.node.network.addresses import SERVICES, claim
 from moorage.node.node import Node
 from moorage.node.options import NodeOptions
 from moorage.runtime import logs
-from moorage.runtime.install import people_roles, webhook_configurations
+from moorage.runtime.install import user_roles, webhook_configurations
 from moorage.runtime.operator import Operator, Options
 
 _SERVICE = Path(keystone.__file__).parent / "service"
@@ -143,7 +143,7 @@ async def _server(options: UpOptions, kubeconfig: Path, handlers: _Handlers) -> 
             await server.stop()
 
 
-def further_images(given: Sequence[str]) -> tuple[Recipe, ...]:
+def extra_images(given: Sequence[str]) -> tuple[Recipe, ...]:
     """Parse and validate `--image NAME=FOLDER` options."""
     found = []
     for text in given:
@@ -175,7 +175,7 @@ async def install(client: Client, client_config: JsonObject | None = None) -> No
     """Apply the CRDs, user-facing roles and webhook configurations."""
     for kind in KINDS:
         await client.apply(resources.CRDS, kind.crd())
-    for role in people_roles(KINDS):
+    for role in user_roles(KINDS):
         await client.apply(resources.CLUSTER_ROLES, role)
     for configuration in webhook_configurations(ADMISSIONS, client_config):
         resource = (

@@ -35,7 +35,7 @@ def command(
 
     Example:  moorage up --data /var/lib/moorage
     """
-    from moorage.app.machine import UpOptions, further_images, run_machine
+    from moorage.app.machine import UpOptions, extra_images, run_machine
     from moorage.app.operator import allowed_networks
     from moorage.core.durations import parse_duration
     from moorage.core.errors import InputError
@@ -49,5 +49,5 @@ def command(
     if not data.strip():
         raise InputError("--data", "is empty", "Name a folder")
     allowed = allowed_networks(federation_metadata_allow_cidrs)
-    images = further_images(image or ())
+    images = extra_images(image or ())
     run_machine(UpOptions(Path(data).expanduser().resolve(), port, seconds, log_level, allowed, images, metrics_bind))

@@ -16,7 +16,7 @@ _LINE: Final = re.compile("\r\n|[\n\r\x85\u2028\u2029]")
 _SHORTER: Final = len(r"\ud83d\ude00") - len(r"\U0001f600")
 
 
-class Mended(NamedTuple):
+class JoinedText(NamedTuple):
     """The rewritten text. If it changed, `before` is the original and `pairs` are the offsets of the pairs in it."""
 
     text: str
@@ -35,9 +35,9 @@ class Mended(NamedTuple):
         return column
 
 
-def mended(text: str) -> Mended:
+def join_surrogates(text: str) -> JoinedText:
     if "\\ud" not in text and "\\uD" not in text:
-        return Mended(text)
+        return JoinedText(text)
     parts: list[str] = []
     pairs: list[int] = []
     done = 0
@@ -47,7 +47,7 @@ def mended(text: str) -> Mended:
                 parts += text[done : found.start()], _escape(found[1], found[2])
                 pairs.append(found.start())
                 done = found.end()
-    return Mended("".join((*parts, text[done:])), text, tuple(pairs)) if pairs else Mended(text)
+    return JoinedText("".join((*parts, text[done:])), text, tuple(pairs)) if pairs else JoinedText(text)
 
 
 def _escape(high: str, low: str) -> str:

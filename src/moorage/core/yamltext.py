@@ -13,7 +13,7 @@ from typing import Any, Final
 
 import yaml
 
-from moorage.core.jsonpairs import mended
+from moorage.core.jsonpairs import join_surrogates
 
 NODES: Final = 1_000_000
 """The most values in one document after aliases are expanded."""
@@ -102,7 +102,7 @@ for _tag, _form, _firsts in (
 
 def load_all(text: str) -> Iterator[Any]:
     """Yield each document. Raise Unreadable for invalid YAML or a duplicate key."""
-    readable = mended(text)
+    readable = join_surrogates(text)
     try:
         yield from _all(readable.text)
     except Unreadable as error:

@@ -135,7 +135,7 @@ class Api:
         await self.client.raw("POST", f"{PODS.path(key.namespace, key.name)}/binding", body=body)
 
     def record_event(self, obj: JsonObject, event: Event) -> None:
-        self.recorder.tell(ref_of(obj), event)
+        self.recorder.record(ref_of(obj), event)
 
     def _gone(self, resource: ResourceType, obj: JsonObject, result: JsonObject | None) -> None:
         if result is not None and (result.get("metadata") or {}).get("deletionTimestamp"):

@@ -97,18 +97,20 @@ class ReconcileContext:
     def now(self) -> datetime:
         return self.clock()
 
-    def wake(self, rt: ResourceType, key: Key, after: float = 0.0) -> None:
+    def enqueue(self, rt: ResourceType, key: Key, after: float = 0.0) -> None:
         """Enqueue an object after a change outside the API server. Does nothing if its controller is not running."""
         if waker := self.wakers.get(rt):
             waker(key, after)
 
-    def of_pass(self, guard: Callable[[], None]) -> ReconcileContext:
+    def for_reconcile(self, guard: Callable[[], None]) -> ReconcileContext:
         """Return a copy for one reconcile, which calls `guard` before each write and holds its own locks."""
         copy = object.__new__(ReconcileContext)
         copy.__dict__.update(self.__dict__)
         copy.client = self.client.fenced(guard)
         copy.wrote, copy.turns = guard, self.turns.beside()
         return copy
+
+    wake, of_pass = enqueue, for_reconcile  # the released names
 
     async def ensure(self, rt: ResourceType, wanted: JsonObject) -> JsonObject:
         """Apply a child if it is missing or differs, and return it. An unchanged child costs no request.

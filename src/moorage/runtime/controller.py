@@ -24,7 +24,7 @@ from .context import ReconcileContext
 from .lease import NotLeading
 from .metrics import Metrics
 from .queue import Queue
-from .reconciler import Reconciler, Tell
+from .reconciler import Reconciler, RecordEvent
 from .reflector import Listener
 from .spec import ControllerSpec, Watch, declared_change
 
@@ -37,7 +37,7 @@ class Pace:
 
     workers: int = 8  # matches the HTTP client's limit per server
     resync: float = 600.0
-    longest_pass: float = 300.0
+    reconcile_timeout: float = 300.0
     backoff: Backoff = Backoff()  # noqa: RUF009  frozen
 
 
@@ -49,32 +49,32 @@ class Controller:
 
     def __init__(
         self,
-        room: ControllerSpec[Any, Any],
+        spec: ControllerSpec[Any, Any],
         ctx: ReconcileContext,
         metrics: Metrics,
         *,
-        tell: Tell,
+        record_event: RecordEvent,
         pace: Pace = _PACE,
     ) -> None:
-        self.room, self.world, self.pace = room, ctx, pace
-        self._metrics = metrics.controller(room.name, pace.workers)
+        self.spec, self.ctx, self.pace = spec, ctx, pace
+        self._metrics = metrics.controller(spec.name, pace.workers)
         self.queue = Queue(backoff=pace.backoff, watcher=self._metrics)
-        metrics.watch_queue(room.name, self.queue)
-        self.walk = Reconciler(room, ctx, tell)
+        metrics.watch_queue(spec.name, self.queue)
+        self.reconciler = Reconciler(spec, ctx, record_event)
         self._ends: list[Callable[[], None]] = []
         self._tasks: list[asyncio.Task[None]] = []
 
     def start(self) -> None:
         """Start the workers and enqueue every existing object."""
-        cache = self.world.cache
-        self.world.wakers[self.room.kind.resource] = self.queue.add_after
-        own = cache.reflector(self.room.kind.resource)
+        cache = self.ctx.cache
+        self.ctx.wakers[self.spec.kind.resource] = self.queue.add_after
+        own = cache.reflector(self.spec.kind.resource)
         self._ends.append(own.subscribe(self._own_changed))
-        for watch in self.room.watches:
+        for watch in self.spec.watches:
             self._ends.append(cache.reflector(watch.resource).subscribe(self._listener(watch)))
-        names = [f"{self.room.name}-{number}" for number in range(self.pace.workers)]
+        names = [f"{self.spec.name}-{number}" for number in range(self.pace.workers)]
         self._tasks = [asyncio.create_task(self._work(), name=name) for name in names]
-        self._tasks.append(asyncio.create_task(self._resync(), name=f"{self.room.name}-resync"))
+        self._tasks.append(asyncio.create_task(self._resync(), name=f"{self.spec.name}-resync"))
 
     async def stop(self, grace: float) -> None:
         """Stop taking work, and cancel the reconciles that are still running after `grace` seconds."""
@@ -106,29 +106,29 @@ class Controller:
         found: dict[Key, None] = {}
         for obj in (old, new):
             if obj is not None:
-                found.update(dict.fromkeys(watch.keys(obj, self.world.cache)))
+                found.update(dict.fromkeys(watch.keys(obj, self.ctx.cache)))
         return found
 
     async def _resync(self) -> None:
         while True:
             await asyncio.sleep(self.pace.resync * (0.9 + 0.2 * random.random()))  # noqa: S311
-            for obj in self.world.cache.list(self.room.kind.resource):
+            for obj in self.ctx.cache.list(self.spec.kind.resource):
                 self.queue.add_after(key_of(obj), self.pace.resync * 0.1 * random.random())  # noqa: S311
 
     async def _work(self) -> None:
         while (key := await self.queue.get()) is not None:
             began = time.monotonic()
             try:
-                result = await self._pass(key)
+                result = await self._reconcile(key)
             finally:
                 self.queue.done(key)
             self._metrics.passed(result, time.monotonic() - began)
 
-    async def _pass(self, key: Key) -> str:
+    async def _reconcile(self, key: Key) -> str:
         """Reconcile a key and requeue it as needed. Return the metric's result label."""
         try:
-            async with asyncio.timeout(self.pace.longest_pass):
-                outcome = await self.walk(key)
+            async with asyncio.timeout(self.pace.reconcile_timeout):
+                outcome = await self.reconciler(key)
         except Conflict as error:
             self._log(key).info("looked at an old object, again", error=str(error), after=self.queue.retry(key))
             return "requeue"
@@ -145,7 +145,7 @@ class Controller:
         return self._follow(key, outcome)
 
     def _log(self, key: Key) -> Any:
-        return _log.bind(controller=self.room.name, object=str(key))
+        return _log.bind(controller=self.spec.name, object=str(key))
 
     def _follow(self, key: Key, outcome: Outcome) -> str:
         match outcome:

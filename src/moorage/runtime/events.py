@@ -72,7 +72,7 @@ class Recorder:
         self._idle = asyncio.Event()
         self._idle.set()
 
-    def tell(self, regarding: Ref, event: Event) -> None:
+    def record(self, regarding: Ref, event: Event) -> None:
         """Queue an event, or increase the count of an identical queued one."""
         self._log.info("event", object=f"{regarding.kind} {regarding.key}", reason=event.reason, message=event.message)
         entry = (regarding, event)

@@ -83,7 +83,7 @@ def rbac(kinds: Sequence[Kind[Any]], access: Iterable[Access]) -> list[JsonObjec
             "roleRef": {"apiGroup": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role},
             "subjects": [subject],
         },
-        *people_roles(kinds),
+        *user_roles(kinds),
         {
             "apiVersion": "rbac.authorization.k8s.io/v1",
             "kind": "Role",
@@ -106,7 +106,7 @@ _USER_VERBS = {
 }
 
 
-def people_roles(kinds: Sequence[Kind[Any]]) -> list[JsonObject]:
+def user_roles(kinds: Sequence[Kind[Any]]) -> list[JsonObject]:
     """Build ClusterRoles that aggregate into `view`, `edit` and `admin`."""
     return [_aggregated_role(kinds, to, verbs) for to, verbs in _USER_VERBS.items()]
 

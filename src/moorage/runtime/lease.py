@@ -44,7 +44,7 @@ class Terms:
 _TERMS = Terms()
 
 
-def awake_or_not() -> float:
+def boot_time() -> float:
     """A monotonic clock that includes suspended time, so that a resumed leader knows that its Lease has expired."""
     return time.clock_gettime(time.CLOCK_BOOTTIME) if hasattr(time, "CLOCK_BOOTTIME") else time.monotonic()
 
@@ -57,7 +57,7 @@ class Election:
     key: Key
     identity: str
     terms: Terms = _TERMS
-    clock: Callable[[], float] = awake_or_not
+    clock: Callable[[], float] = boot_time
     sleep: Callable[[float], Awaitable[None]] = asyncio.sleep
     _until: float = field(default=float("-inf"), init=False)
     _seen: tuple[Any, float] = field(default=(None, 0.0), init=False)

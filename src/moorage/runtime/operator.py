@@ -98,12 +98,12 @@ def _conflict_keys(meets: Callable[[JsonObject], Iterable[str]], obj: JsonObject
 class Operator:
     """Runs controllers against one API server. The caller opens and closes `client`."""
 
-    rooms: Sequence[ControllerSpec[Any, Any]]
+    specs: Sequence[ControllerSpec[Any, Any]]
     client: Client
     options: Options = _OPTIONS
     metrics: Metrics = field(default_factory=Metrics)
     cache: Caches = field(init=False)
-    world: ReconcileContext = field(init=False)
+    ctx: ReconcileContext = field(init=False)
     controllers: dict[str, Controller] = field(default_factory=dict, init=False)
     working: asyncio.Event = field(default_factory=asyncio.Event, init=False)
     _reflectors: dict[ResourceType, Reflector] = field(default_factory=dict, init=False)
@@ -114,7 +114,7 @@ class Operator:
         self._election = self._candidate(self.options.leadership)
         for rt in self._cached_types():
             self._reflectors[rt] = Reflector(self.client, rt, namespace=self.options.namespace)
-        for spec in self.rooms:
+        for spec in self.specs:
             for index in spec.indices:
                 self._reflectors[index.resource].add_index(index.name, index.values, declared=index.declared)
         for item in self.options.admissions:
@@ -125,11 +125,11 @@ class Operator:
         resolver = ServiceResolver(self._cluster_ip) if self.options.local else None
         http = Sessions(resolver=resolver, fence=self._may_write, allowed=self.options.allowed)
         client = self.client.fenced(self._leads, self._left)
-        self.world = ReconcileContext(client, self.cache, http, local=self.options.local, leading=self._may_write)
+        self.ctx = ReconcileContext(client, self.cache, http, local=self.options.local, leading=self._may_write)
         self.client.observe(self.metrics.client_observer(self.client.connection.server.partition("//")[2]))
 
     def _cached_types(self) -> Iterable[ResourceType]:
-        for spec in self.rooms:
+        for spec in self.specs:
             yield spec.kind.resource
             yield from (watch.resource for watch in spec.watches)
             yield from (index.resource for index in spec.indices)
@@ -177,7 +177,7 @@ class Operator:
             EnvironmentError_: an address cannot be bound.
         """
         async with contextlib.AsyncExitStack() as stack:
-            stack.push_async_callback(self.world.http.close)
+            stack.push_async_callback(self.ctx.http.close)
             for listener in self._listeners():
                 await listener.start()
                 stack.push_async_callback(listener.stop)
@@ -226,10 +226,12 @@ class Operator:
 
     async def _work(self, until: Awaitable[Any]) -> None:
         """Run all controllers until `until` completes. Their writes stay fenced while they stop."""
-        recorder = Recorder(self.world.client, "moorage", dropped=lambda c: self.metrics.events_dropped.labels(c).inc())
+        recorder = Recorder(self.ctx.client, "moorage", dropped=lambda c: self.metrics.events_dropped.labels(c).inc())
         async with background(recorder.run(), "events"):
-            for spec in self.rooms:
-                controller = Controller(spec, self.world, self.metrics, tell=recorder.tell, pace=self.options.pace)
+            for spec in self.specs:
+                controller = Controller(
+                    spec, self.ctx, self.metrics, record_event=recorder.record, pace=self.options.pace
+                )
                 self.controllers[spec.name] = controller
                 controller.start()
             self.working.set()

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 __all__ = ["OUTDATED", "UNPARSEABLE", "ControllerSpec", "Event", "Finalized", "Reconciler", "Report", "Watch"]
 
-Tell = Callable[[Ref, Event], None]
+RecordEvent = Callable[[Ref, Event], None]
 """Records an event without blocking or raising."""
 
 OUTDATED: Final = "CRDOutdated"
@@ -45,10 +45,10 @@ class Reconciler:
     records events only if it wrote something.
     """
 
-    room: ControllerSpec[Any, Any]
-    world: ReconcileContext
-    tell: Tell = lambda _ref, _event: None
-    _told: dict[Key, tuple[str, frozenset[Event]]] = field(default_factory=dict, init=False)
+    spec: ControllerSpec[Any, Any]
+    ctx: ReconcileContext
+    record_event: RecordEvent = lambda _ref, _event: None
+    _reported: dict[Key, tuple[str, frozenset[Event]]] = field(default_factory=dict, init=False)
 
     async def __call__(self, key: Key) -> Outcome:
         """Reconcile one object.
@@ -57,7 +57,7 @@ class Reconciler:
             Conflict, Invalid: the cached object was stale; retry.
             MoorageError: a request failed.
         """
-        obj = self.world.cache.get(self.room.kind.resource, key)
+        obj = self.ctx.cache.get(self.spec.kind.resource, key)
         if obj is None:
             return await self._gone(key)
         try:
@@ -70,87 +70,89 @@ class Reconciler:
         if held is None:
             return await self._gone(key)
         try:
-            return await self._pass(key, held)
+            return await self._reconcile(key, held)
         except ValidationError as error:
             return await self._report_unparseable(held) or self._blocked_by_another(held, error)
         except NotFound:
-            if await self.world.refresh(self.room.kind.resource, key) is None:
+            if await self.ctx.refresh(self.spec.kind.resource, key) is None:
                 return await self._gone(key)
             raise
 
     async def _report_unparseable(self, obj: JsonObject) -> Outcome | None:
         """Set Ready to False if the object cannot be parsed. The finalizer stays: its deletion policy is unknown."""
         try:
-            self.room.kind.parse(obj)
+            self.spec.kind.parse(obj)
         except ValidationError as error:
-            paused = "Deletion" if is_terminating(obj) and self.room.finalizer else "Reconciliation"
+            paused = "Deletion" if is_terminating(obj) and self.spec.finalizer else "Reconciliation"
             message = (
                 f"{describe(error)}. {paused} is paused until you correct these fields;"
-                f" see `moorage explain {self.room.kind.kind}`"
+                f" see `moorage explain {self.spec.kind.kind}`"
             )
         else:
             return None
-        if self.room.safeguard is not None:
-            await self.room.safeguard(self.world, obj)
+        if self.spec.safeguard is not None:
+            await self.spec.safeguard(self.ctx, obj)
         stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
         others = [item for item in stored if item.type != "Ready"]
         patch, _ = await self._write_status(obj, Report((*others, conditions.false("Ready", UNPARSEABLE, message))))
-        self._announce(obj, (Event("Warning", UNPARSEABLE, message),), changed=bool(patch))
+        self._record_events(obj, (Event("Warning", UNPARSEABLE, message),), changed=bool(patch))
         return Stalled(UNPARSEABLE, message)
 
     def _blocked_by_another(self, obj: JsonObject, error: ValidationError) -> Outcome:
         message = f"a related resource cannot be parsed ({describe(error)}); correct the one that reports {UNPARSEABLE}"
-        self._announce(obj, (Event("Warning", UNPARSEABLE, message),), changed=True)
+        self._record_events(obj, (Event("Warning", UNPARSEABLE, message),), changed=True)
         return Failed(UNPARSEABLE, message)
 
     async def _gone(self, key: Key) -> Outcome:
         """Call `observe` for a deleted object too, so that the controller drops its cached data and metrics."""
-        self._told.pop(key, None)
-        if self.world.cache.get(self.room.kind.resource, key) is None:
-            await self.room.observe(self.world, key)
+        self._reported.pop(key, None)
+        if self.ctx.cache.get(self.spec.kind.resource, key) is None:
+            await self.spec.observe(self.ctx, key)
         return Done()
 
-    async def _pass(self, key: Key, obj: JsonObject) -> Outcome:
-        state = await self.room.observe(self.world, key)
+    async def _reconcile(self, key: Key, obj: JsonObject) -> Outcome:
+        state = await self.spec.observe(self.ctx, key)
         if state is None:
             return Done()
         writes = _Counter()
-        ctx = self.world.of_pass(writes)
+        ctx = self.ctx.for_reconcile(writes)
         try:
-            answer, state = await self._rounds(ctx, state)
+            decision, state = await self._apply_plans(ctx, state)
         finally:
             ctx.turns.end()
-        if isinstance(answer, Finalized):
-            self._announce(obj, answer.events, changed=True)
+        if isinstance(decision, Finalized):
+            self._record_events(obj, decision.events, changed=True)
             await self._without_finalizer(obj)
             return Done()
-        report = self.room.report(state, answer)
+        report = self.spec.report(state, decision)
         patch, stored = await self._write_status(obj, report)
-        self._announce(obj, (*report.events, *self._outdated(patch, stored)), changed=bool(patch) or writes.count > 0)
-        return answer
+        self._record_events(
+            obj, (*report.events, *self._outdated(patch, stored)), changed=bool(patch) or writes.count > 0
+        )
+        return decision
 
-    async def _rounds(self, ctx: ReconcileContext, state: State) -> tuple[Outcome | Finalized, State]:
-        room = cast("ControllerSpec[State, Any]", self.room)
-        for _ in range(room.rounds):
-            answer = room.decide(state)
-            if isinstance(answer, Done | Waiting | Stalled | Failed | Finalized):
-                return answer, state
-            state = await room.apply(ctx, state, answer)
-        answer = room.decide(state)
-        if isinstance(answer, Done | Waiting | Stalled | Failed | Finalized):
-            return answer, state
-        text = f"no end after {room.rounds} steps; the next one would be {type(answer).__name__}"
+    async def _apply_plans(self, ctx: ReconcileContext, state: State) -> tuple[Outcome | Finalized, State]:
+        spec = cast("ControllerSpec[State, Any]", self.spec)
+        for _ in range(spec.rounds):
+            decision = spec.decide(state)
+            if isinstance(decision, Done | Waiting | Stalled | Failed | Finalized):
+                return decision, state
+            state = await spec.apply(ctx, state, decision)
+        decision = spec.decide(state)
+        if isinstance(decision, Done | Waiting | Stalled | Failed | Finalized):
+            return decision, state
+        text = f"no end after {spec.rounds} steps; the next one would be {type(decision).__name__}"
         return Failed("TooManySteps", text), state
 
     async def _with_finalizer(self, obj: JsonObject) -> JsonObject | None:
         """Add our finalizer, unless the object is being deleted."""
-        ours = self.room.finalizer
+        ours = self.spec.finalizer
         if ours is None or is_terminating(obj) or ours in _finalizers(obj):
             return obj
         return await self._edit_finalizers(obj, lambda stored: [*stored, ours])
 
     async def _without_finalizer(self, obj: JsonObject) -> None:
-        ours = self.room.finalizer
+        ours = self.spec.finalizer
         if ours is not None and ours in _finalizers(obj):
             await self._edit_finalizers(obj, lambda stored: [item for item in stored if item != ours])
 
@@ -159,7 +161,7 @@ class Reconciler:
 
         Conflicts are retried a few times. Returns None if the object no longer exists.
         """
-        rt, uid = self.room.kind.resource, obj["metadata"].get("uid")
+        rt, uid = self.spec.kind.resource, obj["metadata"].get("uid")
         for _ in range(4):
             desired = edit(_finalizers(obj))
             if desired == _finalizers(obj):
@@ -167,13 +169,13 @@ class Reconciler:
             meta = {"resourceVersion": obj["metadata"].get("resourceVersion"), "finalizers": desired}
             key = key_of(obj)
             try:
-                return await self.world.patch(rt, key, {"metadata": meta})
+                return await self.ctx.patch(rt, key, {"metadata": meta})
             except NotFound:
-                self.world.cache.forget(rt, key, str(uid or ""))
+                self.ctx.cache.forget(rt, key, str(uid or ""))
                 return None
             except (Conflict, Invalid) as error:
                 refused = error
-            fresh = await self.world.refresh(rt, key)
+            fresh = await self.ctx.refresh(rt, key)
             if fresh is None or fresh["metadata"].get("uid") != uid:
                 return None
             if is_terminating(fresh) and not is_terminating(obj):
@@ -187,9 +189,9 @@ class Reconciler:
         resourceVersion is the only precondition that the status subresource accepts, and it keeps the status off an
         object that was recreated under the same name. After a conflict, the patch is computed again.
         """
-        rt, uid, generation = self.room.kind.resource, obj["metadata"].get("uid"), obj["metadata"].get("generation", 0)
-        now, key = format_timestamp(self.world.now()), key_of(obj)
-        live: JsonObject | None = self.world.cache.get(rt, key) or obj
+        rt, uid, generation = self.spec.kind.resource, obj["metadata"].get("uid"), obj["metadata"].get("generation", 0)
+        now, key = format_timestamp(self.ctx.now()), key_of(obj)
+        live: JsonObject | None = self.ctx.cache.get(rt, key) or obj
         for _ in range(4):
             if live is None or live["metadata"].get("uid") != uid:
                 return {}, {}
@@ -198,12 +200,12 @@ class Reconciler:
                 return {}, {}
             body = {"metadata": {"resourceVersion": live["metadata"].get("resourceVersion")}, "status": patch}
             try:
-                answer = await self.world.patch(rt, key, body, subresource="status")
+                stored = await self.ctx.patch(rt, key, body, subresource="status")
             except Conflict as error:
                 refused = error
-                live = await self.world.refresh(rt, key)
+                live = await self.ctx.refresh(rt, key)
             else:
-                return patch, answer.get("status") or {}
+                return patch, stored.get("status") or {}
         raise refused
 
     def _outdated(self, patch: JsonObject, stored: JsonObject) -> tuple[Event, ...]:
@@ -211,20 +213,20 @@ class Reconciler:
         lost = ", ".join(sorted(set(pruned(patch, stored, "status"))))
         if not lost:
             return ()
-        crd = f"{self.room.kind.plural}.{self.room.kind.group}"
+        crd = f"{self.spec.kind.plural}.{self.spec.kind.group}"
         text = f"the API server dropped {lost}: CRD {crd} is older than the operator. Apply the CRDs of this version"
         return (Event("Warning", OUTDATED, text),)
 
-    def _announce(self, obj: JsonObject, events: tuple[Event, ...], *, changed: bool) -> None:
+    def _record_events(self, obj: JsonObject, events: tuple[Event, ...], *, changed: bool) -> None:
         ref = ref_of(obj)
-        known = self._told.get(ref.key)
+        known = self._reported.get(ref.key)
         before = known[1] if known is not None and known[0] == ref.uid else None
-        self._told[ref.key] = (ref.uid, frozenset(events))
+        self._reported[ref.key] = (ref.uid, frozenset(events))
         if before is None and not changed:
             return
         for event in events:
             if before is None or event not in before:
-                self.tell(ref, event)
+                self.record_event(ref, event)
 
 
 class _Counter:

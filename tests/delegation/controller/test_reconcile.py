@@ -30,7 +30,7 @@ class Cluster:
 
     def __init__(self, kube, service):
         self.kube, self.service, self.events = kube, service, []
-        self.world = Operator([CONTROLLER], kube).world
+        self.world = Operator([CONTROLLER], kube).ctx
 
     async def secret(self, namespace="default", **data):
         valid = {"endpoint": self.service.public, "authURL": self.service.cloud.url}

@@ -10,7 +10,7 @@ import signal
 import sys
 from pathlib import Path
 
-from moorage.app.machine import IMAGES, further_images
+from moorage.app.machine import IMAGES, extra_images
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.node.node import Node
@@ -22,7 +22,7 @@ async def _run(kubeconfig: str, data: Path, images: list[str]) -> None:
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, stop.set)
     async with Client(load_kubeconfig(kubeconfig), field_manager="kubelet") as client:
-        await Node(client, data, NodeOptions(recipes=(*further_images(images), *IMAGES))).run(stop)
+        await Node(client, data, NodeOptions(recipes=(*extra_images(images), *IMAGES))).run(stop)
 
 
 if __name__ == "__main__":

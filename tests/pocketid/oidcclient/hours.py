@@ -47,7 +47,7 @@ class Hours:
 
     def add(self, room: ControllerSpec[Any, Any], metrics: Metrics) -> None:
         """A controller of that room, on this clock."""
-        made = Controller(room, self.world, metrics, tell=lambda _ref, event: self.here.told.append(event))
+        made = Controller(room, self.world, metrics, record_event=lambda _ref, event: self.here.told.append(event))
         made.queue = Queue(backoff=made.pace.backoff, clock=lambda: self.passed, later=self._later, chance=lambda: 0.0)
         self.controllers.append(made)
 

@@ -319,7 +319,7 @@ async def test_a_lagging_cache_keeps_foreign_finalizers_and_loses_no_status(clie
             await client.patch(WIDGETS, key, {"metadata": {"labels": {"a": "b"}}})
             return await ROOM.observe(world, key)
 
-        walk.room = replace(ROOM, observe=observe)
+        walk.spec = replace(ROOM, observe=observe)
         await walk(KEY)
     stored = await client.get(WIDGETS, KEY)
     assert stored["metadata"]["finalizers"] == ["other/one", FINALIZER]
