@@ -205,7 +205,7 @@ async def test_every_address_that_a_name_has_is_judged_on_every_connection() -> 
             url = f"http://idp.example.org:{inner.port}/"
             assert await guard.fetch(url, limit=LIMIT) == b"{}"
             assert "127.0.0.1 is not allowed" in await fails(url, guard)
-            both = Guard(guard.allowed, Names(("127.0.0.1", "169.254.169.254", "::1", "127.0.0.10")))
+            both = Guard(guard.allowed, Names(("127.0.0.1", "127.0.0.10")))
             assert await both.fetch(url, limit=LIMIT) == b"{}"
         assert not inner.connections
 

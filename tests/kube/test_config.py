@@ -123,7 +123,7 @@ def test_impersonation_becomes_headers(tmp_path: Path) -> None:
         (lambda folder: _text(folder, "clusters: [{name: a, cluster: text}]\n"), "clusters is not a list of named"),
         (lambda folder: write(folder / "k", **{"current-context": ""}), "no current-context is set"),
         (lambda folder: write(folder / "k", **{"current-context": "x"}), "context 'x' was not found; available: a"),
-        (lambda folder: write(folder / "k", users=[]), "user 'u' is not there"),
+        (lambda folder: write(folder / "k", users=[]), "user 'u' was not found"),
         (lambda folder: write(folder / "k", clusters=[{"name": "c", "cluster": {}}]), "has no server"),
         (lambda folder: write(folder / "k", {"auth-provider": {"name": "gcp"}}), "Use an exec plugin"),
         (lambda folder: write(folder / "k", {"exec": {"args": []}}), "has no command"),
