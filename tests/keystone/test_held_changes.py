@@ -26,9 +26,10 @@ from moorage.app.status import state_of
 from moorage.cli import status
 from moorage.cli.options import Output
 from moorage.core.meta import JsonObject, Key
+from moorage.core.secret_data import secret_data
 from moorage.keystone.backend import CONTROLLER, KIND
 from moorage.keystone.backend.ldap import probe as directory
-from moorage.keystone.backend.observe_files import decoded, mounted_secret
+from moorage.keystone.backend.observe_files import mounted_secret
 from moorage.keystone.service.controller import build_controller
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.openstack.kinds import DEPLOYMENT, NETWORK_POLICY, SECRET
@@ -88,7 +89,7 @@ class Site:
 
     async def mounted(self) -> dict[str, bytes]:
         name = mounted_secret(await self.cluster.client.get(DEPLOYMENT, self.cluster.key), "domains")
-        return decoded(await self.cluster.client.get(SECRET, Key(KEY.namespace, name)))
+        return secret_data(await self.cluster.client.get(SECRET, Key(KEY.namespace, name)))
 
     async def hold(self) -> dict[str, bytes]:
         """Set a wrong password, check that it is held back, and return the mounted files."""

@@ -19,9 +19,10 @@ from tests.keystone.stub_keystone import StubKeystone, StubResolver
 from tests.real.furnished import furnished
 
 from moorage.core.meta import JsonObject, Key
+from moorage.core.secret_data import secret_data
 from moorage.keystone.backend import CONTROLLER, KIND
 from moorage.keystone.backend.federation.metadata import source_of
-from moorage.keystone.backend.observe_files import VOLUMES, decoded
+from moorage.keystone.backend.observe_files import VOLUMES
 from moorage.keystone.backend.render import Projected, project, secret_names
 from moorage.keystone.backend.render_inputs import Document, Fault, RenderInputs
 from moorage.keystone.types.service import KIND as KEYSTONE
@@ -107,7 +108,7 @@ class Scene:
         secrets = {}
         for name in secret_names(backend):
             with contextlib.suppress(NotFound):
-                secrets[name] = decoded(await self.client.get(SECRETS, Key(NAMESPACE, name)))
+                secrets[name] = secret_data(await self.client.get(SECRETS, Key(NAMESPACE, name)))
         document = source_of(backend, secrets, datetime.now(UTC))
         assert isinstance(document, Document | Fault | None), "what is fetched is no matter of these tests"
         return RenderInputs(secrets, "http://keystone.openstack.svc.cluster.local:5000", document)

@@ -225,7 +225,7 @@ async def test_an_inline_document_ends_with_its_valid_until(here: Scene) -> None
         ),
         (
             oidc(providerMetadataURL="https://a:6379/x"),
-            "spec.oidc.providerMetadataURL: port 6379 is not one of a web server",
+            "spec.oidc.providerMetadataURL: port 6379 is not a web server port",
         ),
         (oidc(issuer="https://a:22"), "spec.oidc.issuer: port 22"),
         (saml(url="http://a/x"), "spec.saml.idpMetadata.url: must use https://"),

@@ -1,2 +1,2 @@
-OpenProvider:
+EnableProvider:
   id: acme

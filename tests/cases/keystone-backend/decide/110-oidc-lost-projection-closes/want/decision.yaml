@@ -1,4 +1,4 @@
-CloseProvider:
+DisableProvider:
   id: acme
   why: its Keystone no longer carries this backend's configuration
   remote_ids: []

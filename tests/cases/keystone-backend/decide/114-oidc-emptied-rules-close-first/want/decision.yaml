@@ -1,4 +1,4 @@
-CloseProvider:
+DisableProvider:
   id: acme
   why: spec.mappings is empty
   remote_ids: []

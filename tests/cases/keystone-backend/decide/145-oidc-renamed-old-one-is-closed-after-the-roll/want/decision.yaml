@@ -1,4 +1,4 @@
-CloseProvider:
+DisableProvider:
   id: acme
   why: identityProviderName changed
   remote_ids:

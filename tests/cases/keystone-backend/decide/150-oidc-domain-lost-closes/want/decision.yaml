@@ -1,4 +1,4 @@
-CloseProvider:
+DisableProvider:
   id: acme
   why: no domain 'corp' exists; create it, or use mode Manage in a new backend
   remote_ids: []

@@ -1,4 +1,4 @@
-CloseProvider:
+DisableProvider:
   id: acme
   why: the backend is being deleted
   remote_ids: []

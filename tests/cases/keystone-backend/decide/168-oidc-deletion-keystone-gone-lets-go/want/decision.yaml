@@ -1,4 +1,4 @@
-Released:
+Finalized:
 - type: Warning
   reason: FederationTeardownFailed
   message: Keystone keystone does not exist; identity provider acme stays in Keystone with its mapping and protocol

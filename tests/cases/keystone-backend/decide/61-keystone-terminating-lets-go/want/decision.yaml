@@ -1,4 +1,4 @@
-Released:
+Finalized:
 - type: Warning
   reason: DomainRetained
   message: Keystone keystone is being deleted; the backend is released and domain 'corp' is retained

@@ -1,1 +1,1 @@
-Released: []
+Finalized: []

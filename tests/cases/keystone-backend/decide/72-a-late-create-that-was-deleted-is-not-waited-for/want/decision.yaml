@@ -1,4 +1,4 @@
-Released:
+Finalized:
 - type: Normal
   reason: DomainDeleted
   message: deleted domain 'corp'

@@ -1,5 +1,5 @@
 admitted: false
 errors:
-- 'spec.bootstrap.publicEndpoint: Invalid value: "https://keystone.example.org/v3": must not hold a user or a password: everybody who may read this object
-  would know it'
+- 'spec.bootstrap.publicEndpoint: Invalid value: "https://keystone.example.org/v3": must not contain a user or a password: anyone who can read this object
+  would see it'
 warnings: []

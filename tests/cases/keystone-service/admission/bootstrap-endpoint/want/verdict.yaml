@@ -1,4 +1,4 @@
 admitted: false
 errors:
-- 'spec.bootstrap.publicEndpoint: Invalid value: "https:// keystone": must not hold a blank or a control character: percent-encode what belongs to the address'
+- 'spec.bootstrap.publicEndpoint: Invalid value: "https:// keystone": must not contain a space or a control character: remove or percent-encode it'
 warnings: []

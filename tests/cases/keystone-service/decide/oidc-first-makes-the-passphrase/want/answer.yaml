@@ -1,3 +1,3 @@
 step: FederationSecrets
 actions:
-- MakePassphrase keystone-oidc-crypto-passphrase
+- GeneratePassphrase keystone-oidc-crypto-passphrase

@@ -1,3 +1,3 @@
 step: FederationSecrets
 actions:
-- MakePair keystone-saml-sp-next
+- GeneratePair keystone-saml-sp-next

@@ -1,3 +1,3 @@
 step: FederationSecrets
 actions:
-- MakePair keystone-saml-sp
+- GeneratePair keystone-saml-sp
