@@ -18,7 +18,7 @@ def test_a_network_that_cannot_be_used_stops_the_start(moorage: Run, command: st
     """Exit 2, one line that names the flag, the entry and what to write; nothing has been started or written."""
     done = moorage(command, FLAG, "10.0.0.0/8,0.0.0.0/0")
     assert (done.returncode, done.stdout) == (2, "")
-    assert done.stderr == f"error: {FLAG}: 0.0.0.0/0 is every address there is; name the provider's network\n"
+    assert done.stderr == f"error: {FLAG}: 0.0.0.0/0 matches every address; name the provider's network\n"
 
 
 @pytest.mark.parametrize("text", ["10.0.0.0/8,", "nonsense", "10.0.0.1", "169.254.0.0/16"])

@@ -117,7 +117,7 @@ def test_rules_as_keystone_has_them_are_taken(moorage: Run, wrap: Any) -> None:
         (["-"], '{"rules": [{"remote": [{"type": "A", "anyOneOf": []}], "local": []}]}', "has no field anyOneOf"),
         (["-", "--claims", "-"], "", "both come from standard input"),
         (["-", "--claim", "x"], "[]", "x has no value"),
-        (["-"], "kind: Secret\napiVersion: v1\n", "holds no KeystoneIdentityBackend"),
+        (["-"], "kind: Secret\napiVersion: v1\n", "contains no KeystoneIdentityBackend"),
     ],
 )
 def test_what_cannot_be_read_is_exit_2(moorage: Run, arguments: list[str], given: str, said: str) -> None:
@@ -173,7 +173,7 @@ def test_an_expression_that_takes_for_ever_is_given_up_and_named(moorage: Run) -
     done = moorage("mapping", "test", "-", *words, given=json.dumps(rules))
     assert done.returncode == 1
     assert "no login: 502: rule 0, remote[1] HTTP_OIDC_GROUPS: '^(a+)+$' against 'aaa" in done.stdout
-    assert "write it without repetitions inside of repetitions" in done.stdout
+    assert "rewrite it without nested repetition" in done.stdout
 
 
 @pytest.mark.case("K14")
@@ -198,6 +198,6 @@ def test_a_folder_is_taken_as_other_commands_take_it(moorage: Run, good: Path, t
     assert (done.returncode, "user: bob (ephemeral)" in done.stdout) == (0, True), done.stderr
     (folder / "backend.yaml").unlink()
     done = moorage("mapping", "test", folder, *words)
-    assert "holds no KeystoneIdentityBackend. Give a file with a backend of type OIDC or SAML" in done.stderr
+    assert "contains no KeystoneIdentityBackend. Give a file with a backend of type OIDC or SAML" in done.stderr
     done = moorage("mapping", "test", EXAMPLE, *words)
-    assert "holds LDAP backends only, and those have no mapping" in done.stderr
+    assert "contains LDAP backends only, and those have no mapping" in done.stderr

@@ -92,7 +92,7 @@ def test_status_of_an_empty_namespace_says_where_to_look_and_of_none_that_there_
     done = moorage("status", "-n", "default", "--kubeconfig", served.kubeconfig)
     assert (done.returncode, done.stdout) == (
         0,
-        "nothing is declared in namespace default; other namespaces hold 2: -A shows all\n",
+        "nothing is declared in namespace default; other namespaces have 2: -A shows all\n",
     )
     done = moorage("status", "-n", "nope", "--kubeconfig", served.kubeconfig)
     assert done.returncode == 2
@@ -195,7 +195,7 @@ def test_a_support_bundle_of_a_namespace_without_resources_says_so(moorage: Run,
     """Nobody sends an empty one by mistake."""
     declare(served, NOT_READY)
     done = moorage("support-bundle", "-n", "default", "--out", "b.tar.gz", "--kubeconfig", served.kubeconfig)
-    said = "warning: nothing is declared in namespace default; other namespaces hold 2: -A shows all\n"
+    said = "warning: nothing is declared in namespace default; other namespaces have 2: -A shows all\n"
     assert (done.returncode, done.stderr) == (0, said)
 
 
@@ -204,5 +204,5 @@ def test_a_support_bundle_for_a_folder_that_is_none_is_refused_at_once(moorage: 
     done = moorage("support-bundle", "--out", "nowhere/b.tar.gz", "--kubeconfig", served.kubeconfig)
     assert (done.returncode, done.stderr) == (
         2,
-        "error: nowhere: is no folder. Name a file in one that exists with --out\n",
+        "error: nowhere: is not a folder. Name a file in one that exists with --out\n",
     )

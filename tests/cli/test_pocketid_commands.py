@@ -124,7 +124,7 @@ def test_lint_and_render_take_each_kind(site: Site) -> None:
     assert (done.returncode, done.stdout) == (0, "6 objects checked: 0 errors, 0 warnings\n")
     done = site.moorage("render", *words, "--out", "rendered")
     assert (done.returncode, done.stdout) == (0, "rendered: 0 children, 0 files\n")
-    told = f"PocketIDOIDCClient {NAMESPACE}/my-app: admitted; what it makes depends on its server's answers"
+    told = f"PocketIDOIDCClient {NAMESPACE}/my-app: admitted; its output depends on the server and cannot be rendered offline"
     assert told in done.stderr.splitlines()
     assert len(done.stderr.splitlines()) == 6
 

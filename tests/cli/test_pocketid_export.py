@@ -91,7 +91,7 @@ def test_an_export_is_adopted_and_nothing_is_written_at_the_server(site: Site) -
     for id in ("bidi", "closed", "old"):
         site.fake.store.delete_client(id)
     orphans = site.moorage("pocketid", "orphans")
-    assert (orphans.returncode, orphans.stdout) == (0, "no orphans: a resource owns everything that was looked for\n")
+    assert (orphans.returncode, orphans.stdout) == (0, "no orphans: every object checked is owned by a resource\n")
     _taken_over(site, next(item for item in items if item["metadata"]["name"] == wiki))
     _tells_no_secret(site)
 

@@ -46,7 +46,7 @@ def test_an_address_and_a_key_that_cannot_be_used_are_told(moorage: Run, tmp_pat
         (("--url", url, "--api-key-file", "empty"), "--api-key-file empty: is empty"),
         (("--url", "id.example.org", "--api-key-file", "-"), "--url id.example.org: is not an http or https URL"),
         (("--url", "http://[", "--api-key-file", "-"), "--url http://[: is not an http or https URL"),
-        (("--url", url, "--instance", "main"), "--url: cannot stand beside --instance"),
+        (("--url", url, "--instance", "main"), "--url: cannot be combined with --instance"),
         (("--api-key-file", "-"), "--api-key-file: belongs to --url"),
     ):
         code, line = said(moorage, "export", *words)
@@ -139,7 +139,7 @@ def test_which_instance_is_meant_is_asked_when_it_is_not_clear(
     assert done.returncode == 0, done.stderr
     assert moorage("pocketid", "orphans", *where).returncode == 0
     code, line = said(moorage, "orphans", "--kind", "Keystone", *where)
-    assert (code, line.startswith("error: --kind Keystone: has no counterpart in a Pocket-ID")) == (2, True), line
+    assert (code, line.startswith("error: --kind Keystone: is not a kind that Pocket-ID stores")) == (2, True), line
 
 
 async def _serves(client: Client, plural: str) -> bool:

@@ -66,7 +66,7 @@ def test_a_taken_port_is_named(tmp_path: Path, moorage: Run) -> None:
     [
         (("--data", ""), "--data: is empty"),
         (("--history", "soon"), "--history"),
-        (("--log-level", "loud"), "is no level"),
+        (("--log-level", "loud"), "is not a log level"),
     ],
 )
 def test_options_that_make_no_sense_are_refused(moorage: Run, args: tuple[str, str], why: str) -> None:

@@ -37,7 +37,7 @@ def test_addresses_of_servers_are_taken(url: str) -> None:
         ("https://idp.example\\@evil.example/", "backslash"),
         ("https://ann:secret@idp.example/", "user or a password"),
         ("https://idp.example/#top", "fragment"),
-        ("https://idp.example/a b", "blank"),
+        ("https://idp.example/a b", "space"),
         ("https://idp.example/a\x00b", "control character"),
         ("https://idp.example/a\x7fb", "control character"),
         ("https://idp.example/a\u202eb", "control character"),

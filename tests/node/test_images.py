@@ -95,7 +95,7 @@ async def test_two_builders_of_one_image_wait_for_each_other(tmp_path: Path) -> 
         fcntl.flock(other, fcntl.LOCK_EX)
         task = asyncio.create_task(images.prepare("moorage/host"))
         await waiting.wait()
-        assert "another process builds it" in said[0]
+        assert "another process is building it" in said[0]
         assert not (tmp_path / recipe.folder_name).exists()
     assert (await task).root.is_dir()
 

@@ -52,7 +52,7 @@ def kind_named(name: str) -> Kind[Any]:
         if wanted in {kind.kind.lower(), kind.plural, *kind.short_names, *_qualified(kind)}:
             return kind
     known = ", ".join(kind.kind for kind in KINDS)
-    raise InputError(name, "no kind of Moorage has this name", f"Use one of {known}")
+    raise InputError(name, "not a Moorage kind", f"Use one of {known}")
 
 
 def _qualified(kind: Kind[Any]) -> tuple[str, ...]:

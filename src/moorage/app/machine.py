@@ -162,7 +162,7 @@ def _not_started(error: OSError, options: UpOptions) -> EnvironmentError_:
     if error.errno == errno.EADDRINUSE:
         return EnvironmentError_(f"port {options.port}", "is taken by another process", "Choose another with --port")
     if error.errno in (errno.ENOSPC, errno.EROFS, errno.EACCES, errno.EPERM):
-        why = f"the disk refuses: {error.strerror}"
+        why = f"cannot write to disk: {error.strerror}"
         return StorageError(
             str(error.filename or options.data), why, "Free space or permit writing, or name another folder with --data"
         )
@@ -214,7 +214,7 @@ async def _until_stopped(stop: asyncio.Event, operator: Operator, node: Node, ku
     stop.set()
     begin.set()  # lets an operator that never started return
     if sys.stdout.isatty():
-        click.echo("stopping: controllers end their passes, then pods get their grace")
+        click.echo("stopping: waiting for running reconciles, then terminating pods")
     await asyncio.gather(tasks[0], return_exceptions=True)
     stop_node.set()
     await asyncio.gather(tasks[1], return_exceptions=True)

@@ -32,11 +32,13 @@ def load_rules(file: str, name: str | None) -> Any:
     federated = [item for item in found if (item.object.get("spec") or {}).get("type") != "LDAP"]
     chosen = [item for item in federated if name in (None, item.key.name)]
     if not federated:
-        what = "holds LDAP backends only, and those have no mapping" if found else "holds no KeystoneIdentityBackend"
+        what = (
+            "contains LDAP backends only, and those have no mapping" if found else "contains no KeystoneIdentityBackend"
+        )
         raise InputError(file, what, "Give a file with a backend of type OIDC or SAML")
     if len(chosen) != 1:
         names = ", ".join(item.key.name for item in federated)
-        raise InputError(file, f"OIDC and SAML backends in it: {names}", "Name one that is there with --name")
+        raise InputError(file, f"OIDC and SAML backends in it: {names}", "Choose one with --name")
     return _declared(file, chosen[0].object)
 
 

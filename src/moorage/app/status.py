@@ -53,16 +53,16 @@ def state_of(obj: JsonObject) -> State:
     named = ready.message.partition(":")[0] if ready else ""  # Ready names the first cause by its type
     cause = ready if is_ready or not causes else conditions.find(causes, named) or causes[0]
     if obj["metadata"].get("deletionTimestamp"):
-        reason, message = "Deleting", "the deletion has not been looked at yet"
+        reason, message = "Deleting", "the deletion has not been reconciled yet"
         if ready and not ready.is_true:
             message = ready.message
     elif cause is None:
         reason, message = (
             "NotReconciled",
-            "no controller has looked at it yet; is `moorage up` or `moorage run` running?",
+            "no controller has reconciled it yet; is `moorage up` or `moorage run` running?",
         )
     elif ready and ready.is_true and not current:
-        reason, message = "Reconciling", "the latest change has not been looked at yet"
+        reason, message = "Reconciling", "the latest change has not been reconciled yet"
     else:
         reason, message = cause.reason, cause.message
     key = key_of(obj)
@@ -117,5 +117,5 @@ async def nothing_declared(client: Client, namespace: str) -> str:
     except Forbidden:
         others = []
     if others:
-        hint = f"other namespaces hold {len(others)}: -A shows all"
+        hint = f"other namespaces have {len(others)}: -A shows all"
     return f"nothing is declared {f'in namespace {namespace}' if namespace else 'here'}; {hint}"

@@ -33,7 +33,7 @@ async def read_tree(client: Client, resource: Any, key: Key) -> JsonObject:
     try:
         root = await client.get(resource, key)
     except NotFound as error:
-        fix = "Name another namespace with -n; `moorage status -A` lists what there is"
+        fix = "Name another namespace with -n; `moorage status -A` lists all resources"
         raise RefusedError(f"{resource.kind} {key}", "does not exist", fix) from error
     candidates = await _bound(client, resource)
     for child_type in owned:

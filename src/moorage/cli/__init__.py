@@ -134,5 +134,5 @@ def _misused(error: click.ClickException) -> int:
     called = context.command_path if context is not None else "moorage"
     message = f"{message[:1].lower()}{message[1:]}".rstrip(".")
     stop = "" if message.endswith(("?", "?)")) else "."
-    sys.stderr.write(f"error: {called}: {message}{stop} `{called} --help` shows how it is called\n")
+    sys.stderr.write(f"error: {called}: {message}{stop} `{called} --help` shows its usage\n")
     return 2

@@ -68,7 +68,7 @@ def export_all(
     from moorage.pocketid.export.operations import export_of_instance, export_of_server
 
     if url is not None and instance is not None:
-        raise InputError("--url", "cannot stand beside --instance", "Name the one or the other")
+        raise InputError("--url", "cannot be combined with --instance", "Use only one of them")
     if url is not None:
         found = export_of_server(url, api_key_file, namespace or "", users=users)
     elif api_key_file is not None:
@@ -111,7 +111,7 @@ def orphans(
 
     wanted = frozenset(kind_named(name).kind for name in kinds) if kinds else BY_DEFAULT
     if foreign := sorted(wanted - IDS.keys()):
-        raise InputError(f"--kind {foreign[0]}", "has no counterpart in a Pocket-ID", f"Use one of {', '.join(IDS)}")
+        raise InputError(f"--kind {foreign[0]}", "is not a kind that Pocket-ID stores", f"Use one of {', '.join(IDS)}")
 
     async def work(client: Client, _where: str) -> tuple[Orphan, ...]:
         return await orphans_of(client, instance, namespace or "", wanted)
@@ -122,7 +122,7 @@ def orphans(
     elif found:
         print_table(("KIND", "NAME", "ID", "INSTANCE"), [(o.kind, o.name, o.id, str(o.instance)) for o in found])
     else:
-        click.echo("no orphans: a resource owns everything that was looked for")
+        click.echo("no orphans: every object checked is owned by a resource")
     raise click.exceptions.Exit(1 if found else 0)
 
 

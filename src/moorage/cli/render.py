@@ -39,7 +39,10 @@ def command(paths: tuple[str, ...], out: Path, document: tuple[str, ...], output
     for kind, key, why in result.skipped:
         click.echo(f"{kind} {key}: skipped: {why}", err=True)
     for obj in result.remote:
-        click.echo(f"{obj['kind']} {key_of(obj)}: admitted; what it makes depends on its server's answers", err=True)
+        click.echo(
+            f"{obj['kind']} {key_of(obj)}: admitted; its output depends on the server and cannot be rendered offline",
+            err=True,
+        )
     if output is Output.json:
         skipped = [
             {"kind": kind, "namespace": key.namespace, "name": key.name, "why": why}

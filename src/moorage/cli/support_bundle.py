@@ -38,7 +38,7 @@ def command(
     from moorage.app.support_bundle import collect, write_archive
 
     if not out.parent.is_dir():
-        raise InputError(str(out.parent), "is no folder", "Name a file in one that exists with --out")
+        raise InputError(str(out.parent), "is not a folder", "Name a file in one that exists with --out")
     files, remark = with_client(Target(kubeconfig, context, namespace, everywhere), collect)
     try:
         write_archive(out, files)

@@ -77,15 +77,15 @@ def _network(text: str) -> Network:
     try:
         found = ip_network(entry, strict=False)
     except ValueError:
-        raise UnusableNetwork(f"{entry} is no network; write it like 10.20.0.0/16") from None
+        raise UnusableNetwork(f"{entry} is not a network; write it like 10.20.0.0/16") from None
     if not slash:
         raise UnusableNetwork(f"{entry} has no prefix length; write {found} for this one address")
     if found.prefixlen == 0:
-        raise UnusableNetwork(f"{entry} is every address there is; name the provider's network")
+        raise UnusableNetwork(f"{entry} matches every address; name the provider's network")
     if ip_address(address) != found.network_address:
-        raise UnusableNetwork(f"{entry} has bits behind its prefix; write {found} or {address}/{found.max_prefixlen}")
+        raise UnusableNetwork(f"{entry} has host bits set; write {found} or {address}/{found.max_prefixlen}")
     if isinstance(found, IPv6Network) and found.subnet_of(IPv6Network("::ffff:0:0/96")):
-        raise UnusableNetwork(f"{entry} is an IPv4 network in disguise; write it as one")
+        raise UnusableNetwork(f"{entry} is an IPv4-mapped network; write it as IPv4")
     if found not in _LOOPBACK and (what := _never(found)):
         raise UnusableNetwork(f"{entry} can never be fetched from ({what})")
     return found
@@ -109,7 +109,7 @@ def _within(inner: Network, outer: Iterable[Network]) -> bool:
 def port_refusal(port: int) -> str:
     """Return why a port is refused, or "". Below 1024, only 80 and 443 are allowed."""
     refused = port not in _WEB and (port < 1024 or port in _NOT_WEB)
-    return f"port {port} is not one of a web server" if refused else ""
+    return f"port {port} is not a web server port" if refused else ""
 
 
 def refusal(address: str, port: int, allowed: Iterable[Network]) -> str:
@@ -119,7 +119,7 @@ def refusal(address: str, port: int, allowed: Iterable[Network]) -> str:
     try:
         parsed = ip_address(address.partition("%")[0])
     except ValueError:
-        return "it is no IP address"
+        return "it is not an IP address"
     return _refusal(parsed, tuple(allowed))
 
 
@@ -137,7 +137,7 @@ def _refusal(address: Address, allowed: tuple[Network, ...]) -> str:
             return "it is a private address that is not on the list of allowed networks"
         return _refusal(IPv4Address(int(address) & 0xFFFFFFFF), allowed) if address in _NAT64 else ""
     if isinstance(address, IPv6Address) and address not in _GLOBAL_6:
-        return "it is no global address"
+        return "it is not a global address"
     return ""
 
 

@@ -84,7 +84,7 @@ def read(text: str, zone: tzinfo = UTC) -> Schedule:
     except (CronSimError, ValueError, OverflowError) as error:
         raise InputError(f"cron expression {text!r}", str(error)) from error
     if first is None:
-        raise InputError(f"cron expression {text!r}", "it never comes")
+        raise InputError(f"cron expression {text!r}", "it matches no date")
     return found
 
 
@@ -93,7 +93,7 @@ def time_zone(name: str) -> ZoneInfo:
         return ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError, OSError) as error:
         raise InputError(
-            f"time zone {name!r}", "this machine does not know it", "Name one such as Europe/Berlin"
+            f"time zone {name!r}", "not in the time zone database", "Name one such as Europe/Berlin"
         ) from error
 
 
@@ -105,7 +105,7 @@ def _schedule(text: str, zone: tzinfo) -> Schedule:
         return Schedule("", zone, timedelta(seconds=seconds))
     if text.startswith("@"):
         if text not in _DESCRIPTORS:
-            raise ValueError(f"unknown descriptor; known are {', '.join(_DESCRIPTORS)} and @every <duration>")
+            raise ValueError(f"unknown descriptor; use one of {', '.join(_DESCRIPTORS)} and @every <duration>")
         return Schedule(_DESCRIPTORS[text], zone)
     return Schedule(_fields(text), zone)
 
@@ -118,7 +118,7 @@ def _fields(text: str) -> str:
     for position, part in enumerate(fields):
         for word in _PIECE.split(part):
             if not _WORD.fullmatch(word) or (word.isalpha() and position < 3):
-                raise ValueError(f"{word or part!r} means nothing there")
+                raise ValueError(f"{word or part!r} is not valid in that field")
     fields[4] = _OPEN_STEP.sub(r"\1-6/", fields[4])
     for part in re.split(r"[,-]", re.sub(r"/\d+", "", fields[4])):
         if part.isdecimal() and int(part) > 6:

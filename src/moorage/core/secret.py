@@ -32,4 +32,4 @@ class SecretText:
         return hash(("SecretText", self._text))
 
     def __reduce__(self) -> str:
-        raise TypeError("SecretText is not pickled: it would write the secret down")
+        raise TypeError("SecretText cannot be pickled, because that would expose the secret")

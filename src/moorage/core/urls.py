@@ -24,9 +24,9 @@ def url_fault(url: str) -> str:
     if not url.startswith(_SCHEMES):
         return "must start with http:// or https://"
     if has_unseen(url) or any(char.isspace() or char in _JOINERS for char in url):
-        return "must not hold a blank or a control character: percent-encode what belongs to the address"
+        return "must not contain a space or a control character: remove or percent-encode it"
     if "\\" in url:
-        return "must not hold a backslash: browsers read it as a slash"
+        return "must not contain a backslash: browsers read it as a slash"
     if "#" in url:
         return "must not have a fragment (#): it is never sent to a server"
     try:
@@ -35,7 +35,7 @@ def url_fault(url: str) -> str:
     except ValueError:
         return "must name a host, and a port from 1 to 65535 if any"
     if "@" in parts.netloc:
-        return "must not hold a user or a password: everybody who may read this object would know it"
+        return "must not contain a user or a password: anyone who can read this object would see it"
     if port == 0 or parts.netloc.endswith(":"):
         return "must have a port from 1 to 65535, or none and no colon"
     return "" if all(host.removesuffix(".").split(".")) else "must name a host, such as https://idp.example.org/"

@@ -67,7 +67,7 @@ class _Loader(_Base):  # type: ignore[misc]
         try:
             found: float = (self.construct_yaml_int if node.tag == _INT else self.construct_yaml_float)(node)
         except ValueError:
-            raise _at(node, f"{node.value!r} is no number") from None
+            raise _at(node, f"{node.value!r} is not a number") from None
         return int(found) if found == found // 1 and abs(found) < 2**63 else found
 
     def _note(self, name: str, node: yaml.Node) -> None:
@@ -140,7 +140,9 @@ def _next(loader: _Loader) -> yaml.Node | None:
         return loader.get_node() if loader.check_node() else None
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark
-        raise Unreadable(error.problem or "no YAML", *((mark.line + 1, mark.column + 1) if mark else ())) from error
+        raise Unreadable(
+            error.problem or "invalid YAML", *((mark.line + 1, mark.column + 1) if mark else ())
+        ) from error
     except yaml.reader.ReaderError as error:
         raise Unreadable(f"character #x{_code(error.character):04x} is not allowed") from error
     except RecursionError:
@@ -157,7 +159,9 @@ def _construct(loader: _Loader, node: yaml.Node) -> Any:
         return loader.construct_document(node)
     except yaml.MarkedYAMLError as error:
         mark = error.problem_mark
-        raise Unreadable(error.problem or "no YAML", *((mark.line + 1, mark.column + 1) if mark else ())) from error
+        raise Unreadable(
+            error.problem or "invalid YAML", *((mark.line + 1, mark.column + 1) if mark else ())
+        ) from error
     except Unreadable:
         raise
     except ValueError as error:

@@ -66,13 +66,13 @@ def text(blocks: Sequence[Sequence[str]]) -> str:
 
 def _named(name: str) -> str:
     if not _NAME.fullmatch(name):
-        raise UnsafeText(name.encode("unicode_escape").decode(), "follows what is no directive name")
+        raise UnsafeText(name.encode("unicode_escape").decode(), "follows an invalid directive name")
     return name
 
 
 def _word(name: str, value: str) -> str:
     if _EXPANDED in _checked(name, value):
-        raise UnsafeText(name, "holds ${, which httpd would expand")
+        raise UnsafeText(name, "contains ${, which httpd would expand")
     return value if _BARE.fullmatch(value) else _quoted(value)
 
 

@@ -39,7 +39,7 @@ class Caches:
         try:
             return self._reflectors[rt]
         except KeyError:
-            raise KeyError(f"{rt.group_resource} is not cached: name it in the room's watches") from None
+            raise KeyError(f"{rt.group_resource} is not cached: add it to the controller's watches") from None
 
     def holds(self, rt: ResourceType) -> bool:
         """Whether the type is cached."""

@@ -130,17 +130,19 @@ class Controller:
             async with asyncio.timeout(self.pace.reconcile_timeout):
                 outcome = await self.reconciler(key)
         except Conflict as error:
-            self._log(key).info("looked at an old object, again", error=str(error), after=self.queue.retry(key))
+            self._log(key).info("stale object, retrying", error=str(error), after=self.queue.retry(key))
             return "requeue"
         except NotLeading as error:
-            self._log(key).info("pass given up", error=str(error))
+            self._log(key).info("reconcile abandoned", error=str(error))
             return "requeue"
         except (MoorageError, TimeoutError) as error:
-            why = str(error) or "the pass took too long"
-            self._log(key).warning("pass failed", error=why, type=type(error).__name__, after=self.queue.retry(key))
+            why = str(error) or "the reconcile timed out"
+            self._log(key).warning(
+                "reconcile failed", error=why, type=type(error).__name__, after=self.queue.retry(key)
+            )
             return "error"
         except Exception:  # noqa: BLE001  logged and retried
-            self._log(key).exception("bug in a pass", after=self.queue.retry(key))
+            self._log(key).exception("unexpected error in a reconcile", after=self.queue.retry(key))
             return "error"
         return self._follow(key, outcome)
 
@@ -151,7 +153,7 @@ class Controller:
         match outcome:
             case Failed(reason=reason, message=message):
                 delay = self.queue.retry(key)
-                self._log(key).warning("pass failed", reason=reason, error=message, after=delay)
+                self._log(key).warning("reconcile failed", reason=reason, error=message, after=delay)
                 return "error"
             case Done(after=after) | Waiting(after=after) if after is not None and after <= 0:
                 self.queue.retry(key)  # with backoff, so that an object that never progresses cannot hog the loop

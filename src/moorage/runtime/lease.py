@@ -69,7 +69,7 @@ class Election:
     def check(self) -> None:
         """Raise NotLeading unless this process is the leader."""
         if not self.leading:
-            raise NotLeading(f"Lease {self.key}", "this process does not lead", "Another replica goes on")
+            raise NotLeading(f"Lease {self.key}", "this process is not the leader", "Another replica will continue")
 
     def left(self) -> float:
         """Seconds until another candidate may lead. A pending write must be abandoned before then."""

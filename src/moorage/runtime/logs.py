@@ -48,7 +48,7 @@ _LEVELS = {"debug": 10, "info": 20, "warning": 30, "error": 40}
 def configure(*, json: bool | None = None, level: str = "info") -> None:
     """Log to standard error. By default the format is JSON unless that is a terminal."""
     if level not in _LEVELS:
-        raise InputError("--log-level", f"{level} is no level", f"Use one of {', '.join(_LEVELS)}")
+        raise InputError("--log-level", f"{level} is not a log level", f"Use one of {', '.join(_LEVELS)}")
     machine = not sys.stderr.isatty() if json is None else json
     renderer: Any = (
         structlog.processors.JSONRenderer(_line)

@@ -57,7 +57,7 @@ def _read_path(path: str) -> Iterator[Manifest]:
     if where.is_dir():
         files = _files(where)
         if not files:
-            raise InputError(path, "the folder holds no *.yaml, *.yml or *.json", "Name a file or another folder")
+            raise InputError(path, "the folder contains no *.yaml, *.yml or *.json", "Name a file or another folder")
     else:
         files = [where]
     for file in files:
@@ -102,7 +102,7 @@ def _read_text(text: str, file: str) -> Iterator[Manifest]:
                 yield Manifest(file, number, item)
     except Unreadable as error:
         place = f"{file}:{error.line}:{error.column}" if error.line else file
-        raise InputError(place, error.why, "Mend the text at that place") from error
+        raise InputError(place, error.why, "Correct the syntax at that position") from error
 
 
 def _unfold(document: object, place: str) -> Iterator[JsonObject]:

@@ -32,19 +32,19 @@ class Metrics:
         self._queues: dict[str, Queue] = {}
         factory = _Factory(self.registry)
         self.reconciles = factory.counter(
-            "controller_runtime_reconcile", "Passes per controller and result.", "controller", "result"
+            "controller_runtime_reconcile", "Reconciles by controller and result.", "controller", "result"
         )
-        self.errors = factory.counter("controller_runtime_reconcile_errors", "Passes that failed.", "controller")
+        self.errors = factory.counter("controller_runtime_reconcile_errors", "Failed reconciles.", "controller")
         self.seconds = factory.histogram(
-            "controller_runtime_reconcile_time_seconds", "Length of a pass.", _RECONCILE_BUCKETS, "controller"
+            "controller_runtime_reconcile_time_seconds", "Reconcile duration.", _RECONCILE_BUCKETS, "controller"
         )
-        self.active = factory.series(
-            "gauge", "controller_runtime_active_workers", "Workers that work now.", "controller"
+        self.active = factory.series("gauge", "controller_runtime_active_workers", "Active workers.", "controller")
+        self.workers = factory.gauge(
+            "controller_runtime_max_concurrent_reconciles", "Maximum concurrent reconciles.", "controller"
         )
-        self.workers = factory.gauge("controller_runtime_max_concurrent_reconciles", "Workers at most.", "controller")
-        self.depth = factory.series("gauge", "workqueue_depth", "Keys that wait.", "name")
+        self.depth = factory.series("gauge", "workqueue_depth", "Current queue depth.", "name")
         self.adds = factory.series("counter", "workqueue_adds", "Keys that were added.", "name")
-        self.retries = factory.counter("workqueue_retries", "Keys that come again after back-off.", "name")
+        self.retries = factory.counter("workqueue_retries", "Keys requeued with backoff.", "name")
         self.waited = factory.histogram(
             "workqueue_queue_duration_seconds", "How long a key waits.", _QUEUE_BUCKETS, "name"
         )
@@ -54,7 +54,7 @@ class Metrics:
         self.requests = factory.series(
             "counter", "rest_client_requests", "Requests to the API server per code.", "code", "method", "host"
         )
-        self.leading = factory.gauge("leader_election_master_status", "1 while this process leads.", "name")
+        self.leading = factory.gauge("leader_election_master_status", "1 while this process is the leader.", "name")
         self.events_dropped = factory.counter(
             "moorage_events_dropped", "Events that were not written, by cause.", "cause"
         )

@@ -12,7 +12,7 @@ class ForeignObject(WireError):
     code = "foreign_object"
 
     def __init__(self, rt: ResourceType, key: Key, owner: Ref | None) -> None:
-        whose = f"{owner.kind} {owner.key.name}" if owner else "nobody we know"
+        whose = f"{owner.kind} {owner.key.name}" if owner else "an unknown owner"
         super().__init__(f"{rt.kind} {key}", f"it exists and is controlled by {whose}", "Delete or rename it")
         self.resource, self.key, self.owner = rt, key, owner
 

@@ -141,7 +141,7 @@ class Reconciler:
         decision = spec.decide(state)
         if isinstance(decision, Done | Waiting | Stalled | Failed | Finalized):
             return decision, state
-        text = f"no end after {spec.rounds} steps; the next one would be {type(decision).__name__}"
+        text = f"did not converge in {spec.rounds} steps; the next one would be {type(decision).__name__}"
         return Failed("TooManySteps", text), state
 
     async def _with_finalizer(self, obj: JsonObject) -> JsonObject | None:

@@ -42,7 +42,7 @@ async def _perform(api: Api, cron: JsonObject, decision: Decision) -> float | No
             api.record_event(cron, Event("Normal", "SuccessfulCreate", f"Created job {made['metadata']['name']}"))
         except AlreadyExists:
             api.record_event(
-                cron, Event("Normal", "JobExists", f"Job {job_name(cron, decision.run_for)} is there already")
+                cron, Event("Normal", "JobExists", f"Job {job_name(cron, decision.run_for)} already exists")
             )
         status = scheduled(status, decision.run_for)
     await api.set_status(CRON_JOBS, cron, status)

@@ -72,7 +72,7 @@ class Controller:
             _log.warning("reconcile failed", kind=self.resource.kind, key=str(key), error=str(error), again=delay)
         except Exception:  # noqa: BLE001  one object's bug must not stop the controller
             self.queue.retry(key)
-            _log.exception("reconcile broke", kind=self.resource.kind, key=str(key))
+            _log.exception("unexpected error in a reconcile", kind=self.resource.kind, key=str(key))
         else:
             self.queue.forget(key)
             self.queue.add_after(key, min(after, self.resync) if after is not None else self.resync)

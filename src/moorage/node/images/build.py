@@ -177,7 +177,7 @@ async def _debian_sources(suite: str) -> str:
     out, _ = await process.communicate()
     found = [item for item in out.decode().splitlines() if item.split()[2].split("-")[0] == suite]
     if not found:
-        raise ImageBuildError(f"Debian {suite}", "apt knows no archive of it", "Run apt-get update, or add its sources")
+        raise ImageBuildError(f"Debian {suite}", "apt has no source for it", "Run apt-get update, or add its sources")
     return "\n".join(dict.fromkeys(found)) + "\n"
 
 

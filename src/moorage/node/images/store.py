@@ -127,7 +127,7 @@ class ImageStore:
     def _unknown(self, reference: str) -> str:
         known = ", ".join(load(offered.folder).reference for offered in self.recipes) or "none"
         return (
-            f"no recipe gives image {reference!r}; known: {known}. Write a folder with an image.toml and start with "
+            f"no recipe provides image {reference!r}; known: {known}. Write a folder with an image.toml and start with "
             "moorage up --image NAME=FOLDER"
         )
 
@@ -164,7 +164,7 @@ class ImageStore:
         place = self.cache / recipe.folder_name
         work = self.cache / f"{recipe.folder_name}.partial"
         with (self.cache / f"{recipe.folder_name}.lock").open("a") as lock:
-            await _locked(lock.fileno(), lambda: progress(f"{recipe.reference}: another process builds it"))
+            await _locked(lock.fileno(), lambda: progress(f"{recipe.reference}: another process is building it"))
             if (place / "root").is_dir():
                 return
             await Build(recipe, work, progress).run()

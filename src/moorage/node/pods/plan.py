@@ -140,4 +140,4 @@ def _make(root: Path, part: Path, user: int | None, what: str, *, is_file: bool 
     try:
         create_below(root, part, user, is_file=is_file, mode=mode)
     except OSError as error:
-        raise InputError(what, f"cannot be made inside a volume: {error.strerror}") from error
+        raise InputError(what, f"cannot be created inside a volume: {error.strerror}") from error

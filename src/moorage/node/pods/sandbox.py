@@ -108,7 +108,7 @@ def _allowed(target: str, mount: Mount) -> str:
     inside = any(target == folder or _is_below(target, folder) for folder in _KERNELS)
     if target == "/" or (inside and not any(target == path or _is_below(target, path) for path in _ALLOWED)):
         fix = "Mount it elsewhere; below /dev only /dev/shm can be mounted"
-        raise InputError(f"mountPath {mount.target!r}", "would cover the root or a folder of the kernel", fix)
+        raise InputError(f"mountPath {mount.target!r}", "would cover the root or a kernel directory", fix)
     return target
 
 

@@ -136,9 +136,9 @@ def _host_path(part: JsonObject, forbidden: Path | None) -> VolumePath:
 
 def _check_host_path(path: Path, forbidden: Path | None) -> None:
     if any(path.is_relative_to(folder) for folder in _KERNELS):
-        raise InputError(f"hostPath {path}", "is a folder of the kernel and is not given to pods")
+        raise InputError(f"hostPath {path}", "is a kernel directory and cannot be mounted")
     if forbidden is not None and (path.is_relative_to(forbidden) or forbidden.is_relative_to(path)):
-        raise InputError(f"hostPath {path}", "holds moorage's own data and is not given to pods")
+        raise InputError(f"hostPath {path}", "overlaps the data directory and cannot be mounted")
 
 
 def write(place: Path, files: Payload, owner: int | None = None) -> bool:

@@ -82,10 +82,10 @@ class Worker:
                 if await self._sync():
                     break
             except (MoorageError, OSError) as error:
-                _log.warning("pod pass failed", pod=self._name, error=str(error))
+                _log.warning("pod sync failed", pod=self._name, error=str(error))
                 self.sync_at(loop.time() + _RETRY_DELAY)
             except Exception:  # noqa: BLE001  a bug in one sync must not leave the pod unmanaged
-                _log.exception("pod pass broke", pod=self._name)
+                _log.exception("unexpected error in a pod sync", pod=self._name)
                 self.sync_at(loop.time() + _RETRY_DELAY)
             await self._sleep()
         self._forget()
