@@ -1,27 +1,30 @@
-# One word to do it. Everything lands in this checkout (.tools, .venv) or in ~/.cache/moorage; only Debian packages are global.
+# Each target does its own setup, in this checkout (.tools, .venv) or ~/.cache/moorage. Only Debian packages are global.
 SHELL := /bin/bash -euo pipefail
 .DEFAULT_GOAL := help
 UV := .tools/bin/uv
 PY := .venv/bin/python
-# The system's Python where it is one that we support: the operator's image runs it, and a build without PGO, as pyenv makes them, takes half as long again.
+# Prefer the system Python: the operator's image uses it, and builds without PGO (pyenv's default) run 50% longer.
 PYTHON ?= $(firstword $(wildcard /usr/bin/python3.1[123]) $(shell command -v python3))
-# Workers of pytest on two cores: one more than cores, since workers wait for servers a third of their time, and a tenth of the suite's time is gained.
+# One more pytest worker than cores, because workers spend about a third of their time waiting for servers.
 JOBS ?= 3
-# What Python has read once is kept, wherever a container forbids it: else each worker and each process of a test reads all of it anew.
+# Cache bytecode even where a container disables it, or every test process recompiles its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test conformance soak pythons check bench generate cases lock clean debian
+.PHONY: help demo test e2e conformance soak pythons check bench generate cases lock clean debian
 
-help:  ## this list
-	@grep -hE '^[a-z]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
+help:  ## list the targets
+	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-demo: .venv/.ready debian  ## the main job on one machine, from nothing to a login (KEEP=1 leaves it up; FEDERATION=1: browser logins at a Keycloak; POCKETID=1: a client of a Pocket-ID; DELEGATION=1: a service acts for a user at Glance)
+demo: .venv/.ready debian  ## run a demo from scratch to a login (KEEP=1 leaves it running; also FEDERATION=1, POCKETID=1 or DELEGATION=1)
 	@$(PY) $(if $(DELEGATION),tools/demo_delegation.py,$(if $(POCKETID),tools/demo_pocketid.py,$(if $(FEDERATION),tools/demo_federation.py,tools/demo.py)))
 
-test: .venv/.ready debian  ## the whole suite on real parts from Python and Debian packages
-	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m "not conformance and not soak" tests
+test: .venv/.ready  ## run the tests that need no root and no external server
+	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m "not e2e and not conformance and not soak" tests
 
-conformance: .venv/.ready debian  ## the same semantics on a real kube-apiserver (built once, cached)
+e2e: .venv/.ready debian  ## run the tests on real Keystone, OpenLDAP, Apache, databases and sandboxes (needs root)
+	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m "e2e and not conformance and not soak" tests
+
+conformance: .venv/.ready debian  ## run the tests on kube-apiserver, etcd, SPIRE, OPA and Keycloak (built once, cached)
 	@$(PY) tools/conformance.py
 	@$(PY) tools/keycloak.py
 	@JOBS=$(JOBS) $(PY) tools/pythons.py
@@ -31,10 +34,10 @@ soak: .venv/.ready debian  ## fuzz the delegation service's parsers and API
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/soak.txt
 	@$(PY) -m pytest -m soak tests/delegation/soak
 
-pythons: .venv/.ready  ## types and a part of the suite on Python 3.12 and 3.13 (fetched once, cached)
+pythons: .venv/.ready  ## run mypy and part of the suite on Python 3.12 and 3.13 (fetched once, cached)
 	@JOBS=$(JOBS) $(PY) tools/pythons.py
 
-check: .venv/.ready  ## format, lint, types, import contract, generated files, docs
+check: .venv/.ready  ## check formatting, lint, types, import layers and generated files
 	@.venv/bin/ruff format --check --quiet . && echo "format: ok"
 	@.venv/bin/ruff check --quiet . && echo "lint: ok"
 	@.venv/bin/mypy --no-error-summary && echo "types: ok"
@@ -42,17 +45,17 @@ check: .venv/.ready  ## format, lint, types, import contract, generated files, d
 	@$(PY) tools/generate.py --check && echo "generated files: ok"
 	@$(PY) tools/cases.py --check && echo "case ids: ok"
 
-bench: .venv/.ready debian  ## ratios against peers, one table
+bench: .venv/.ready debian  ## measure speed and memory as ratios against other tools
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/bench.txt
 	@$(PY) -m bench
 
-generate: .venv/.ready  ## write the generated files anew (CRDs, reference, Containerfiles)
+generate: .venv/.ready  ## regenerate CRDs, reference pages and Containerfiles
 	@$(PY) tools/generate.py
 
-cases: .venv/.ready  ## ids of field reports and decisions that no test names
+cases: .venv/.ready  ## list the case IDs that no test covers
 	@$(PY) tools/cases.py
 
-lock: .tools/bin/uv  ## resolve the locks anew
+lock: .tools/bin/uv  ## update the lock files
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 pyproject.toml --extra local --group dev -o locks/dev.txt
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 pyproject.toml --extra local --group dev --group bench -o locks/bench.txt
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 pyproject.toml --group image --constraint locks/dev.txt -o locks/image.txt
@@ -60,10 +63,10 @@ lock: .tools/bin/uv  ## resolve the locks anew
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 --group glance -o locks/glance.txt
 	@echo "uv==$$($(UV) --version | cut -d' ' -f2)" | $(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 - -o locks/uv.txt
 
-debian:  ## the Debian packages that README names, where they are missing
+debian:  ## install missing Debian packages
 	@tools/debian-packages
 
-clean:  ## what make made in this checkout
+clean:  ## remove environments and caches from this checkout
 	rm -rf .venv .tools .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
 
 .tools/bin/uv: locks/uv.txt

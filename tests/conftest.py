@@ -1,7 +1,9 @@
-"""The whole suite: `--update-cases` writes the `want/` folders of the cases anew, to be reviewed as a diff; files with real servers run first.
+"""Suite-wide configuration.
 
-Examples of property tests have no deadline: a busy machine takes as long as it takes. They are drawn from the test itself, so that one commit has one
-verdict wherever it runs; `MOORAGE_EXAMPLES=random` draws others each time, for whoever looks for what nobody thought of.
+`--update-cases` rewrites the `want/` folders of the golden cases, for review as a diff.
+
+Property tests have no deadline and are deterministic, so a commit gives the same result on any machine. Set
+`MOORAGE_EXAMPLES=random` to explore new examples.
 """
 
 from __future__ import annotations
@@ -12,6 +14,9 @@ import os
 import pytest
 from hypothesis import settings
 
+E2E_FIXTURES = frozenset({"machine", "real_keystone", "truth"})
+"""Fixtures that need root or Debian packages: the sandboxing node, Keystone and its rule processor."""
+
 gc.set_threshold(20_000)  # as the command `moorage` does
 settings.register_profile("settled", deadline=None, derandomize=True)
 settings.register_profile("random", deadline=None)
@@ -19,17 +24,21 @@ settings.load_profile(os.environ.get("MOORAGE_EXAMPLES", "settled"))
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--update-cases", action="store_true", help="write want/ of the case folders anew")
+    parser.addoption("--update-cases", action="store_true", help="rewrite want/ in the case folders")
 
 
+@pytest.hookimpl(tryfirst=True)  # before `-m` deselects
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Files with real servers first: one of them takes a minute or two, and must not be what a single worker ends with."""
+    """Mark tests that use a real server, and run their files first, so that no worker ends on a slow one."""
+    for item in items:
+        if E2E_FIXTURES.intersection(getattr(item, "fixturenames", ())):
+            item.add_marker(pytest.mark.e2e)
     slow = {item.path for item in items if item.get_closest_marker("e2e")}
     items.sort(key=lambda item: item.path not in slow)
 
 
 def pytest_collection_finish() -> None:
-    """Thousands of tests and their modules stay to the end: no collection of garbage need look through them."""
+    """Exclude the collected tests, which live until the end, from garbage collection."""
     gc.freeze()
 
 

@@ -1,8 +1,7 @@
-"""Ids of field reports, decisions and seed items that no test names.
+"""List the field reports, threats and requirements in `tests/cases/ids.txt` that no test covers.
 
-`tests/cases/ids.txt` lists the ids that apply to what is built, one a line with its sentence; a test names an id by
-`@pytest.mark.case("B09")` or a case folder by `case: B09` in its given.yaml. `--check` refuses a test that names an unknown id, and demands the lists
-of spec/pocketid.md 7.1 and 7.2 whole: every id there is known, named by a test, and named by one that walks the runtime against real HTTP.
+A test names an ID with `@pytest.mark.case("B09")`, and a case folder with `case: B09` in its given.yaml. `--check` fails
+on unknown IDs, and on Pocket-ID requirements that have no integration test.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 NAMED = re.compile(r"mark\.case\(([^)]*)\)")
 ID = re.compile(r"[A-Z]+[0-9]+(?:\.[0-9]+)*")
-WHOLE = {
+REQUIRED = {
     "PIDS": 22,
     "PIDD": 10,
     "PIDR": 16,
@@ -27,9 +26,9 @@ WHOLE = {
     "PIDF": 6,
     "PIDX": 20,
 }
-"""How far the spec counts, by letter; X are the cases of 7.2 in their order."""
-WALKS = re.compile(r"^from \.scene import|^from tests\.e2e\.pocketid", re.MULTILINE)
-"""A test of Pocket-ID that walks stands on a scene: an API server, a fake Pocket-ID, rooms under the runtime."""
+"""The number of Pocket-ID requirements with each prefix."""
+INTEGRATION = re.compile(r"^from \.scene import|^from tests\.e2e\.pocketid", re.MULTILINE)
+"""Imports that identify an integration test: controllers, an API server and a fake Pocket-ID."""
 
 
 def known() -> dict[str, str]:
@@ -53,46 +52,46 @@ def named() -> dict[str, set[str]]:
     return found
 
 
-def walked(tests: dict[str, set[str]]) -> set[str]:
-    """Ids that are named by an asynchronous test in a file that stands on a scene; what a file does beside that does not count."""
+def integration_tested(tests: dict[str, set[str]]) -> set[str]:
+    """Return the IDs named by async tests in integration test files."""
     files = {ROOT / path for paths in tests.values() for path in paths if path.endswith(".py")}
-    texts = [text for file in files if WALKS.search(text := file.read_text(encoding="utf-8"))]
-    return {name for text in texts for name in _named_by_walks(text)}
+    texts = [text for file in files if INTEGRATION.search(text := file.read_text(encoding="utf-8"))]
+    return {name for text in texts for name in _named_by_async_tests(text)}
 
 
-def _named_by_walks(text: str) -> Iterator[str]:
-    """What stands as decorator above an asynchronous test, or as mark of the whole file; two blank lines part what a file defines."""
+def _named_by_async_tests(text: str) -> Iterator[str]:
+    """Yield the IDs in the decorators of async tests and in `pytestmark`."""
     for part in text.split("\n\n\n"):
-        above, walks, _ = f"\n{part}".partition("\nasync def ")
-        if walks or "\npytestmark" in above:
+        above, integration, _ = f"\n{part}".partition("\nasync def ")
+        if integration or "\npytestmark" in above:
             for call in NAMED.findall(above):
                 yield from ID.findall(call)
 
 
 def demanded(ids: dict[str, str], tests: dict[str, set[str]]) -> list[str]:
-    """What is missing of the lists that must be whole, a line each."""
-    found, walks = [], walked(tests)
-    for name in (f"{letter}{number}" for letter, last in WHOLE.items() for number in range(1, last + 1)):
+    """Describe each required ID that lacks a test."""
+    found, integration = [], integration_tested(tests)
+    for name in (f"{letter}{number}" for letter, last in REQUIRED.items() for number in range(1, last + 1)):
         if name not in ids:
-            found.append(f"{name} of spec/pocketid.md is not in tests/cases/ids.txt")
+            found.append(f"{name} is not in tests/cases/ids.txt")
         elif not tests.get(name):
             found.append(f"{name} has no test: {ids[name]}")
-        elif name not in walks:
-            found.append(f"{name} has no test that walks: {ids[name]}")
+        elif name not in integration:
+            found.append(f"{name} has no integration test: {ids[name]}")
     return found
 
 
 def main() -> int:
-    """Print what lacks a test; with --check fail on ids that nobody knows, and on gaps in lists that must be whole."""
+    """Print the gaps, and return the exit code."""
     ids, tests = known(), named()
-    strange = sorted(set(tests) - set(ids))
-    for name in strange:
+    unknown = sorted(set(tests) - set(ids))
+    for name in unknown:
         print(f"unknown id {name} in {', '.join(sorted(tests[name]))}")
     gaps = demanded(ids, tests)
     for gap in gaps:
         print(gap)
     if "--check" in sys.argv:
-        return 1 if strange or gaps else 0
+        return 1 if unknown or gaps else 0
     missing = [name for name in ids if name not in tests]
     for name in missing:
         print(f"{name}  {ids[name]}")

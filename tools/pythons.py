@@ -26,8 +26,8 @@ ROOT = Path(__file__).resolve().parent.parent
 LOCK = ROOT / "locks" / "dev.txt"
 UV = ROOT / ".tools" / "bin" / "uv"
 INSIDE = Path("org", "bytedeco", "cpython", "linux-x86_64")
-ROOMS = ("core", "kube", "apiserver/test_store.py", "apiserver/test_watch.py", "cli/test_online.py", "cli/test_up.py")
-SELECTION = tuple(f"tests/{name}" for name in ROOMS)
+AREAS = ("core", "kube", "apiserver/test_store.py", "apiserver/test_watch.py", "cli/test_online.py", "cli/test_up.py")
+SELECTION = tuple(f"tests/{name}" for name in AREAS)
 CHECKOUT = "moorage-checkout.pth"
 """Names the sources of the checkout that was checked last; programs that tests start see them, too."""
 
@@ -104,7 +104,9 @@ def equip(python: Python) -> None:
 def check(python: Python, arguments: list[str]) -> bool:
     """Run types and tests; whether all passed."""
     interpreter = str(python.venv / "bin" / "python")
-    (python.venv / "lib" / f"python{python.minor}" / "site-packages" / CHECKOUT).write_text(f"{ROOT / 'src'}\n")
+    (python.venv / "lib" / f"python{python.minor}" / "site-packages" / CHECKOUT).write_text(
+        f"{ROOT / 'src'}\n{ROOT / 'packages/moorage-auth/src'}\n"
+    )
     tests = arguments or ["-n", os.environ.get("JOBS", "2"), "--dist", "loadfile", "-m", "not conformance", *SELECTION]
     types = ["mypy", "--no-error-summary", "--python-version", python.minor, "--cache-dir", str(python.home / "types")]
     words = (types, ["pytest", *tests])

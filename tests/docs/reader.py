@@ -41,7 +41,8 @@ TYPES = {
 
 ELSEWHERE = {
     "make demo": "a machine of its own; its steps are those of tests/e2e/one_machine",
-    "make test": "this suite",
+    "make test": "run by .ci/run",
+    "make e2e": "this suite",
     "make check test": "run by .ci/run",
     "moorage up --data ./data": "is the machine of these tests",
     "moorage up --data /var/lib/moorage": "is the machine of these tests",

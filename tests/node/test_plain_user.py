@@ -24,7 +24,7 @@ from .conftest import PYTHON, Machine, is_ready, phase, pod
 from .test_isolation import PROBE, as_root
 from .test_pods import FOREVER, state
 
-pytestmark = [as_root, pytest.mark.timeout(120)]
+pytestmark = [as_root, pytest.mark.e2e, pytest.mark.timeout(120)]
 _NOBODY_IN_PARTICULAR = 61_000
 
 

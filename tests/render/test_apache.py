@@ -65,6 +65,7 @@ def _values(paths: list[str]) -> Iterator[str]:
 @pytest.mark.case("C12", "B18")
 @settings(max_examples=3, deadline=None, suppress_health_check=list(HealthCheck))
 @examples(st.lists(ONE_LINE | TRICKY, min_size=150, max_size=200))
+@pytest.mark.e2e
 def test_the_live_module_holds_the_exact_bytes(tmp_path_factory: pytest.TempPathFactory, drawn: list[str]) -> None:
     """Every printable character, alone and together, variables of the environment and of ours, quotes and backslashes, other scripts."""
     values = [*FIXED, *drawn]
@@ -77,6 +78,7 @@ def test_the_live_module_holds_the_exact_bytes(tmp_path_factory: pytest.TempPath
     assert found == values
 
 
+@pytest.mark.e2e
 def test_a_plain_directive_holds_the_exact_bytes_too(tmp_path: Path) -> None:
     """Without `${`, which is refused there."""
     values = [value for value in FIXED if "${" not in value]
@@ -88,6 +90,7 @@ def test_a_plain_directive_holds_the_exact_bytes_too(tmp_path: Path) -> None:
     assert read_back(tmp_path, tuple(lines), [f"/{i}/" for i in range(len(values))]) == values
 
 
+@pytest.mark.e2e
 def test_a_section_is_of_exactly_its_path(tmp_path: Path) -> None:
     """Characters that mean something in a section header; those of shell patterns and path syntax stand for themselves nowhere."""
     names = [char for char in PRINTABLE if char not in "*?[]/.%\\"]
@@ -99,6 +102,7 @@ def test_a_section_is_of_exactly_its_path(tmp_path: Path) -> None:
     assert read_back(tmp_path, tuple(lines), [quote(f"/{name}x") for name in names]) == [f"is {name}" for name in names]
 
 
+@pytest.mark.e2e
 def test_httpd_has_nothing_to_say_about_it(tmp_path: Path) -> None:
     """Neither an error nor the warning about an undefined variable, which would show a part of a secret."""
     lines = tuple(exact("SetEnv", f"V{i}", value) for i, value in enumerate(FIXED))
