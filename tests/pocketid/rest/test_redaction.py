@@ -115,7 +115,7 @@ async def test_certificates_are_verified_against_the_given_authority(
         for ca in (None, stranger.pem):
             with pytest.raises(Unreachable, match="not trusted"):
                 await PocketID(http, Server(url, key, ca)).get_current_version()
-        with pytest.raises(PocketIDError, match="no certificate"):
+        with pytest.raises(PocketIDError, match="no readable certificate"):
             await PocketID(http, Server(url, key, b"nothing")).get_current_version()
 
 

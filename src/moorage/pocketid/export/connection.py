@@ -72,8 +72,8 @@ async def choose_instance(client: Client, name: str | None, namespace: str) -> J
     where = f"namespace {namespace}" if namespace else "any namespace"
     what = "PocketIDInstance" if name is None else f"PocketIDInstance {name}"
     if not found:
-        there = ", ".join(str(key_of(item)) for item in everything)
-        fix = f"There are: {there}" if there else "Create one, or name a server with --url and --api-key-file"
+        existing = ", ".join(str(key_of(item)) for item in everything)
+        fix = f"There are: {existing}" if existing else "Create one, or name a server with --url and --api-key-file"
         raise InputError(what, f"does not exist in {where}", fix)
     listed = ", ".join(str(key_of(item)) for item in found)
     raise InputError(what, f"is not the only one in {where}: {listed}", "Choose with --instance and -n")

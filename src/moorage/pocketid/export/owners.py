@@ -52,8 +52,8 @@ class Owners:
 
     def names(self, kind: str, namespace: str) -> frozenset[str]:
         """Names that are taken in a namespace."""
-        there = (item for item in self.resources if item["kind"] == kind)
-        return frozenset(key_of(item).name for item in there if key_of(item).namespace == namespace)
+        existing = (item for item in self.resources if item["kind"] == kind)
+        return frozenset(key_of(item).name for item in existing if key_of(item).namespace == namespace)
 
 
 def owners_among(resources: tuple[JsonObject, ...], instances: frozenset[Key]) -> Owners:

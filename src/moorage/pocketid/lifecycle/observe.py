@@ -154,17 +154,17 @@ async def observe_deletion(
         return state
     search.listing.expire()
     state = await find(ctx, state, search)
-    there = state.found
-    if there is None:
+    existing = state.found
+    if existing is None:
         return state
     conflict = conflict_message(ctx, state, external)
     if is_ours(state) and not conflict:
-        return replace(state, known_id=there.id)
+        return replace(state, known_id=existing.id)
     state = replace(state, found=None)
     if conflict or not state.binding.trusted:
         return state
     message = (
-        f"{external.noun} {getattr(there, external.name_attribute)!r} (id {there.id}) may belong to this"
+        f"{external.noun} {getattr(existing, external.name_attribute)!r} (id {existing.id}) may belong to this"
         " resource, but the status has no id, so it was kept; delete it manually if it is not needed"
     )
     return replace(state, events=(*state.events, Event("Warning", "LeftBehind", message)))

@@ -19,7 +19,7 @@ Side = Literal["light", "dark"]
 class Part(Enum):
     """An independently reconciled part of a client: its name, and the Ready reason if it fails."""
 
-    LOOKUP = ("look", "GetError")
+    LOOKUP = ("lookup", "GetError")
     IDENTITY = ("identity", "APIClientError")
     REFRESH = ("refresh", "MetadataRefreshError")
     CONFIG = ("settings", "ReconcileError")

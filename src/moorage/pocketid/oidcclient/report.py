@@ -86,8 +86,8 @@ def _events(state: ClientState, ready: Condition) -> tuple[Event, ...]:
     events = list(state.events)
     found = state.found
     if found is not None and state.replaced and not state.is_unproven:
-        told = f"client {found.id} was deleted in Pocket-ID, and another client was created with the same id"
-        events.append(Event("Warning", "ClientLost", told))
+        message = f"client {found.id} was deleted in Pocket-ID, and another client was created with the same id"
+        events.append(Event("Warning", "ClientLost", message))
     if found is not None and adopts(state) and not weakened_settings(state):
         events.append(Event("Normal", "ClientAdopted", f"adopted client {found.name!r} (id {found.id})"))
     if state.conflict and not state.held_back:

@@ -84,8 +84,8 @@ class Registration:
     unproven: bool = False
     lookup: Lookup = None
 
-    def with_lookup(self, there: Lookup) -> Registration:
-        return replace(self, lookup=there, id=there.client.id if isinstance(there, Found) else "")
+    def with_lookup(self, existing: Lookup) -> Registration:
+        return replace(self, lookup=existing, id=existing.client.id if isinstance(existing, Found) else "")
 
     @property
     def key(self) -> Key:
@@ -400,8 +400,8 @@ class ClientState(Snapshot):
             return False
         if self.client.spec.client_id is None or left.issuer == here.issuer:
             return True
-        there = registration.lookup.client.secrets if isinstance(registration.lookup, Found) else ()
-        return not {item.id for item in there}.isdisjoint(item.id for item in found.secrets)
+        existing = registration.lookup.client.secrets if isinstance(registration.lookup, Found) else ()
+        return not {item.id for item in existing}.isdisjoint(item.id for item in found.secrets)
 
     @property
     def display_name(self) -> str:

@@ -96,10 +96,10 @@ async def _create(state: UserState, client: PocketID, plan: Create) -> tuple[Use
     try:
         return await client.create_user(state.create_body), True
     except (AlreadyExists, ServerFailed):
-        there = await _find_existing(state, client, plan)
-        if there is None:
+        existing = await _find_existing(state, client, plan)
+        if existing is None:
             raise
-        return there, was_created_here(state.with_found(there))
+        return existing, was_created_here(state.with_found(existing))
 
 
 async def _find_existing(state: UserState, client: PocketID, plan: Create) -> User | None:

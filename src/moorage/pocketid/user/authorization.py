@@ -14,14 +14,14 @@ from .state import UserState
 
 def denial_reason(state: UserState) -> str:
     """Explain why the namespace may not manage the user. Empty if it may."""
-    there = state.found
+    existing = state.found
     if state.resource.spec.admin:
         return deny_if_untrusted(state, "spec.admin creates an administrator")
-    if there is not None and there.is_admin:
-        return deny_if_untrusted(state, f"user {there.username!r} is an administrator")
-    if there is not None and there.id != state.known_id and not was_created_here(state):
+    if existing is not None and existing.is_admin:
+        return deny_if_untrusted(state, f"user {existing.username!r} is an administrator")
+    if existing is not None and existing.id != state.known_id and not was_created_here(state):
         return deny_if_untrusted(
-            state, f"user {there.username!r} already exists and would be taken over", adoption_remedies("userID")
+            state, f"user {existing.username!r} already exists and would be taken over", adoption_remedies("userID")
         )
     return ""
 

@@ -92,19 +92,19 @@ def _mark(recorded: ClientSecretMark) -> str:
     return f"{recorded.id} {recorded.digest}" if recorded.digest else ""
 
 
-def _is_repeated_push(state: ClientState, told: ClientSecretMark, value: SecretText | None, client: Client) -> bool:
+def _is_repeated_push(state: ClientState, mark: ClientSecretMark, value: SecretText | None, client: Client) -> bool:
     """Whether the last pushed secret provably has the declared value.
 
     Either this process pushed it, or its revision is recorded and the stored value matches. A crash between the Secret
     and status writes leaves a newer secret, which voids the second proof.
     """
     declared = state.declared.value if state.declared is not None else None
-    if declared is None or told.source is None:
+    if declared is None or mark.source is None:
         return False
-    if state.last_pushed == mark_of(told.id, declared):
+    if state.last_pushed == mark_of(mark.id, declared):
         return True
-    recorded = told.source == state.client.status.client_secret_source_version
-    last = newest(client.secrets, told.id)
+    recorded = mark.source == state.client.status.client_secret_source_version
+    last = newest(client.secrets, mark.id)
     return recorded and value == declared and last is not None and last.prefix in ("", prefix(declared))
 
 

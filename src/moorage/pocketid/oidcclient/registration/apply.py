@@ -215,10 +215,10 @@ async def _perform_at_instance(
     if isinstance(plan, LeaveInstance):
         return await _leave(state, remote, cache, plan)
     registration = next((item for item in state.registrations if item.key == plan.instance), None)
-    there = await find_at_instance(state, registration, remote, cache)
+    existing = await find_at_instance(state, registration, remote, cache)
     if registration is None:
-        return state.after(lookup=there)
-    looked = registration.with_lookup(there)
+        return state.after(lookup=existing)
+    looked = registration.with_lookup(existing)
     return state.after(registrations=tuple(looked if item is registration else item for item in state.registrations))
 
 

@@ -58,9 +58,13 @@ def was_replaced(state: ClientState) -> bool:
         )
     if found.id != state.known_id or not _had_secrets(state, found) or _has_known_prefix(state, found):
         return False
-    there = found.raw
+    existing = found.raw
     saw = (status.name, status.callback_urls or (), status.logout_callback_urls or ())
-    return saw != (found.name, tuple(there.get("callbackURLs") or ()), tuple(there.get("logoutCallbackURLs") or ()))
+    return saw != (
+        found.name,
+        tuple(existing.get("callbackURLs") or ()),
+        tuple(existing.get("logoutCallbackURLs") or ()),
+    )
 
 
 def is_proven(state: ClientState, client: Client, *, home: bool) -> bool:

@@ -87,7 +87,7 @@ def unsent(state: ClientState) -> bool:
     """Whether a withheld identity differs from the server's."""
     known = () if isinstance(state.identities, Fault) else state.identities
     held = ((item, _held(item, state.found)) for item in known if not sendable(state, item))
-    return any(there is None or not same_identities([item], [there]) for item, there in held)
+    return any(existing is None or not same_identities([item], [existing]) for item, existing in held)
 
 
 def supports(state: ClientState, feature: Feature) -> bool:
@@ -136,8 +136,8 @@ def has_ownership_marker(state: ClientState, client: Client) -> bool:
 
 def differing(state: ClientState, client: Client) -> tuple[str, ...]:
     """Return the names of managed fields that differ on the server."""
-    there = {**_EMPTY, **{name: value for name, value in client.raw.items() if value is not None}}
-    found = [name for name, value in managed_fields(state, client).items() if there.get(name) != value]
+    existing = {**_EMPTY, **{name: value for name, value in client.raw.items() if value is not None}}
+    found = [name for name, value in managed_fields(state, client).items() if existing.get(name) != value]
     if "credentials" in found and same_identities(_identities(state, client), client.federated_identities):
         found.remove("credentials")
     return tuple(found)

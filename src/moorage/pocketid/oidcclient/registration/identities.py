@@ -118,14 +118,14 @@ def _names(value: Any) -> set[str]:
     return set().union(*map(_names, value)) if isinstance(value, list) else set()
 
 
-def same_identities(desired: Sequence[JsonObject], there: Sequence[JsonObject]) -> bool:
-    return [_canonical(item) for item in desired] == [_canonical(item) for item in there]
+def same_identities(desired: Sequence[JsonObject], existing: Sequence[JsonObject]) -> bool:
+    return [_canonical(item) for item in desired] == [_canonical(item) for item in existing]
 
 
-def held_with_keys(identity: JsonObject, there: Sequence[JsonObject]) -> JsonObject | None:
+def held_with_keys(identity: JsonObject, existing: Sequence[JsonObject]) -> JsonObject | None:
     """The server's entry for the same issuer, subject and audience, if it holds keys."""
     return next(
-        (item for item in there if item.get("publicKeys") and _identity_key(item) == _identity_key(identity)), None
+        (item for item in existing if item.get("publicKeys") and _identity_key(item) == _identity_key(identity)), None
     )
 
 

@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.resource: Pocket-ID takes slashes at the end away; tokens carry https://api.example.com'
+- 'spec.resource: Pocket-ID removes trailing slashes; tokens carry https://api.example.com'

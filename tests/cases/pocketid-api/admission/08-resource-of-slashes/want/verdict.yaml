@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.resource: Invalid value: "//": must be more than slashes'
+- 'spec.resource: Invalid value: "//": must not consist only of slashes'
 warnings: []

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.resource: Invalid value: "my api": must not contain blanks or control characters'
+- 'spec.resource: Invalid value: "my api": must not contain whitespace or control characters'
 warnings: []

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.resource: Duplicate value: "https://api.example.com": is claimed by PocketIDAPI other already'
+- 'spec.resource: Duplicate value: "https://api.example.com": is already claimed by PocketIDAPI other'
 warnings: []

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.apiAccess[0].apiRef.name: Duplicate value: "orders": its Secret key resource_orders is that of secret.keys.tokenUrl'
+- 'spec.apiAccess[0].apiRef.name: Duplicate value: "orders": its Secret key resource_orders collides with secret.keys.tokenUrl'
 warnings: []

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.apiAccess[1].apiRef.name: Duplicate value: "o": is granted from namespace apps already; both would be one key of the credentials Secret'
+- 'spec.apiAccess[1].apiRef.name: Duplicate value: "o": is already granted from namespace apps; both would use the same key in the credentials Secret'
 warnings: []

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.clientID: Duplicate value: "shared": is claimed by PocketIDOIDCClient other already'
+- 'spec.clientID: Duplicate value: "shared": is already claimed by PocketIDOIDCClient other'
 warnings: []

@@ -1,5 +1,5 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.callbackUrls[0]: ''*'' admits every address, an attacker''s too; name the application''s own host'
-- 'spec.callbackUrls[1]: ''https://*/callback'' admits every address, an attacker''s too; name the application''s own host'
+- 'spec.callbackUrls[0]: ''*'' matches every address, including an attacker''s; use the application''s own host'
+- 'spec.callbackUrls[1]: ''https://*/callback'' matches every address, including an attacker''s; use the application''s own host'

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.name: Invalid value: "My\napp": must not contain control characters or line breaks; take them out'
+- 'spec.name: Invalid value: "My\napp": must not contain control characters or line breaks; remove them'
 warnings: []

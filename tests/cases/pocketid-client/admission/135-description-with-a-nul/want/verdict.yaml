@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.description: Invalid value: "a\x00b": must not contain control characters but tabs and line breaks; take them out'
+- 'spec.description: Invalid value: "a\x00b": must not contain control characters other than tabs and line breaks; remove them'
 warnings: []

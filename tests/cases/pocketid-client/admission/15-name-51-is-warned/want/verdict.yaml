@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.name: Pocket-ID admits at most 50 characters, this has 51: the server will refuse it'
+- 'spec.name: Pocket-ID allows at most 50 characters, this has 51: the server will refuse it'

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.federatedIdentities[0].publicKeys[0].value: Forbidden: holds private or symmetric key material (d); only public keys may stand here'
+- 'spec.federatedIdentities[0].publicKeys[0].value: Forbidden: contains private or symmetric key material (d); only public keys are allowed'
 warnings: []

@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.backchannelLogoutUrl: ''file:///etc/passwd'' is no URL with a scheme and a host: the server will refuse it'
+- 'spec.backchannelLogoutUrl: ''file:///etc/passwd'' is not a URL with a scheme and a host: the server will refuse it'

@@ -1,5 +1,5 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.external.url: on another server everything is made anew, and what is at the old one stays there with secrets that work; the address of the same
-  server may change'
+- 'spec.external.url: if this is a different server, all objects are recreated there and the old ones remain with valid secrets; changing the address of
+  the same server is safe'

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.external.url: Invalid value: "https://...@id.example.org": must not hold credentials'
+- 'spec.external.url: Invalid value: "https://...@id.example.org": must not contain credentials'
 warnings: []

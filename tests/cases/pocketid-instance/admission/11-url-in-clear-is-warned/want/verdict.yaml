@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.external.url: over http the API key crosses the network in clear; use https'
+- 'spec.external.url: http sends the API key unencrypted; use https'

@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.encryptionKey.value: stands in the resource for all who may read it; a Secret (valueFrom) keeps it'
+- 'spec.encryptionKey.value: is visible to anyone who can read the resource; use a Secret (valueFrom)'

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.timezone: Invalid value: "Mars/Olympus": is no time zone of the IANA database, such as Europe/Berlin'
+- 'spec.timezone: Invalid value: "Mars/Olympus": is not an IANA time zone, such as Europe/Berlin'
 warnings: []

@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.appUrl: without it tokens are issued in the name of an address inside the cluster, which browsers do not know'
+- 'spec.appUrl: without it, the token issuer is a cluster-internal address that browsers cannot reach'

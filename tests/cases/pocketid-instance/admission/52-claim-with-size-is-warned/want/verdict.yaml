@@ -1,5 +1,5 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.persistence.storageClass: has no effect beside existingClaim'
-- 'spec.persistence.size: has no effect beside existingClaim'
+- 'spec.persistence.storageClass: has no effect when existingClaim is set'
+- 'spec.persistence.size: has no effect when existingClaim is set'

@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.persistence.enabled: without a volume files, and the database unless databaseUrl names another, are lost when the pod ends'
+- 'spec.persistence.enabled: without a volume, files are lost when the pod stops, and so is the database unless databaseUrl is set'

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.podTemplate: Invalid value: "{...}": an item of a list lacks name, by which such items are told apart'
+- 'spec.podTemplate: Invalid value: "{...}": a list item lacks its merge key name'
 warnings: []

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.serviceTemplate: Invalid value: "{...}": an item of a list lacks port, by which such items are told apart'
+- 'spec.serviceTemplate: Invalid value: "{...}": a list item lacks its merge key port'
 warnings: []

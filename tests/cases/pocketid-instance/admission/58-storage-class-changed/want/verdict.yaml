@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.persistence.storageClass: Invalid value: "slow": cannot change once the volume is there; name a claim of your own in existingClaim'
+- 'spec.persistence.storageClass: Invalid value: "slow": cannot change once the volume exists; use your own claim in existingClaim'
 warnings: []

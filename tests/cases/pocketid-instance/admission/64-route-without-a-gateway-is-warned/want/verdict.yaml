@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.route.parentRefs: without a Gateway nothing leads to the route'
+- 'spec.route.parentRefs: the route receives no traffic without a Gateway'

@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.encryptionKey: the data stays encrypted with the key of before, and the server runs on with that one; the status says how to change it'
+- 'spec.encryptionKey: the data is encrypted with the previous key, which the server keeps using; the status explains how to change it'

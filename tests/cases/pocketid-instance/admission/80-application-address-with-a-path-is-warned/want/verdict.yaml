@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.appUrl: Pocket-ID wants an origin without a path: the server will not start'
+- 'spec.appUrl: Pocket-ID requires an origin without a path: the server will not start'

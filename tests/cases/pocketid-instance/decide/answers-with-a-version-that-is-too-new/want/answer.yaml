@@ -1,7 +1,7 @@
 outcome: Waiting
 after: 120.0
 ready:
-- 'False UnsupportedVersion: Pocket-ID 3.1.0 is not supported: versions from 2.14.0 and before 3.0.0 are'
+- 'False UnsupportedVersion: Pocket-ID 3.1.0 is not supported: the version must be at least 2.14.0 and below 3.0.0'
 status:
   url: http://main.pocket-id.svc:1411
   version: 3.1.0
@@ -9,4 +9,4 @@ status:
   encryptionKeySecretName: main-held-encryption-key
   routeName: null
 events:
-- 'Warning UnsupportedVersion: Pocket-ID 3.1.0 is not supported: versions from 2.14.0 and before 3.0.0 are'
+- 'Warning UnsupportedVersion: Pocket-ID 3.1.0 is not supported: the version must be at least 2.14.0 and below 3.0.0'

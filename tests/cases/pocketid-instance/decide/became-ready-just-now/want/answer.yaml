@@ -1,7 +1,7 @@
 outcome: Waiting
 after: 1.0
 ready:
-- 'False Progressing: the pod runs; the server is about to be asked'
+- 'False Progressing: the pod is running; waiting for the first server check'
 status:
   url: http://main.pocket-id.svc:1411
   staticApiKeySecretName: main-static-api-key

@@ -1,7 +1,7 @@
 outcome: Done
 after: null
 ready:
-- 'False Deleting: what was deployed is deleted'
+- 'False Deleting: deleting the deployed objects'
 status:
   url: http://main.pocket-id.svc:1411
   version: 2.14.0

@@ -1,7 +1,7 @@
 outcome: Done
 after: null
 ready:
-- 'False Deleting: what was deployed is deleted; the volume and the encryption key stay in the namespace for an instance of the same name'
+- 'False Deleting: deleting the deployed objects; the volume and the encryption key stay in the namespace for an instance of the same name'
 status:
   url: http://main.pocket-id.svc:1411
   version: 2.14.0

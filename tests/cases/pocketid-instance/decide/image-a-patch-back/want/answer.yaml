@@ -9,5 +9,5 @@ status:
   encryptionKeySecretName: main-held-encryption-key
   routeName: null
 events:
-- 'Normal ServerUpgraded: Pocket-ID 2.17.0 runs in the place of 2.17.3'
+- 'Normal ServerUpgraded: Pocket-ID 2.17.0 replaced 2.17.3'
 - 'Normal ServerDeployed: Pocket-ID 2.17.0 runs at http://main.pocket-id.svc:1411'

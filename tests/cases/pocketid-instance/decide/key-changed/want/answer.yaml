@@ -1,8 +1,8 @@
 outcome: Stalled
 after: null
 ready:
-- 'False EncryptionKeyChanged: spec.encryptionKey is not the key that the data is encrypted with, which Secret "main-held-encryption-key" holds; the server
-  runs on with that one: set the former key again; if the data was encrypted anew with Pocket-ID''s own tool, delete that Secret'
+- 'False EncryptionKeyChanged: spec.encryptionKey differs from the key in Secret "main-held-encryption-key", which encrypts the data and is still in use:
+  restore the previous key; if you re-encrypted the data with Pocket-ID''s own tool, delete that Secret'
 status:
   url: http://main.pocket-id.svc:1411
   version: 2.14.0
@@ -10,5 +10,5 @@ status:
   encryptionKeySecretName: main-held-encryption-key
   routeName: null
 events:
-- 'Warning EncryptionKeyChanged: spec.encryptionKey is not the key that the data is encrypted with, which Secret "main-held-encryption-key" holds; the server
-  runs on with that one: set the former key again; if the data was encrypted anew with Pocket-ID''s own tool, delete that Secret'
+- 'Warning EncryptionKeyChanged: spec.encryptionKey differs from the key in Secret "main-held-encryption-key", which encrypts the data and is still in use:
+  restore the previous key; if you re-encrypted the data with Pocket-ID''s own tool, delete that Secret'

@@ -1,7 +1,7 @@
 outcome: Stalled
 after: null
 ready:
-- 'False ForeignObject: Secret "main-held-encryption-key" exists and is not ours; delete or rename it, or name the instance otherwise'
+- 'False ForeignObject: Secret "main-held-encryption-key" exists and does not belong to this instance; delete or rename it, or rename the instance'
 status:
   url: http://main.pocket-id.svc:1411
   version: 2.14.0
@@ -9,4 +9,4 @@ status:
   encryptionKeySecretName: main-held-encryption-key
   routeName: null
 events:
-- 'Warning ForeignObject: Secret "main-held-encryption-key" exists and is not ours; delete or rename it, or name the instance otherwise'
+- 'Warning ForeignObject: Secret "main-held-encryption-key" exists and does not belong to this instance; delete or rename it, or rename the instance'

@@ -1,7 +1,7 @@
 outcome: Waiting
 after: 10.0
 ready:
-- 'False Progressing: Secret "main-held-encryption-key" goes with a PocketIDInstance of this name that was deleted; waiting until it is gone'
+- 'False Progressing: Secret "main-held-encryption-key" belongs to a deleted PocketIDInstance with the same name; waiting until it is gone'
 status:
   url: http://main.pocket-id.svc:1411
   version: 2.14.0

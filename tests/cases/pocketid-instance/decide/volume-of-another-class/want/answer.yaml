@@ -1,8 +1,8 @@
 outcome: Stalled
 after: null
 ready:
-- 'False VolumeFixed: spec.persistence.storageClass: the volume is of class ''slow''; PersistentVolumeClaim "main-data" cannot be changed so; set it back,
-  or copy the data to a claim of your own and name that in existingClaim'
+- 'False VolumeFixed: spec.persistence.storageClass: the volume is of class ''slow''; PersistentVolumeClaim "main-data" does not allow this change; revert
+  it, or copy the data to your own claim and set existingClaim'
 status:
   url: http://main.pocket-id.svc:1411
   version: 2.14.0
@@ -10,5 +10,5 @@ status:
   encryptionKeySecretName: main-held-encryption-key
   routeName: null
 events:
-- 'Warning VolumeFixed: spec.persistence.storageClass: the volume is of class ''slow''; PersistentVolumeClaim "main-data" cannot be changed so; set it back,
-  or copy the data to a claim of your own and name that in existingClaim'
+- 'Warning VolumeFixed: spec.persistence.storageClass: the volume is of class ''slow''; PersistentVolumeClaim "main-data" does not allow this change; revert
+  it, or copy the data to your own claim and set existingClaim'

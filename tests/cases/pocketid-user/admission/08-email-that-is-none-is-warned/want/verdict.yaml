@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.email.value: ''ada'' is no mail address: the server will refuse it; write one such as ada@example.org'
+- 'spec.email.value: ''ada'' is not an email address: the server will refuse it; use one such as ada@example.org'

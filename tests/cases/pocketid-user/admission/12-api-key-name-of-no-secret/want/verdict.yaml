@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.apiKeys[0].name: Invalid value: "My Key": gives ada-My Key-key, which is no name of a Secret; set secretRef'
+- 'spec.apiKeys[0].name: Invalid value: "My Key": results in ada-My Key-key, which is not a valid Secret name; set secretRef'
 warnings: []

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.apiKeys[1].secretRef: Duplicate value: "k": is the Secret of the key abc already'
+- 'spec.apiKeys[1].secretRef: Duplicate value: "k": is already the Secret for key abc'
 warnings: []

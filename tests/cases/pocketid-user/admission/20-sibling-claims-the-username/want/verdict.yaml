@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.username.value: Duplicate value: "Bob": is claimed by PocketIDUser bob already (letter case does not count)'
+- 'spec.username.value: Duplicate value: "Bob": is already claimed by PocketIDUser bob (case-insensitive)'
 warnings: []

@@ -1,5 +1,5 @@
 refusedBy: webhook
 errors:
-- 'spec.firstName.value: Invalid value: "A\nda": must not contain control characters or line breaks; take them out'
+- 'spec.firstName.value: Invalid value: "A\nda": must not contain control characters or line breaks; remove them'
 warnings:
-- 'spec.customClaims[0].key: Pocket-ID sets claim sub by itself: the server will refuse it; take it out, or rename it'
+- 'spec.customClaims[0].key: Pocket-ID reserves claim sub: the server will refuse it; remove or rename it'

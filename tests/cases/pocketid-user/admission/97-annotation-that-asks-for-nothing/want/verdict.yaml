@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'metadata.annotations[pocketid.internal/delete-from-pocket-id]: asks for nothing as it stands, ''yes'': write "true"'
+- 'metadata.annotations[pocketid.internal/delete-from-pocket-id]: ''yes'' has no effect; use "true"'

@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.name: Duplicate value: "Café": is claimed by PocketIDUserGroup other already'
+- 'spec.name: Duplicate value: "Café": is already claimed by PocketIDUserGroup other'
 warnings: []

@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.customClaims[1].key: Pocket-ID sets claim email by itself: the server will refuse it; take it out, or rename it'
+- 'spec.customClaims[1].key: Pocket-ID reserves claim email: the server will refuse it; remove or rename it'

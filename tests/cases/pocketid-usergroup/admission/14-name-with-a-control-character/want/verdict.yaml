@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.friendlyName: Invalid value: "Ad\amins": must not contain control characters or line breaks; take them out'
+- 'spec.friendlyName: Invalid value: "Ad\amins": must not contain control characters or line breaks; remove them'
 warnings: []
