@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from functools import partial
-from typing import Any
+from typing import Any, cast
 from weakref import WeakSet
 
 import aiohttp
@@ -28,7 +28,7 @@ class Connector(aiohttp.TCPConnector):
     def __init__(self, **options: Any) -> None:
         super().__init__(**options)
         self._protocols: WeakSet[ResponseHandler] = WeakSet()
-        self._factory = partial[ResponseHandler](_Protocol, self._protocols)
+        self._factory = cast("partial[ResponseHandler]", partial(_Protocol, self._protocols))
 
     def close_idle(self) -> None:
         for idle in self._conns.values():
