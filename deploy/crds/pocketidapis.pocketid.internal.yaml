@@ -34,11 +34,11 @@ spec:
             type: object
           spec:
             type: object
-            description: What is wanted.
+            description: Desired state.
             properties:
               resource:
                 type: string
-                description: Audience of the tokens, usually a URI. Immutable; Pocket-ID takes slashes at its end away.
+                description: Token audience, usually a URI. Immutable. Pocket-ID removes trailing slashes.
                 minLength: 1
                 maxLength: 255
                 x-kubernetes-validations:
@@ -58,7 +58,7 @@ spec:
                   properties:
                     key:
                       type: string
-                      description: 'Key, the scope itself: visible ASCII without quote and backslash.'
+                      description: 'Scope name: visible ASCII, excluding double quotes and backslashes.'
                       minLength: 1
                       maxLength: 255
                       pattern: ^[!#-\[\]-~]+$
@@ -68,7 +68,7 @@ spec:
                         message: 'is reserved by OpenID Connect: openid, profile, email, email_verified, groups, offline_access'
                     name:
                       type: string
-                      description: Name that people see.
+                      description: Display name.
                       minLength: 1
                       maxLength: 255
                     description:
@@ -82,7 +82,7 @@ spec:
                   required:
                   - key
                   - name
-                description: Permissions of the API, exactly these; one that is taken out is taken from every client.
+                description: Complete list of permissions. Removing one revokes it from every client.
                 maxItems: 100
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
@@ -97,9 +97,9 @@ spec:
                   minLength: 1
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
-                description: 'Namespaces whose clients may have permissions of the API, beside its own. Absent: all that the
-                  instance admits; []: its own only. While it is set, whatever other clients hold is taken back, grants by
-                  hand included.'
+                description: Other namespaces whose clients may be granted access. Unset allows every namespace that the instance
+                  allows; [] allows only the API's own. When set, grants to all other clients are revoked, including manual
+                  ones.
                 maxItems: 512
                 x-kubernetes-list-type: set
               instanceSelector:
@@ -150,21 +150,20 @@ spec:
                 enum:
                 - Delete
                 - Retain
-                description: 'What becomes of the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain
+                description: 'What happens to the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain
                   leaves it there.'
                 default: Delete
             required:
             - resource
           status:
             type: object
-            description: What was observed.
+            description: Observed state.
             properties:
               conditions:
                 type: array
                 items:
                   type: object
-                  description: 'metav1.Condition as a status holds it: `conditions: tuple[StoredCondition, ...]`, a list map
-                    by type.'
+                  description: One aspect of the resource's current state.
                   properties:
                     type:
                       type: string
@@ -195,7 +194,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                     message:
                       type: string
-                      description: The details of the transition, for people; may be empty.
+                      description: A human-readable explanation. May be empty.
                       maxLength: 32768
                   required:
                   - type
@@ -203,7 +202,7 @@ spec:
                   - lastTransitionTime
                   - reason
                   - message
-                description: What is known about the resource; Ready sums it up.
+                description: The resource's current state. Ready summarizes the other conditions.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
@@ -213,7 +212,7 @@ spec:
                 description: The generation last reconciled.
               instance:
                 type: object
-                description: 'The instance that this object is bound to: its counterpart is on that server and nowhere else.'
+                description: The instance whose server holds this object.
                 properties:
                   namespace:
                     type: string
@@ -229,10 +228,10 @@ spec:
                 - name
               awaitedID:
                 type: string
-                description: Id of the API that another resource has, and leaves to this one when it is deleted.
+                description: ID of the API that this resource takes over when its current owner is deleted.
               apiID:
                 type: string
-                description: Id in Pocket-ID.
+                description: ID in Pocket-ID.
               name:
                 type: string
                 description: Name in Pocket-ID.
@@ -254,13 +253,13 @@ spec:
                   properties:
                     id:
                       type: string
-                      description: Id in Pocket-ID.
+                      description: ID in Pocket-ID.
                     key:
                       type: string
-                      description: Key, the scope itself.
+                      description: Scope name.
                     name:
                       type: string
-                      description: Name that people see.
+                      description: Display name.
                     cimdAccess:
                       type: boolean
                       description: Whether clients with a metadata document have it.

@@ -22,7 +22,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: object
-        description: PocketIDInstance is a Pocket-ID server, one that runs already or one that is deployed.
+        description: PocketIDInstance is an external Pocket-ID server, or one that the operator deploys.
         properties:
           apiVersion:
             type: string
@@ -34,11 +34,11 @@ spec:
             type: object
           spec:
             type: object
-            description: What is wanted.
+            description: Desired state.
             properties:
               external:
                 type: object
-                description: A server that runs already; it is used, never changed.
+                description: An existing server. The operator does not change its deployment or configuration.
                 properties:
                   url:
                     type: string
@@ -73,11 +73,11 @@ spec:
                 - apiKeySecretRef
               encryptionKey:
                 type: object
-                description: Key of a server to deploy.
+                description: Encryption key. Setting it makes the operator deploy the server.
                 properties:
                   value:
                     type: string
-                    description: The key itself, at least 16 characters; a Secret keeps it better.
+                    description: Inline key of at least 16 characters. Prefer a Secret.
                     maxLength: 4096
                   valueFrom:
                     type: object
@@ -109,8 +109,7 @@ spec:
                     - secretKeyRef
                   generate:
                     type: boolean
-                    description: Whether a key is made, once, and kept in the Secret that the status names; back that Secret
-                      up.
+                    description: Generates a key once and stores it in the Secret named in the status. Back up that Secret.
                 x-kubernetes-validations:
                 - rule: '(has(self.value) ? 1 : 0) + (has(self.valueFrom) ? 1 : 0) + (has(self.generate) && self.generate
                     ? 1 : 0) == 1'
@@ -123,7 +122,7 @@ spec:
                 enum:
                 - Delete
                 - Retain
-                description: 'What becomes of a deployed server''s volume and encryption key when this resource is deleted:
+                description: 'What happens to a deployed server''s volume and encryption key when this resource is deleted:
                   Retain keeps them for an instance of the same name, Delete deletes them.'
                 default: Retain
               allowedNamespaces:
@@ -133,8 +132,7 @@ spec:
                   minLength: 1
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
-                description: 'Namespaces whose objects may belong to the instance, beside its own. Absent: all; []: its own
-                  only.'
+                description: Other namespaces that may use the instance. Unset allows all; [] allows only the instance's own.
                 maxItems: 512
                 x-kubernetes-list-type: set
               adminNamespaces:
@@ -144,9 +142,9 @@ spec:
                   minLength: 1
                   maxLength: 63
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
-                description: 'Namespaces, beside the instance''s own, whose PocketIDUsers may be administrators, whose objects
-                  may take over who and what exists already, and whose groups may let people into clients of other namespaces:
-                  whoever may write users there can do anything at this server. Absent: none.'
+                description: 'Other namespaces that may create administrators, adopt existing objects, and grant groups access
+                  to clients in other namespaces. Anyone who can write PocketIDUsers there has full control of the server.
+                  Default: none.'
                 maxItems: 512
                 x-kubernetes-list-type: set
               OIDCClientRotation:
@@ -155,7 +153,7 @@ spec:
                 properties:
                   minSpacing:
                     type: string
-                    description: Least time between two scheduled rotations of any clients; a duration in Go syntax.
+                    description: Minimum time between scheduled rotations across all clients; a duration in Go syntax.
                     maxLength: 64
                     x-kubernetes-validations:
                     - rule: self.matches('^[-+]?(0|([0-9]+([.][0-9]*)?|[.][0-9]+)(ns|us|ms|s|m|h))(([0-9]+([.][0-9]*)?|[.][0-9]+)(ns|us|ms|s|m|h))*$')
@@ -193,7 +191,7 @@ spec:
                 properties:
                   value:
                     type: string
-                    description: The value itself; a Secret keeps it better.
+                    description: Inline value. Prefer a Secret.
                     minLength: 1
                     maxLength: 4096
                   valueFrom:
@@ -253,11 +251,11 @@ spec:
                     maxLength: 2048
                   accessKeyID:
                     type: object
-                    description: Id of the access key.
+                    description: ID of the access key.
                     properties:
                       value:
                         type: string
-                        description: The value itself; a Secret keeps it better.
+                        description: Inline value. Prefer a Secret.
                         minLength: 1
                         maxLength: 4096
                       valueFrom:
@@ -293,11 +291,11 @@ spec:
                       message: exactly one of value and valueFrom must be set
                   secretAccessKey:
                     type: object
-                    description: The access key.
+                    description: Secret access key.
                     properties:
                       value:
                         type: string
-                        description: The value itself; a Secret keeps it better.
+                        description: Inline value. Prefer a Secret.
                         minLength: 1
                         maxLength: 4096
                       valueFrom:
@@ -333,7 +331,7 @@ spec:
                       message: exactly one of value and valueFrom must be set
                   forcePathStyle:
                     type: boolean
-                    description: Whether the bucket stands in the path rather than in the host name.
+                    description: Puts the bucket in the URL path instead of the hostname.
                     default: false
                   disableDefaultIntegrityChecks:
                     type: boolean
@@ -348,12 +346,12 @@ spec:
                 items:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
-                description: Further variables, as in a container; they win.
+                description: Additional container environment variables. They override generated ones.
                 maxItems: 256
                 x-kubernetes-list-type: atomic
               persistence:
                 type: object
-                description: The volume with the data; one of 1Gi by default.
+                description: Data volume; 1Gi by default.
                 properties:
                   enabled:
                     type: boolean
@@ -361,12 +359,12 @@ spec:
                     default: true
                   existingClaim:
                     type: string
-                    description: A PersistentVolumeClaim that is there already.
+                    description: Name of an existing PersistentVolumeClaim.
                     minLength: 1
                     maxLength: 253
                   storageClass:
                     type: string
-                    description: Class of the volume.
+                    description: Storage class of the volume.
                     maxLength: 253
                   size:
                     type: string
@@ -398,7 +396,7 @@ spec:
                     items:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
-                    description: Further mounts, as in a container.
+                    description: Additional mounts, as in a container.
                     maxItems: 64
                     x-kubernetes-list-type: atomic
               resources:
@@ -408,11 +406,11 @@ spec:
               podSecurityContext:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
-                description: Security of the pod.
+                description: Pod security context.
               containerSecurityContext:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
-                description: Security of the container.
+                description: Container security context.
               hostUsers:
                 type: boolean
                 description: Whether the pod shares the host's user namespace.
@@ -421,42 +419,42 @@ spec:
                 type: object
                 additionalProperties:
                   type: string
-                description: Labels of what is deployed.
+                description: Labels for the deployed objects.
                 maxProperties: 64
               annotations:
                 type: object
                 additionalProperties:
                   type: string
-                description: Annotations of what is deployed.
+                description: Annotations for the deployed objects.
                 maxProperties: 64
               podTemplate:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
-                description: Further fields of the pod template, merged into it.
+                description: Additional fields of the pod template, merged into it.
               serviceTemplate:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
-                description: Further fields of the Service, merged into it.
+                description: Additional fields of the Service, merged into it.
               readinessProbe:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
-                description: Readiness probe in place of ours.
+                description: Overrides the default readiness probe.
               livenessProbe:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
-                description: Liveness probe in place of ours.
+                description: Overrides the default liveness probe.
               metrics:
                 type: object
                 description: The server's own metrics.
                 properties:
                   enabled:
                     type: boolean
-                    description: Whether they are served.
+                    description: Enables the metrics endpoint.
                     default: false
                   port:
                     type: integer
                     format: int32
-                    description: Port on which they are served.
+                    description: Metrics port.
                     minimum: 1
                     maximum: 65535
                     default: 9464
@@ -466,7 +464,7 @@ spec:
                 properties:
                   enabled:
                     type: boolean
-                    description: Whether there is one.
+                    description: Whether to create the route.
                     default: false
                   parentRefs:
                     type: array
@@ -480,7 +478,7 @@ spec:
                     type: array
                     items:
                       type: string
-                    description: 'Names; default: that of appUrl.'
+                    description: 'Hostnames; default: the host of appUrl.'
                     maxItems: 16
                     x-kubernetes-list-type: atomic
                   name:
@@ -503,10 +501,10 @@ spec:
                   template:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
-                    description: Further fields of the route, merged into it.
+                    description: Additional fields of the route, merged into it.
               tls:
                 type: object
-                description: TLS of the server itself.
+                description: TLS termination in the server.
                 properties:
                   secretRef:
                     type: object
@@ -553,7 +551,7 @@ spec:
                     properties:
                       value:
                         type: string
-                        description: The value itself; a Secret keeps it better.
+                        description: Inline value. Prefer a Secret.
                         minLength: 1
                         maxLength: 4096
                       valueFrom:
@@ -597,14 +595,14 @@ spec:
                     default: none
                   skipCertVerify:
                     type: boolean
-                    description: Whether the certificate is not verified.
+                    description: Skips certificate verification.
                     default: false
                 required:
                 - host
                 - from
               emailNotifications:
                 type: object
-                description: What users get mail about.
+                description: Email notification settings.
                 properties:
                   loginNotification:
                     type: boolean
@@ -620,11 +618,11 @@ spec:
                     default: false
                   apiKeyExpiration:
                     type: boolean
-                    description: A key for the API that ends soon.
+                    description: An API key that expires soon.
                     default: false
                   verification:
                     type: boolean
-                    description: Verification of the mail address.
+                    description: Verification of the email address.
                     default: false
               ldap:
                 type: object
@@ -632,7 +630,7 @@ spec:
                 properties:
                   enabled:
                     type: boolean
-                    description: Whether it is.
+                    description: Enables LDAP synchronization.
                     default: true
                   url:
                     type: string
@@ -650,7 +648,7 @@ spec:
                     properties:
                       value:
                         type: string
-                        description: The value itself; a Secret keeps it better.
+                        description: Inline value. Prefer a Secret.
                         minLength: 1
                         maxLength: 4096
                       valueFrom:
@@ -691,11 +689,11 @@ spec:
                     maxLength: 512
                   userSearchFilter:
                     type: string
-                    description: Filter of users.
+                    description: User search filter.
                     maxLength: 1024
                   userGroupSearchFilter:
                     type: string
-                    description: Filter of groups.
+                    description: Group search filter.
                     maxLength: 1024
                   adminGroupName:
                     type: string
@@ -703,7 +701,7 @@ spec:
                     maxLength: 256
                   skipCertVerify:
                     type: boolean
-                    description: Whether the certificate is not verified.
+                    description: Skips certificate verification.
                     default: false
                   softDeleteUsers:
                     type: boolean
@@ -735,7 +733,7 @@ spec:
                         maxLength: 256
                       userDisplayName:
                         type: string
-                        description: Name that people see.
+                        description: Display name.
                         maxLength: 256
                       userProfilePicture:
                         type: string
@@ -780,7 +778,7 @@ spec:
                         maxLength: 256
                       userDisplayName:
                         type: string
-                        description: Name that people see.
+                        description: Display name.
                         maxLength: 256
                       userProfilePicture:
                         type: string
@@ -805,7 +803,7 @@ spec:
                 - base
               logging:
                 type: object
-                description: What the server logs.
+                description: Logging settings.
                 properties:
                   level:
                     type: string
@@ -814,7 +812,7 @@ spec:
                     - info
                     - warn
                     - error
-                    description: Least severe level.
+                    description: Minimum log level.
                     default: info
                   json:
                     type: boolean
@@ -837,7 +835,7 @@ spec:
                 - endpoint
               ui:
                 type: object
-                description: How the server looks.
+                description: User interface settings.
                 properties:
                   appName:
                     type: string
@@ -853,7 +851,7 @@ spec:
                     maxLength: 2048
                   disableAnimations:
                     type: boolean
-                    description: Whether nothing moves.
+                    description: Disables animations.
                     default: false
                   sessionDuration:
                     type: integer
@@ -862,19 +860,19 @@ spec:
                     minimum: 1
                   configDisabled:
                     type: boolean
-                    description: Whether settings come from here only, and the page for them is closed.
+                    description: Disables the settings page, so that settings come only from this resource.
                     default: true
               userManagement:
                 type: object
-                description: What users may do.
+                description: Account and sign-up settings.
                 properties:
                   emailsVerified:
                     type: boolean
-                    description: Whether mail addresses count as verified.
+                    description: Whether email addresses count as verified.
                     default: false
                   requireUserEmail:
                     type: boolean
-                    description: Whether every user needs a mail address.
+                    description: Whether every user needs a email address.
                     default: true
                   allowOwnAccountEdit:
                     type: boolean
@@ -909,19 +907,19 @@ spec:
                 type: object
                 additionalProperties:
                   type: string
-                description: 'Settings of passkeys: the variable WEBAUTHN_<KEY> for each key.'
+                description: Passkey settings. Each key sets the variable WEBAUTHN_<KEY>.
                 maxProperties: 32
               geoip:
                 type: object
-                description: Places of addresses in the audit log.
+                description: IP geolocation for the audit log.
                 properties:
                   maxmindLicenseKey:
                     type: object
-                    description: Licence of MaxMind.
+                    description: MaxMind license key.
                     properties:
                       value:
                         type: string
-                        description: The value itself; a Secret keeps it better.
+                        description: Inline value. Prefer a Secret.
                         minLength: 1
                         maxLength: 4096
                       valueFrom:
@@ -970,15 +968,15 @@ spec:
                 minimum: 1
               analyticsDisabled:
                 type: boolean
-                description: Whether the server does not report that it is used.
+                description: Disables usage analytics.
                 default: false
               versionCheckDisabled:
                 type: boolean
-                description: Whether the server does not look for new versions.
+                description: Disables the check for new versions.
                 default: false
               rateLimitingDisabled:
                 type: boolean
-                description: Whether the server answers any number of requests.
+                description: Disables rate limiting.
                 default: false
               localIPv6Ranges:
                 type: string
@@ -996,7 +994,7 @@ spec:
                 type: array
                 items:
                   type: string
-                description: URLs whose metadata documents make clients; wildcards are allowed.
+                description: Allowed URLs of client metadata documents; wildcards are supported.
                 maxItems: 256
                 x-kubernetes-list-type: atomic
             x-kubernetes-validations:
@@ -1014,14 +1012,13 @@ spec:
               fieldPath: .s3
           status:
             type: object
-            description: What was observed.
+            description: Observed state.
             properties:
               conditions:
                 type: array
                 items:
                   type: object
-                  description: 'metav1.Condition as a status holds it: `conditions: tuple[StoredCondition, ...]`, a list map
-                    by type.'
+                  description: One aspect of the resource's current state.
                   properties:
                     type:
                       type: string
@@ -1052,7 +1049,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                     message:
                       type: string
-                      description: The details of the transition, for people; may be empty.
+                      description: A human-readable explanation. May be empty.
                       maxLength: 32768
                   required:
                   - type
@@ -1060,7 +1057,7 @@ spec:
                   - lastTransitionTime
                   - reason
                   - message
-                description: What is known about the resource; Ready sums it up.
+                description: The resource's current state. Ready summarizes the other conditions.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type

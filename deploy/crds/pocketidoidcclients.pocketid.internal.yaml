@@ -34,7 +34,7 @@ spec:
             type: object
           spec:
             type: object
-            description: What is wanted.
+            description: Desired state.
             properties:
               name:
                 type: string
@@ -90,8 +90,8 @@ spec:
                     x-kubernetes-list-type: atomic
               clientID:
                 type: string
-                description: Client ID; Pocket-ID makes one when it is absent. The https URL of a metadata document makes
-                  the client one that the document defines. Immutable.
+                description: Client ID; generated if unset. An https URL refers to a client metadata document, which then
+                  defines the client. Immutable.
                 minLength: 2
                 maxLength: 512
                 x-kubernetes-validations:
@@ -123,21 +123,21 @@ spec:
                 x-kubernetes-list-type: atomic
               backchannelLogoutUrl:
                 type: string
-                description: Where Pocket-ID tells of a logout; needs Pocket-ID 2.17.
+                description: Back-channel logout URL; needs Pocket-ID 2.17.
                 minLength: 1
                 maxLength: 2048
               launchUrl:
                 type: string
-                description: Where the application starts.
+                description: URL that launches the application.
                 minLength: 1
                 maxLength: 2048
               logoUrl:
                 type: string
-                description: Deprecated, used as it is before logo.logoUrl.
+                description: Deprecated. Used verbatim, and overrides logo.logoUrl.
                 maxLength: 2048
               darkLogoUrl:
                 type: string
-                description: Deprecated, used as it is before logo.darkLogoUrl.
+                description: Deprecated. Used verbatim, and overrides logo.darkLogoUrl.
                 maxLength: 2048
               logo:
                 type: object
@@ -145,10 +145,10 @@ spec:
                 properties:
                   autoGenerate:
                     type: boolean
-                    description: 'Whether the operator''s default templates are used; default: as the operator is set.'
+                    description: 'Whether to use the operator''s default URL templates; default: the operator''s AUTOGENERATE_LOGOS.'
                   nameOverride:
                     type: string
-                    description: 'What `{{name}}` stands for; default: the name of the resource.'
+                    description: 'Value substituted for `{{name}}`; default: the name of the resource.'
                     minLength: 1
                     maxLength: 253
                   logoUrl:
@@ -177,19 +177,19 @@ spec:
                 default: false
               skipConsent:
                 type: boolean
-                description: Whether users are not asked for consent.
+                description: Skips the consent screen.
                 default: false
               accessTokenDurationMinutes:
                 type: integer
                 format: int64
-                description: Minutes that an access token lives.
+                description: Access token lifetime in minutes.
                 minimum: 1
                 maximum: 525600
                 default: 60
               refreshTokenDurationMinutes:
                 type: integer
                 format: int64
-                description: Minutes that a refresh token lives.
+                description: Refresh token lifetime in minutes.
                 minimum: 1
                 maximum: 525600
                 default: 43200
@@ -321,7 +321,7 @@ spec:
                       maxLength: 255
                     groupID:
                       type: string
-                      description: Id of a group in Pocket-ID.
+                      description: ID of a group in Pocket-ID.
                       minLength: 1
                       maxLength: 64
                   x-kubernetes-validations:
@@ -330,14 +330,14 @@ spec:
                   - rule: '!has(self.__namespace__) || has(self.name)'
                     message: namespace may only be set together with name
                     fieldPath: .namespace
-                description: The groups whose members alone may use the client.
+                description: Restricts the client to members of these groups.
                 maxItems: 256
                 x-kubernetes-list-type: atomic
               apiAccess:
                 type: array
                 items:
                   type: object
-                  description: What the client may do with one API.
+                  description: The client's access to one API.
                   properties:
                     apiRef:
                       type: object
@@ -364,7 +364,7 @@ spec:
                         minLength: 1
                         maxLength: 255
                         pattern: ^[!#-\[\]-~]+$
-                      description: Keys of permissions that the client may have for a user.
+                      description: Permissions that the client may request on behalf of a user.
                       maxItems: 100
                       x-kubernetes-list-type: atomic
                     clientPermissions:
@@ -374,8 +374,7 @@ spec:
                         minLength: 1
                         maxLength: 255
                         pattern: ^[!#-\[\]-~]+$
-                      description: Keys of permissions that the client has of its own (client credentials). Confidential clients
-                        only.
+                      description: Permissions for the client credentials flow. Confidential clients only.
                       maxItems: 100
                       x-kubernetes-list-type: atomic
                     delegatedAccess:
@@ -383,7 +382,7 @@ spec:
                       description: 'Whether users may delegate at all; default: whether delegatedPermissions lists any.'
                     clientAccess:
                       type: boolean
-                      description: 'Whether the client may use the API of its own; default: whether clientPermissions lists
+                      description: 'Whether the client credentials flow is allowed; default: whether clientPermissions lists
                         any. Confidential clients only.'
                   required:
                   - apiRef
@@ -394,8 +393,8 @@ spec:
                   - rule: '!has(self.clientAccess) || self.clientAccess || !has(self.clientPermissions) || self.clientPermissions.size()
                       == 0'
                     message: clientPermissions cannot be listed while clientAccess is false
-                description: APIs that the client may use; a grant that is taken out, or made by hand, is revoked. Absent
-                  leaves alone what people granted by hand, [] revokes it.
+                description: APIs that the client may use. All other grants are revoked, including manual ones. Unset leaves
+                  manual grants alone; [] revokes them.
                 maxItems: 64
                 x-kubernetes-list-type: atomic
               secret:
@@ -414,8 +413,8 @@ spec:
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   storeClientSecret:
                     type: boolean
-                    description: Whether the client secret is stored. With false an existing secret is never replaced, and
-                      that of a client which already existed is left alone.
+                    description: Whether to store the client secret. If false, an existing secret is never replaced, and an
+                      adopted client's secrets are left alone.
                     default: true
                   keys:
                     type: object
@@ -508,8 +507,8 @@ spec:
                         default: resource
                       scopes:
                         type: string
-                        description: Key that holds the client permissions for the only API, separated by blanks; with `_<apiRef.name>`
-                          appended those for each API.
+                        description: Key that holds the space-separated client permissions for the only API; with `_<apiRef.name>`
+                          appended it holds those for each API.
                         minLength: 1
                         maxLength: 253
                         pattern: ^[-._a-zA-Z0-9]+$
@@ -518,17 +517,17 @@ spec:
                     type: object
                     additionalProperties:
                       type: string
-                    description: Further labels of the Secret; `managed-by` stays ours.
+                    description: Additional labels for the Secret. `managed-by` cannot be overridden.
                     maxProperties: 64
                   additionalAnnotations:
                     type: object
                     additionalProperties:
                       type: string
-                    description: Further annotations of the Secret; the operator's own win.
+                    description: Additional annotations for the Secret. The operator's own take priority.
                     maxProperties: 64
               scim:
                 type: object
-                description: A SCIM service that is told of users and groups.
+                description: SCIM service to provision users and groups to.
                 properties:
                   endpoint:
                     type: string
@@ -645,7 +644,7 @@ spec:
                 enum:
                 - Delete
                 - Retain
-                description: 'What becomes of the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain
+                description: 'What happens to the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain
                   leaves it there.'
                 default: Delete
             x-kubernetes-validations:
@@ -713,14 +712,13 @@ spec:
               fieldPath: .apiAccess
           status:
             type: object
-            description: What was observed.
+            description: Observed state.
             properties:
               conditions:
                 type: array
                 items:
                   type: object
-                  description: 'metav1.Condition as a status holds it: `conditions: tuple[StoredCondition, ...]`, a list map
-                    by type.'
+                  description: One aspect of the resource's current state.
                   properties:
                     type:
                       type: string
@@ -751,7 +749,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                     message:
                       type: string
-                      description: The details of the transition, for people; may be empty.
+                      description: A human-readable explanation. May be empty.
                       maxLength: 32768
                   required:
                   - type
@@ -759,7 +757,7 @@ spec:
                   - lastTransitionTime
                   - reason
                   - message
-                description: What is known about the resource; Ready sums it up.
+                description: The resource's current state. Ready summarizes the other conditions.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
@@ -769,7 +767,7 @@ spec:
                 description: The generation last reconciled.
               instance:
                 type: object
-                description: 'The instance that this object is bound to: its counterpart is on that server and nowhere else.'
+                description: The instance whose server holds this object.
                 properties:
                   namespace:
                     type: string
@@ -788,14 +786,14 @@ spec:
                 description: Client ID in Pocket-ID.
               unproven:
                 type: boolean
-                description: 'True since the resource selects no instance, another one, or is held back: whoever has a client
-                  with this declared id by now, nobody looks. Where the instance does not trust the namespace, only a secret
-                  that this status tells of proves that it is still ours.'
+                description: True if the client with this declared ID went unobserved because the resource selected no instance,
+                  selected another one, or had a conflict. An untrusted namespace must then prove ownership with a secret
+                  recorded in this status.
               moving:
                 type: array
                 items:
                   type: object
-                  description: A client that was made, or is about to be, at an instance where the resource is not at home.
+                  description: A client that exists, or is about to be created, on another instance during a move.
                   properties:
                     instance:
                       type: object
@@ -815,18 +813,18 @@ spec:
                       - name
                     clientID:
                       type: string
-                      description: Client ID there; absent from before it is made until that was seen, where the id is declared.
+                      description: Client ID on that instance. A declared ID is recorded only after the client is observed
+                        there.
                     unproven:
                       type: boolean
-                      description: As `unproven` of the status, of this client.
+                      description: Same as `status.unproven`, for this client.
                   required:
                   - instance
-                description: 'Clients of this resource at other instances than `instance`, as long as it moves: each is deleted
-                  there once the client is at its new home.'
+                description: Clients on other instances during a move. Each is deleted once the move completes.
                 x-kubernetes-list-type: atomic
               heldBackBy:
                 type: string
-                description: '`namespace/name` of the resource that has the client which this one claims.'
+                description: '`namespace/name` of the conflicting resource that owns the client.'
               name:
                 type: string
                 description: Name in Pocket-ID.
@@ -856,7 +854,7 @@ spec:
                 type: array
                 items:
                   type: string
-                description: Ids of the groups that may use it.
+                description: IDs of the groups that may use it.
                 x-kubernetes-list-type: atomic
               groupsVanished:
                 type: boolean
@@ -866,13 +864,13 @@ spec:
                 type: array
                 items:
                   type: string
-                description: Ids of the APIs that this resource granted.
+                description: IDs of the APIs that this resource granted.
                 x-kubernetes-list-type: atomic
               managedAPIPermissionIDs:
                 type: array
                 items:
                   type: string
-                description: Ids of the permissions that this resource granted.
+                description: IDs of the permissions that this resource granted.
                 x-kubernetes-list-type: atomic
               cimdGrantedAPIs:
                 type: array
@@ -897,36 +895,36 @@ spec:
                 description: Whether Pocket-ID could fetch the dark logo; absent when there is none.
               scimProviderID:
                 type: string
-                description: Id of the SCIM provider.
+                description: ID of the SCIM provider.
               scimGeneration:
                 type: integer
                 format: int64
-                description: Generation up to which every SCIM provider that this resource made is accounted for.
+                description: Last generation for which all SCIM providers created by this resource are accounted for.
               lastRotatedAt:
                 type: string
-                description: When the client secret was last made.
+                description: When the client secret was last generated.
                 format: date-time
               clientSecretSourceVersion:
                 type: string
                 description: 'The declared secret that was pushed last: `<name>/<key>@<resourceVersion>`.'
               clientSecret:
                 type: object
-                description: The client secret that was made or pushed last.
+                description: The most recently generated or pushed client secret.
                 properties:
                   id:
                     type: string
-                    description: Its id in Pocket-ID.
+                    description: ID in Pocket-ID.
                   source:
                     type: string
                     description: 'The declared secret that was pushed under it: `<name>/<key>@<resourceVersion>`; absent when
                       none was.'
                   digest:
                     type: string
-                    description: 'A digest of a secret that Pocket-ID drew: the stored one is replaced when it has another.'
+                    description: Digest of a generated secret. A stored value that does not match is replaced.
                   first:
                     type: string
-                    description: 'Id of the first secret with the same declared value, where that was pushed again: the overlap
-                      of what it replaced began then.'
+                    description: If the same declared value was pushed repeatedly, the ID of the first copy. The overlap counts
+                      from its creation.
                 required:
                 - id
               initialSecretPending:
@@ -947,7 +945,7 @@ spec:
                     type: array
                     items:
                       type: string
-                    description: Labels that were put on it.
+                    description: Labels that the operator added.
                     x-kubernetes-list-type: atomic
                 required:
                 - secretName
@@ -955,7 +953,7 @@ spec:
                 type: array
                 items:
                   type: object
-                  description: One client secret on the server. Nothing here tells a character of it.
+                  description: A client secret on the server. No part of its value is shown.
                   properties:
                     created:
                       type: string
@@ -963,11 +961,11 @@ spec:
                       format: date-time
                     retires:
                       type: string
-                      description: When it is deleted at the earliest; absent for the current one.
+                      description: Earliest deletion time; absent for the current secret.
                       format: date-time
                     active:
                       type: boolean
-                      description: Whether it authenticates today.
+                      description: Whether the secret is currently valid.
                     current:
                       type: boolean
                       description: Whether it is the one in the credentials Secret.

@@ -34,7 +34,7 @@ spec:
             type: object
           spec:
             type: object
-            description: What is wanted.
+            description: Desired state.
             properties:
               name:
                 type: string
@@ -43,7 +43,7 @@ spec:
                 maxLength: 255
               friendlyName:
                 type: string
-                description: 'Name that people see; default: name.'
+                description: 'Display name; default: name.'
                 minLength: 2
                 maxLength: 50
               customClaims:
@@ -65,14 +65,14 @@ spec:
                   required:
                   - key
                   - value
-                description: Claims of the members' tokens, exactly these.
+                description: Complete list of custom claims for the members' tokens.
                 maxItems: 128
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - key
               users:
                 type: object
-                description: Members of the group, besides those that a directory or Pocket-ID's own pages put in.
+                description: Group members, in addition to those added by LDAP or in Pocket-ID's UI.
                 properties:
                   userRefs:
                     type: array
@@ -112,7 +112,7 @@ spec:
                       type: string
                       minLength: 1
                       maxLength: 255
-                    description: Ids of users in Pocket-ID.
+                    description: IDs of users in Pocket-ID.
                     maxItems: 1024
                     x-kubernetes-list-type: atomic
               allowedOIDCClients:
@@ -135,7 +135,7 @@ spec:
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                   required:
                   - name
-                description: PocketIDOIDCClients that the group may use, beside those that name the group themselves.
+                description: PocketIDOIDCClients that the group may use, in addition to those that reference the group.
                 maxItems: 256
                 x-kubernetes-list-type: atomic
               instanceSelector:
@@ -186,20 +186,19 @@ spec:
                 enum:
                 - Delete
                 - Retain
-                description: 'What becomes of the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain
+                description: 'What happens to the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain
                   leaves it there.'
                 default: Delete
             default: {}
           status:
             type: object
-            description: What was observed.
+            description: Observed state.
             properties:
               conditions:
                 type: array
                 items:
                   type: object
-                  description: 'metav1.Condition as a status holds it: `conditions: tuple[StoredCondition, ...]`, a list map
-                    by type.'
+                  description: One aspect of the resource's current state.
                   properties:
                     type:
                       type: string
@@ -230,7 +229,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                     message:
                       type: string
-                      description: The details of the transition, for people; may be empty.
+                      description: A human-readable explanation. May be empty.
                       maxLength: 32768
                   required:
                   - type
@@ -238,7 +237,7 @@ spec:
                   - lastTransitionTime
                   - reason
                   - message
-                description: What is known about the resource; Ready sums it up.
+                description: The resource's current state. Ready summarizes the other conditions.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
@@ -248,7 +247,7 @@ spec:
                 description: The generation last reconciled.
               instance:
                 type: object
-                description: 'The instance that this object is bound to: its counterpart is on that server and nowhere else.'
+                description: The instance whose server holds this object.
                 properties:
                   namespace:
                     type: string
@@ -264,32 +263,32 @@ spec:
                 - name
               awaitedID:
                 type: string
-                description: Id of the group that another resource has, and leaves to this one when it is deleted.
+                description: ID of the group that this resource takes over when its current owner is deleted.
               groupID:
                 type: string
-                description: Id in Pocket-ID.
+                description: ID in Pocket-ID.
               name:
                 type: string
                 description: Name in Pocket-ID.
               friendlyName:
                 type: string
-                description: Name that people see.
+                description: Display name.
               createdAt:
                 type: string
                 description: When it was created.
                 format: date-time
               ldapID:
                 type: string
-                description: Id in the directory; such a group is read only.
+                description: ID in the directory; such a group is read only.
               totalUserCount:
                 type: integer
                 format: int64
-                description: Members, however they came.
+                description: Number of members, including unmanaged ones.
               managedUserIDs:
                 type: array
                 items:
                   type: string
-                description: Ids of the members that this resource added, or the one that had the group before it.
+                description: IDs of the members added by this resource or the group's previous owner.
                 x-kubernetes-list-type: atomic
               customClaims:
                 type: array

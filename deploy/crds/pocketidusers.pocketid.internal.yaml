@@ -22,7 +22,7 @@ spec:
     schema:
       openAPIV3Schema:
         type: object
-        description: PocketIDUser is a user in Pocket-ID, with a link for the first login and keys for the API.
+        description: PocketIDUser is a user in Pocket-ID, with an initial login link and API keys.
         properties:
           apiVersion:
             type: string
@@ -34,11 +34,11 @@ spec:
             type: object
           spec:
             type: object
-            description: What is wanted.
+            description: Desired state.
             properties:
               userID:
                 type: string
-                description: Id of the user in Pocket-ID, a UUID in lower case; one is made when it is absent. Immutable.
+                description: User ID in Pocket-ID, a lowercase UUID; generated if unset. Immutable.
                 maxLength: 36
                 pattern: ^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$
               username:
@@ -163,7 +163,7 @@ spec:
                   message: exactly one of value and valueFrom must be set
               email:
                 type: object
-                description: Mail address; `<username>@placeholder.local` when there is none.
+                description: Email address; `<username>@placeholder.local` when there is none.
                 properties:
                   value:
                     type: string
@@ -203,7 +203,7 @@ spec:
                   message: exactly one of value and valueFrom must be set
               displayName:
                 type: object
-                description: 'Name that people see; default: first and last name.'
+                description: 'Display name; default: first and last name.'
                 properties:
                   value:
                     type: string
@@ -243,8 +243,8 @@ spec:
                   message: exactly one of value and valueFrom must be set
               userInfoSecretRef:
                 type: object
-                description: Secret whose keys username, firstName, lastName, email and displayName stand for the fields that
-                  are not given here.
+                description: Secret whose keys username, firstName, lastName, email and displayName supply the fields that
+                  are unset here.
                 properties:
                   name:
                     type: string
@@ -286,7 +286,7 @@ spec:
                   required:
                   - key
                   - value
-                description: Claims of the user's tokens, exactly these.
+                description: Complete list of custom claims for the user's tokens.
                 maxItems: 128
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
@@ -295,7 +295,7 @@ spec:
                 type: array
                 items:
                   type: object
-                  description: A key with which the user calls Pocket-ID; its token is put into a Secret.
+                  description: A Pocket-ID API key, whose token is stored in a Secret.
                   properties:
                     name:
                       type: string
@@ -304,11 +304,12 @@ spec:
                       maxLength: 50
                     description:
                       type: string
-                      description: What the key is for. Pocket-ID gets its first 200 characters, and a mark of the operator.
+                      description: Purpose of the key. Pocket-ID receives the first 200 characters, followed by an ownership
+                        marker.
                       maxLength: 255
                     expiresAt:
                       type: string
-                      description: When the key ends.
+                      description: When the key expires.
                       format: date-time
                     secretRef:
                       type: object
@@ -335,7 +336,7 @@ spec:
                       - key
                   required:
                   - name
-                description: Keys with which the user calls Pocket-ID.
+                description: Pocket-ID API keys for the user.
                 maxItems: 32
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
@@ -388,7 +389,7 @@ spec:
                 enum:
                 - Delete
                 - Retain
-                description: 'What becomes of the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain
+                description: 'What happens to the object in Pocket-ID when this resource is deleted: Delete deletes it, Retain
                   leaves it there.'
                 default: Retain
             x-kubernetes-validations:
@@ -398,14 +399,13 @@ spec:
             default: {}
           status:
             type: object
-            description: What was observed.
+            description: Observed state.
             properties:
               conditions:
                 type: array
                 items:
                   type: object
-                  description: 'metav1.Condition as a status holds it: `conditions: tuple[StoredCondition, ...]`, a list map
-                    by type.'
+                  description: One aspect of the resource's current state.
                   properties:
                     type:
                       type: string
@@ -436,7 +436,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                     message:
                       type: string
-                      description: The details of the transition, for people; may be empty.
+                      description: A human-readable explanation. May be empty.
                       maxLength: 32768
                   required:
                   - type
@@ -444,7 +444,7 @@ spec:
                   - lastTransitionTime
                   - reason
                   - message
-                description: What is known about the resource; Ready sums it up.
+                description: The resource's current state. Ready summarizes the other conditions.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
@@ -454,7 +454,7 @@ spec:
                 description: The generation last reconciled.
               instance:
                 type: object
-                description: 'The instance that this object is bound to: its counterpart is on that server and nowhere else.'
+                description: The instance whose server holds this object.
                 properties:
                   namespace:
                     type: string
@@ -470,7 +470,7 @@ spec:
                 - name
               userID:
                 type: string
-                description: Id in Pocket-ID.
+                description: ID in Pocket-ID.
               username:
                 type: string
                 description: Name that the user logs in with.
@@ -485,10 +485,10 @@ spec:
                 description: Language.
               emailVerified:
                 type: boolean
-                description: Whether the mail address was verified.
+                description: Whether the email address was verified.
               ldapID:
                 type: string
-                description: Id in the directory; such a user is read only.
+                description: ID in the directory; such a user is read only.
               customClaims:
                 type: array
                 items:
@@ -514,30 +514,30 @@ spec:
                 - key
               userInfoSecretName:
                 type: string
-                description: Secret with what the user is and, once, the login link.
+                description: Secret with the user's profile and initial login link.
               oneTimeLoginExpiresAt:
                 type: string
-                description: When the login link in that Secret ends.
+                description: When the login link in that Secret expires.
                 format: date-time
               apiKeys:
                 type: array
                 items:
                   type: object
-                  description: A key that was made.
+                  description: An existing API key.
                   properties:
                     name:
                       type: string
                       description: Name of the key.
                     id:
                       type: string
-                      description: Id in Pocket-ID.
+                      description: ID in Pocket-ID.
                     createdAt:
                       type: string
                       description: When it was created.
                       format: date-time
                     expiresAt:
                       type: string
-                      description: When it ends.
+                      description: When it expires.
                       format: date-time
                     lastUsedAt:
                       type: string
@@ -551,7 +551,7 @@ spec:
                       description: Key in the data of that Secret.
                   required:
                   - name
-                description: Keys that were made.
+                description: The user's API keys.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - name
@@ -559,12 +559,11 @@ spec:
                 type: array
                 items:
                   type: string
-                description: Ids of the keys that this resource made and has not deleted yet, whether a Secret holds them
-                  or not.
+                description: IDs of the keys that this resource created and has not deleted, whether or not a Secret holds
+                  them.
               pendingAPIKeyMark:
                 type: string
-                description: 'While keys are being made: what their descriptions end with, by which one whose answer was lost
-                  is found.'
+                description: Description suffix of keys being created. It identifies a key whose create response was lost.
     subresources:
       status: {}
     additionalPrinterColumns:
