@@ -81,7 +81,7 @@ async def test_a_client_that_exists_is_not_taken_over_from_elsewhere(apart: Scen
     found = await asks(here, **spec)
     assert said(found) == "False/NotPermitted"
     (ready,) = found["status"]["conditions"]
-    assert "client 'wiki' (id payroll) exists already" in ready["message"]
+    assert "client 'wiki' (id payroll) already exists" in ready["message"]
     assert "add team to spec.adminNamespaces of PocketIDInstance apps/pocketid" in ready["message"]
     assert not {"clientID", "initialSecretPending"} & set(found["status"])
     await here.client.delete(KIND.resource, TENANT)

@@ -250,7 +250,9 @@ async def test_an_instance_that_was_never_let_in_forgets_nothing_of_the_server(h
 def test_what_a_server_lacked_is_remembered_while_it_does_not_tell_its_version() -> None:
     lists, now = ServerCache(), datetime.now(UTC)
     version = Version.of("2.17.0")
-    assert lists.lacking(version, now) == {}
-    lists.lacks[Feature.PUBLIC_KEYS] = now
-    assert lists.lacking(None, now) == lists.lacking(version, now) == {Feature.PUBLIC_KEYS: now}
-    assert lists.lacking(Version.of("2.17.1"), now) == {}
+    assert lists.unsupported_features(version, now) == {}
+    lists.unsupported[Feature.PUBLIC_KEYS] = now
+    assert (
+        lists.unsupported_features(None, now) == lists.unsupported_features(version, now) == {Feature.PUBLIC_KEYS: now}
+    )
+    assert lists.unsupported_features(Version.of("2.17.1"), now) == {}
