@@ -15,12 +15,12 @@ from typing import Any
 import uvloop
 
 from bench.serve import slow_sync
-from moorage.apiserver.storage.watch_cache import Hub
+from moorage.apiserver.storage.watch_cache import WatchCache
 
 
 async def _run(spec: dict[str, Any]) -> dict[str, Any]:
     slow_sync(spec["sync_ms"])
-    hub = Hub(Path(spec["folder"]) / "store.db")
+    hub = WatchCache(Path(spec["folder"]) / "store.db")
     hub.open()
     until, done = time.perf_counter() + spec["seconds"], 0
 

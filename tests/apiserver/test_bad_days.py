@@ -12,7 +12,7 @@ from moorage.apiserver import Server
 from moorage.apiserver import server as serving
 from moorage.apiserver.storage import store
 from moorage.apiserver.storage.reserve import Reserve
-from moorage.apiserver.storage.watch_cache import Hub
+from moorage.apiserver.storage.watch_cache import WatchCache
 
 
 async def test_a_disk_that_cannot_be_written_answers_503(client: Client) -> None:
@@ -89,7 +89,7 @@ async def test_a_folder_that_was_there_becomes_private(tmp_path: Path) -> None:
 async def test_compaction_gives_a_file_of_holes_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """When more than half of a large file is free."""
     monkeypatch.setattr(store, "_WORTH_SHRINKING", 256 * 1024)
-    hub = Hub(tmp_path / "store.db")
+    hub = WatchCache(tmp_path / "store.db")
     hub.open()
     try:
         seen = 0

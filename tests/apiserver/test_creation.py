@@ -9,7 +9,7 @@ import pytest
 from tests.apiserver.conftest import CONFIG_MAPS, CRDS, NAMESPACED, Client, config_map, crd
 
 from moorage.apiserver.builtin.lifecycle import qos_class
-from moorage.apiserver.shape_cache import Created
+from moorage.apiserver.shape_cache import ShapeCache
 
 THINGS = "/apis/example.test/v1/namespaces/default/things"
 SCHEMA = {
@@ -99,8 +99,8 @@ async def test_what_is_remembered_changes_no_answer(client: Client, mode: str, m
     await client.until("/apis/example.test/v1", lambda found: found.status == 200)
     remembered = await answers(client, mode)
     with monkeypatch.context() as patched:
-        patched.setattr(Created, "whole", lambda *_: None)
-        patched.setattr(Created, "find", lambda *_: None)
+        patched.setattr(ShapeCache, "whole", lambda *_: None)
+        patched.setattr(ShapeCache, "find", lambda *_: None)
         anew = await answers(client, mode)
     assert remembered == anew
     assert {status for _, _, status, *_ in anew} >= {201, 400, 422}

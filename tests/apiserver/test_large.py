@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 
 from moorage.apiserver.errors import StatusError
-from moorage.apiserver.offload import LARGE, Aside
+from moorage.apiserver.offload import LARGE, Offloader
 
 from .conftest import CONFIG_MAPS, MERGE, Answer, Client, config_map
 
@@ -73,7 +73,7 @@ async def test_a_body_that_is_refused_in_the_end_holds_nobody_up_either(client: 
 
 
 async def test_large_work_is_done_in_a_thread_and_small_work_is_not() -> None:
-    aside, here = Aside(), threading.get_ident()
+    aside, here = Offloader(), threading.get_ident()
     try:
         assert await aside.run(LARGE - 1, threading.get_ident) == here
         assert await aside.run(LARGE, threading.get_ident) != here
@@ -82,7 +82,7 @@ async def test_large_work_is_done_in_a_thread_and_small_work_is_not() -> None:
 
 
 async def test_too_much_large_work_is_refused_for_now_and_the_interpreter_is_left_as_it_was() -> None:
-    aside, go_on, usual = Aside(), threading.Event(), sys.getswitchinterval()
+    aside, go_on, usual = Offloader(), threading.Event(), sys.getswitchinterval()
     tasks = [asyncio.ensure_future(aside.run(LARGE, go_on.wait)) for _ in range(64)]
     try:
         await asyncio.sleep(0)

@@ -13,13 +13,13 @@ from tests.apiserver.conftest import limit_pages
 
 from moorage.apiserver.errors import StatusError
 from moorage.apiserver.storage import store
-from moorage.apiserver.storage.watch_cache import Hub, Stale
+from moorage.apiserver.storage.watch_cache import Stale, WatchCache
 from moorage.core.errors import StorageError
 
 
 @pytest.fixture
-async def hub(tmp_path: Path) -> AsyncIterator[Hub]:
-    hub = Hub(tmp_path / "store.db")
+async def hub(tmp_path: Path) -> AsyncIterator[WatchCache]:
+    hub = WatchCache(tmp_path / "store.db")
     hub.open()
     yield hub
     hub.close()
@@ -29,14 +29,14 @@ def thing(name: str, size: int = 0) -> dict[str, object]:
     return {"metadata": {"name": name}, "data": "x" * size}
 
 
-async def test_writes_that_come_together_share_commits(hub: Hub) -> None:
+async def test_writes_that_come_together_share_commits(hub: WatchCache) -> None:
     """Two hundred concurrent writers need far fewer than two hundred syncs."""
     await asyncio.gather(*(hub.write("things", f"n/{number}", thing(str(number)), 0) for number in range(200)))
     assert len(hub.collections["things"].entries) == 200
     assert hub.store.commits <= 20
 
 
-async def a_turn_apart(hub: Hub, count: int) -> list[asyncio.Task[object]]:
+async def a_turn_apart(hub: WatchCache, count: int) -> list[asyncio.Task[object]]:
     """Writers that come one a turn of the loop, as requests of connections do that are read one after the other."""
     writers: list[asyncio.Task[object]] = []
     for number in range(count):
@@ -45,7 +45,7 @@ async def a_turn_apart(hub: Hub, count: int) -> list[asyncio.Task[object]]:
     return writers
 
 
-async def test_where_a_sync_is_slow_writers_that_come_one_after_the_other_share_it(hub: Hub) -> None:
+async def test_where_a_sync_is_slow_writers_that_come_one_after_the_other_share_it(hub: WatchCache) -> None:
     """64 writers, a turn of the loop apart, need one sync; the next one begins when no more come."""
     hub.store._took.extend([1.0] * 16)
     hub.store._quickest = 1.0
@@ -54,7 +54,7 @@ async def test_where_a_sync_is_slow_writers_that_come_one_after_the_other_share_
 
 
 async def test_where_a_sync_is_slow_those_who_wrote_together_are_waited_for(
-    hub: Hub, monkeypatch: pytest.MonkeyPatch
+    hub: WatchCache, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """One of eight who comes fifty turns later shares the commit; when the others stay away, a lone writer waits once and then no more."""
     quick = store._store
@@ -80,7 +80,7 @@ async def test_where_a_sync_is_slow_those_who_wrote_together_are_waited_for(
     assert hub.store.commits == 4
 
 
-async def test_where_a_sync_is_slow_a_late_look_is_none(hub: Hub) -> None:
+async def test_where_a_sync_is_slow_a_late_look_is_none(hub: WatchCache) -> None:
     """A process that slept has not read what came meanwhile, so it looks again."""
     kept = hub.store
     kept._took.extend([1.0] * 16)
@@ -97,7 +97,7 @@ async def test_where_a_sync_is_slow_a_late_look_is_none(hub: Hub) -> None:
 
 
 async def test_where_a_sync_is_slow_a_record_waits_for_others_only_so_long(
-    hub: Hub, monkeypatch: pytest.MonkeyPatch
+    hub: WatchCache, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Writers that never end do not keep the first one waiting for ever."""
     monkeypatch.setattr("moorage.apiserver.storage.store._PATIENCE", 0)
@@ -111,7 +111,7 @@ async def test_where_a_sync_is_slow_a_record_waits_for_others_only_so_long(
     assert hub.store.commits > 1
 
 
-async def test_changes_are_told_in_revision_order(hub: Hub) -> None:
+async def test_changes_are_told_in_revision_order(hub: WatchCache) -> None:
     """A watcher sees rising revisions only, each once."""
     seen: list[int] = []
     hub.collections["things"].watchers.append(lambda change: seen.append(change.rev))
@@ -120,7 +120,7 @@ async def test_changes_are_told_in_revision_order(hub: Hub) -> None:
     assert seen == sorted(set(seen))
 
 
-async def test_a_write_over_another_revision_is_stale(hub: Hub) -> None:
+async def test_a_write_over_another_revision_is_stale(hub: WatchCache) -> None:
     """Optimistic concurrency: the second of two writers that saw the same revision loses."""
     first = await hub.write("things", "n/a", thing("a"), 0)
     results = await asyncio.gather(
@@ -129,7 +129,7 @@ async def test_a_write_over_another_revision_is_stale(hub: Hub) -> None:
     assert sorted(type(result).__name__ for result in results) == ["Entry", "Stale"]
 
 
-async def test_creating_twice_is_stale(hub: Hub) -> None:
+async def test_creating_twice_is_stale(hub: WatchCache) -> None:
     """A create sees revision 0, which is gone once the object stands."""
     await hub.write("things", "n/a", thing("a"), 0)
     with pytest.raises(Stale):
@@ -138,14 +138,14 @@ async def test_creating_twice_is_stale(hub: Hub) -> None:
 
 async def test_a_restart_shows_what_was_acknowledged(tmp_path: Path) -> None:
     """Objects, revisions and deletions survive; revisions go on rising."""
-    hub = Hub(tmp_path / "store.db")
+    hub = WatchCache(tmp_path / "store.db")
     hub.open()
     kept = await hub.write("things", "n/kept", thing("kept"), 0)
     gone = await hub.write("things", "n/gone", thing("gone"), 0)
     await hub.write("things", "n/gone", thing("gone"), gone.rev, delete=True)
     newest = hub.revision
     hub.close()
-    again = Hub(tmp_path / "store.db")
+    again = WatchCache(tmp_path / "store.db")
     again.open()
     try:
         assert list(again.collections["things"].entries) == ["n/kept"]
@@ -156,7 +156,7 @@ async def test_a_restart_shows_what_was_acknowledged(tmp_path: Path) -> None:
         again.close()
 
 
-async def test_a_full_disk_refuses_writes_and_reads_go_on(hub: Hub) -> None:
+async def test_a_full_disk_refuses_writes_and_reads_go_on(hub: WatchCache) -> None:
     """507 with a sentence; what was stored is still read; writes work again when there is room."""
     entry = await hub.write("things", "n/a", thing("a"), 0)
     await limit_pages(hub.store, 1)
@@ -169,7 +169,7 @@ async def test_a_full_disk_refuses_writes_and_reads_go_on(hub: Hub) -> None:
     assert (await hub.write("things", "n/b", thing("b", 900_000), 0)).rev > entry.rev
 
 
-async def test_a_refused_batch_leaves_nothing_behind(hub: Hub) -> None:
+async def test_a_refused_batch_leaves_nothing_behind(hub: WatchCache) -> None:
     """After a refusal the object does not exist, in memory or on the disk, and its name is free."""
     await limit_pages(hub.store, 1)
     with pytest.raises(StatusError):
@@ -178,14 +178,14 @@ async def test_a_refused_batch_leaves_nothing_behind(hub: Hub) -> None:
     assert await hub.changes("things", 0, 10**9) == []
 
 
-async def test_one_process_holds_the_store(hub: Hub, tmp_path: Path) -> None:
+async def test_one_process_holds_the_store(hub: WatchCache, tmp_path: Path) -> None:
     """A second server on the same folder is told so."""
-    other = Hub(tmp_path / "store.db")
+    other = WatchCache(tmp_path / "store.db")
     with pytest.raises(StorageError, match="another process holds this store"):
         other.open()
 
 
-async def test_history_gives_each_change_with_what_it_replaced(hub: Hub) -> None:
+async def test_history_gives_each_change_with_what_it_replaced(hub: WatchCache) -> None:
     """Created, changed, deleted: three changes with their befores."""
     first = await hub.write("things", "n/a", thing("a"), 0)
     second = await hub.write("things", "n/a", thing("a", 1), first.rev)
@@ -195,7 +195,7 @@ async def test_history_gives_each_change_with_what_it_replaced(hub: Hub) -> None
     assert [change.before and change.before.rev for change in changes] == [None, first.rev, second.rev]
 
 
-async def test_compaction_keeps_what_is_current_and_what_later_changes_replaced(hub: Hub) -> None:
+async def test_compaction_keeps_what_is_current_and_what_later_changes_replaced(hub: WatchCache) -> None:
     """Reading from before the mark is 410; from the mark on nothing is missing."""
     first = await hub.write("things", "n/a", thing("a"), 0)
     second = await hub.write("things", "n/a", thing("a", 1), first.rev)
@@ -210,13 +210,13 @@ async def test_compaction_keeps_what_is_current_and_what_later_changes_replaced(
 
 async def test_revisions_are_not_given_twice_after_compacting_all(tmp_path: Path) -> None:
     """Even when the newest records were deletions that compaction took away."""
-    hub = Hub(tmp_path / "store.db")
+    hub = WatchCache(tmp_path / "store.db")
     hub.open()
     entry = await hub.write("things", "n/a", thing("a"), 0)
     gone = await hub.write("things", "n/a", thing("a"), entry.rev, delete=True)
     await hub.store.compact(gone.rev)
     hub.close()
-    again = Hub(tmp_path / "store.db")
+    again = WatchCache(tmp_path / "store.db")
     again.open()
     try:
         assert (await again.write("things", "n/b", thing("b"), 0)).rev > gone.rev
@@ -224,7 +224,7 @@ async def test_revisions_are_not_given_twice_after_compacting_all(tmp_path: Path
         again.close()
 
 
-async def test_a_list_of_the_past_is_what_stood_then(hub: Hub) -> None:
+async def test_a_list_of_the_past_is_what_stood_then(hub: WatchCache) -> None:
     """Later changes, deletions and creations are undone in the answer."""
     first = await hub.write("things", "n/a", thing("a"), 0)
     gone = await hub.write("things", "n/b", thing("b"), 0)
@@ -236,7 +236,7 @@ async def test_a_list_of_the_past_is_what_stood_then(hub: Hub) -> None:
     assert [(entry.key, entry.raw) for entry in entries] == [("n/a", first.raw), ("n/b", gone.raw)]
 
 
-async def test_a_writer_that_goes_away_leaves_its_write_and_the_turn_of_others(hub: Hub) -> None:
+async def test_a_writer_that_goes_away_leaves_its_write_and_the_turn_of_others(hub: WatchCache) -> None:
     """The write under way is told to watchers; who waited for its key then sees it."""
     first = asyncio.ensure_future(hub.write("things", "a", thing("a"), 0))
     await asyncio.sleep(0)
@@ -254,13 +254,13 @@ async def test_a_writer_that_goes_away_leaves_its_write_and_the_turn_of_others(h
 
 async def test_a_large_batch_with_deletions_is_stored_whole(tmp_path: Path) -> None:
     """Many rows go in with one statement: all of them, and none that was deleted, are there after a restart."""
-    hub = Hub(tmp_path / "store.db")
+    hub = WatchCache(tmp_path / "store.db")
     hub.open()
     made = await asyncio.gather(*(hub.write("things", f"{at:03}", thing(f"{at:03}"), 0) for at in range(150)))
     again = [hub.write("things", f"{at:03}", thing("x"), made[at].rev, delete=at % 2 == 0) for at in range(150)]
     await asyncio.gather(*again)
     hub.close()
-    hub = Hub(tmp_path / "store.db")
+    hub = WatchCache(tmp_path / "store.db")
     hub.open()
     found = list(hub.collections["things"].select(""))
     assert [entry.key for entry in found] == [f"{at:03}" for at in range(1, 150, 2)]

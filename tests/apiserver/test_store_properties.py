@@ -14,7 +14,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, precondition, rule
 
 from moorage.apiserver.errors import StatusError
-from moorage.apiserver.storage.watch_cache import Hub, Stale
+from moorage.apiserver.storage.watch_cache import Stale, WatchCache
 
 STORAGE = "things"
 KEYS = st.sampled_from([f"{space}/{name}" for space in ("m", "n") for name in ("a", "b", "c")])
@@ -36,8 +36,8 @@ class Stored(RuleBasedStateMachine):
         self.compacted = 0
         self.hub = self._opened()
 
-    def _opened(self) -> Hub:
-        hub = Hub(self.folder / "store.db")
+    def _opened(self) -> WatchCache:
+        hub = WatchCache(self.folder / "store.db")
 
         async def begin() -> None:
             hub.open()

@@ -1,7 +1,4 @@
-"""ClusterIPs and node ports of Services.
-
-Enters: Services as they are written and deleted. Leaves: addresses that no other Service has. Source: Kubernetes, "Service".
-"""
+"""Allocate ClusterIPs and node ports for Services."""
 
 from __future__ import annotations
 
@@ -11,7 +8,7 @@ from collections.abc import Iterable
 
 from moorage.apiserver.errors import internal, invalid
 from moorage.apiserver.resource_info import ServedType
-from moorage.apiserver.storage.watch_cache import Change, Entry, Hub
+from moorage.apiserver.storage.watch_cache import Change, Entry, WatchCache
 from moorage.core.meta import JsonObject
 from moorage.schema import FieldError
 from moorage.schema import invalid as invalid_value
@@ -21,16 +18,14 @@ _TRIES = 64
 
 
 class Addresses:
-    """Hands out ClusterIPs of one range."""
-
-    def __init__(self, hub: Hub, cidr: str) -> None:
+    def __init__(self, hub: WatchCache, cidr: str) -> None:
         self._network = ipaddress.ip_network(cidr)
         self._by_key: dict[str, tuple[frozenset[str], frozenset[int]]] = {}
         for entry in hub.collections["services"].select(""):
             self._hold(entry)
-        hub.listeners.append(self._notice)
+        hub.listeners.append(self._on_change)
 
-    def _notice(self, change: Change) -> None:
+    def _on_change(self, change: Change) -> None:
         if change.storage != "services":
             return
         if change.type == "DELETED":
@@ -45,11 +40,7 @@ class Addresses:
         self._by_key[entry.key] = (addresses, ports)
 
     def allocate(self, served: ServedType, obj: JsonObject) -> None:
-        """Fill in what a Service leaves to the server.
-
-        Raises:
-            StatusError: 422, an address that is asked for is taken or out of range.
-        """
+        """Assign a Service's missing ClusterIP and node ports. Raises 422 if a requested one is unavailable."""
         if served.storage != "services":
             return
         meta, spec = obj["metadata"], obj.setdefault("spec", {})
@@ -71,7 +62,7 @@ class Addresses:
         if not wanted:
             wanted = self._free(taken)
         elif wanted != "None" and (not _is_address(wanted) or self._moves(key, wanted)):
-            return []  # for validation to refuse
+            return []  # validation will reject it
         elif wanted != "None" and not self._holds(key, wanted) and (why := self._refused(wanted, taken)):
             return [
                 invalid_value(
@@ -88,7 +79,7 @@ class Addresses:
         return key in self._by_key and address in self._by_key[key][0]
 
     def _moves(self, key: str, wanted: str) -> bool:
-        """Whether a Service that has an address wants another."""
+        """Whether the update would change the Service's address."""
         held = self._by_key.get(key, (frozenset(), frozenset()))[0]
         return bool(held) and wanted not in held
 
@@ -98,7 +89,7 @@ class Addresses:
         return "provided IP is already allocated" if wanted in taken else ""
 
     def _free(self, taken: set[str]) -> str:
-        """Any address but the first few, which people choose from, as long as there is one (Kubernetes, "Service ClusterIP allocation")."""
+        """Pick a free address. Like Kubernetes, prefer to leave the lowest ones for static assignment."""
         end = self._network.num_addresses - 1
         first = 1 + (min(max(16, end // 16), 256) if end > 17 else 0)
         for _ in range(_TRIES):

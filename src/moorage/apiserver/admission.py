@@ -1,8 +1,4 @@
-"""Admission: mutating webhooks in order, then validating ones side by side.
-
-Enters: an object on its way to the store. Leaves: the object as webhooks changed it, or the refusal with the webhook's name.
-Source: Kubernetes, "Dynamic Admission Control".
-"""
+"""Dynamic admission control: call mutating webhooks in order, then validating webhooks concurrently."""
 
 from __future__ import annotations
 
@@ -21,7 +17,7 @@ from moorage.apiserver.patch import PatchError, json_patch
 from moorage.apiserver.registry import Registry
 from moorage.apiserver.request import Request
 from moorage.apiserver.resource_info import ServedType
-from moorage.apiserver.storage.watch_cache import Change, Hub
+from moorage.apiserver.storage.watch_cache import Change, WatchCache
 from moorage.apiserver.views import ordered
 from moorage.apiserver.webhook import Caller, CallFailed, ConditionFailed, Webhook
 from moorage.core.meta import JsonObject
@@ -33,7 +29,7 @@ _OPTIONS = {"CREATE": "CreateOptions", "UPDATE": "UpdateOptions", "DELETE": "Del
 
 @dataclass(slots=True)
 class Attributes:
-    """What is being admitted."""
+    """The request being admitted."""
 
     request: Request
     served: ServedType
@@ -92,17 +88,16 @@ class Attributes:
 class Webhooks:
     """The registered webhooks of one server."""
 
-    def __init__(self, hub: Hub, registry: Registry, caller: Caller) -> None:
+    def __init__(self, hub: WatchCache, registry: Registry, caller: Caller) -> None:
         self._hub, self._registry, self._caller = hub, registry, caller
         self._hooks: dict[str, list[Webhook]] = {}
-        hub.listeners.append(self._notice)
+        hub.listeners.append(self._on_change)
         self.load()
 
     def load(self) -> None:
-        """Read what is registered."""
         self._hooks = {storage: self._read(storage) for storage in (_MUTATING, _VALIDATING)}
 
-    def _notice(self, change: Change) -> None:
+    def _on_change(self, change: Change) -> None:
         if change.storage in (_MUTATING, _VALIDATING):
             self._hooks[change.storage] = self._read(change.storage)
 
@@ -110,58 +105,55 @@ class Webhooks:
         stored = self._hub.collections[storage].select("")
         return [Webhook(wire) for entry in stored for wire in entry.parse().get("webhooks") or ()]
 
-    def _matching(self, storage: str, about: Attributes) -> list[Webhook]:
+    def _matching(self, storage: str, attributes: Attributes) -> list[Webhook]:
         hooks = self._hooks[storage]
-        if not hooks or about.served.resource.group == _GROUP:
+        if not hooks or attributes.served.resource.group == _GROUP:
             return []
         return [
             hook
             for hook in hooks
-            if hook.registered_for(about.operation, about.served, about.subresource) and self._selected(hook, about)
+            if hook.registered_for(attributes.operation, attributes.served, attributes.subresource)
+            and self._selected(hook, attributes)
         ]
 
-    def _selected(self, hook: Webhook, about: Attributes) -> bool:
-        if hook.namespaces.requirements and not hook.namespaces.matches(self._namespace_labels(about)):
+    def _selected(self, hook: Webhook, attributes: Attributes) -> bool:
+        if hook.namespaces.requirements and not hook.namespaces.matches(self._namespace_labels(attributes)):
             return False
         if not hook.objects.requirements:
             return True
-        sides = [side for side in (about.obj, about.old) if side is not None]
+        sides = [side for side in (attributes.obj, attributes.old) if side is not None]
         return any(hook.objects.matches(side["metadata"].get("labels")) for side in sides)
 
-    def _namespace_labels(self, about: Attributes) -> dict[str, str] | None:
-        """Labels of the namespace; a Namespace's own; a cluster-scoped object matches every selector, so none is asked."""
-        if about.served.storage == "namespaces":
-            found: dict[str, str] = about.meta.get("labels") or {}
+    def _namespace_labels(self, attributes: Attributes) -> dict[str, str] | None:
+        """Return the labels for `namespaceSelector`. A Namespace is matched by its own labels."""
+        if attributes.served.storage == "namespaces":
+            found: dict[str, str] = attributes.meta.get("labels") or {}
             return found
-        entry = self._hub.get("namespaces", about.meta.get("namespace", ""))
+        entry = self._hub.get("namespaces", attributes.meta.get("namespace", ""))
         return entry.labels if entry else {}
 
     async def mutate(
         self, request: Request, served: ServedType, obj: JsonObject, old: JsonObject | None, subresource: str
     ) -> JsonObject:
-        """The object as the mutating webhooks leave it.
-
-        Raises:
-            StatusError: a webhook says no, or cannot be asked and must be.
-        """
-        about = Attributes(request, served, obj, old, subresource)
-        hooks = self._matching(_MUTATING, about)
+        """Return the mutated object. Raises StatusError if a webhook denies it or fails closed."""
+        attributes = Attributes(request, served, obj, old, subresource)
+        hooks = self._matching(_MUTATING, attributes)
         if not hooks:
             return obj
         again: list[Webhook] = []
         called: list[Webhook] = []
         for hook in hooks:
-            if await self._mutate_by(hook, about):
+            if await self._mutate_by(hook, attributes):
                 again += [earlier for earlier in called if earlier.reinvoked and earlier not in again]
             called.append(hook)
         for hook in again:
-            await self._mutate_by(hook, about)
-        assert about.obj is not None
-        return about.obj
+            await self._mutate_by(hook, attributes)
+        assert attributes.obj is not None
+        return attributes.obj
 
-    async def _mutate_by(self, hook: Webhook, about: Attributes) -> bool:
-        """Ask one webhook; whether it changed the object."""
-        response = await self._ask(hook, about)
+    async def _mutate_by(self, hook: Webhook, attributes: Attributes) -> bool:
+        """Call one webhook, and return whether it changed the object."""
+        response = await self._call(hook, attributes)
         if response is None or not response.get("patch"):
             return False
         try:
@@ -170,7 +162,7 @@ class Webhooks:
                 return False
             if response.get("patchType") != "JSONPatch":
                 raise ValueError(f'unsupported patch type "{response["patchType"]}"')
-            changed = json_patch(ordered(about.served, about.obj or {}), operations)
+            changed = json_patch(ordered(attributes.served, attributes.obj or {}), operations)
         except PatchError as error:
             if hook.fails_closed:
                 raise internal(str(error.__cause__ or error)) from error
@@ -179,44 +171,36 @@ class Webhooks:
             if hook.fails_closed:
                 raise internal(f'failed calling webhook "{hook.name}": {error}') from error
             return False
-        strategy.prune(self._registry, about.served, changed)
-        strategy.default(about.served, changed)
-        different: bool = changed != about.obj
-        about.obj = changed
+        strategy.prune(self._registry, attributes.served, changed)
+        strategy.default(attributes.served, changed)
+        different: bool = changed != attributes.obj
+        attributes.obj = changed
         return different
 
     async def validate(
         self, request: Request, served: ServedType, obj: JsonObject | None, old: JsonObject | None, subresource: str
     ) -> None:
-        """Ask the validating webhooks.
-
-        Raises:
-            StatusError: one says no, or cannot be asked and must be.
-        """
-        about = Attributes(request, served, obj, old, subresource)
-        hooks = self._matching(_VALIDATING, about)
+        """Raise StatusError if a validating webhook denies the request or fails closed."""
+        attributes = Attributes(request, served, obj, old, subresource)
+        hooks = self._matching(_VALIDATING, attributes)
         if not hooks:
             return
         answers: Sequence[Any] = await asyncio.gather(
-            *(self._ask(hook, about) for hook in hooks), return_exceptions=True
+            *(self._call(hook, attributes) for hook in hooks), return_exceptions=True
         )
         for answer in answers:
             if isinstance(answer, BaseException):
                 raise answer
 
-    async def _ask(self, hook: Webhook, about: Attributes) -> JsonObject | None:
-        """The webhook's response, None when it is not asked or may be passed over.
-
-        Raises:
-            StatusError: it says no, or cannot be asked and must be.
-        """
-        review = about.review()
+    async def _call(self, hook: Webhook, attributes: Attributes) -> JsonObject | None:
+        """Return the webhook's response, or None if it was skipped or failed open."""
+        review = attributes.review()
         try:
             if hook.conditions and not hook.condition_holds(review["request"]):
                 return None
         except ConditionFailed as error:
             if hook.fails_closed:
-                raise forbidden(about.served.resource, about.meta.get("name") or "", str(error)) from error
+                raise forbidden(attributes.served.resource, attributes.meta.get("name") or "", str(error)) from error
             return None
         if review["request"]["dryRun"] and not hook.allows_dry_run:
             raise bad_request(f'admission webhook "{hook.name}" does not support dry run')
@@ -226,14 +210,14 @@ class Webhooks:
             if hook.fails_closed:
                 raise internal(f'failed calling webhook "{hook.name}": {error}') from error
             return None
-        about.request.warnings.extend(response.get("warnings") or ())
+        attributes.request.warnings.extend(response.get("warnings") or ())
         if not response.get("allowed"):
             raise denied(hook.name, response.get("status") or {})
         return response
 
 
 def denied(name: str, status: JsonObject) -> StatusError:
-    """The refusal of a webhook, with its own code, reason and details."""
+    """Build the error for a denial, keeping the webhook's code, reason and details."""
     head = f'admission webhook "{name}" denied the request'
     why = status.get("message") or status.get("reason")
     code = status.get("code") or 400

@@ -1,7 +1,4 @@
-"""The server's parts, as the verbs need them: one value that is handed to each verb.
-
-It must not serve requests itself; app.py does.
-"""
+"""The server components that every request handler receives."""
 
 from __future__ import annotations
 
@@ -14,12 +11,12 @@ from typing import TYPE_CHECKING, Protocol
 from moorage.apiserver import views
 from moorage.apiserver.apply import TypeMap
 from moorage.apiserver.auth.tokens import Tokens
-from moorage.apiserver.offload import Aside
+from moorage.apiserver.offload import Offloader
 from moorage.apiserver.registry import Registry
 from moorage.apiserver.request import Request
 from moorage.apiserver.resource_info import ServedType
-from moorage.apiserver.shape_cache import Created
-from moorage.apiserver.storage.watch_cache import Entry, Hub
+from moorage.apiserver.shape_cache import ShapeCache
+from moorage.apiserver.storage.watch_cache import Entry, WatchCache
 from moorage.core.meta import JsonObject
 
 if TYPE_CHECKING:
@@ -28,18 +25,18 @@ if TYPE_CHECKING:
 
 
 class Admission(Protocol):
-    """What stands between a valid object and the store."""
+    """The admission webhooks."""
 
     async def mutate(
         self, request: Request, served: ServedType, obj: JsonObject, old: JsonObject | None, subresource: str
     ) -> JsonObject:
-        """The object as the webhooks change it."""
+        """Return the object as the mutating webhooks change it."""
         ...
 
     async def validate(
         self, request: Request, served: ServedType, obj: JsonObject | None, old: JsonObject | None, subresource: str
     ) -> None:
-        """Raises StatusError when a webhook says no."""
+        """Raise StatusError if a webhook denies the request."""
         ...
 
 
@@ -48,14 +45,14 @@ Check = Callable[[Request, ServedType, JsonObject, JsonObject | None], None]
 
 @dataclass(slots=True)
 class Api:
-    """All parts of one server.
+    """One server's components.
 
     Attributes:
-        allocate: fills in addresses of Services.
-        check_escalation: raises 403 when a role would give more than its writer has.
+        allocate: assigns Service addresses.
+        check_escalation: raises 403 if a role would grant more than its author has.
     """
 
-    hub: Hub
+    hub: WatchCache
     registry: Registry
     data_dir: Path
     tokens: Tokens
@@ -65,26 +62,21 @@ class Api:
     check_escalation: Check
     clock: Callable[[], datetime] = lambda: datetime.now(UTC)
     type_maps: dict[ServedType, TypeMap] = field(default_factory=dict)
-    created: Created = field(default_factory=Created)
-    aside: Aside = field(default_factory=Aside)
+    created: ShapeCache = field(default_factory=ShapeCache)
+    offload: Offloader = field(default_factory=Offloader)
     watchers: set[Watcher] = field(default_factory=set)
     most_watchers: int = 1000
     most_watchers_of_a_user: int = 400
 
     def now(self) -> str:
-        """The time as metadata holds it."""
+        """The current time as a Kubernetes timestamp."""
         return f"{self.clock().isoformat()[:19]}Z"
 
     def read(self, served: ServedType, entry: Entry) -> JsonObject:
-        """A fresh copy of an object as its kind shows it."""
+        """Return a copy of an object, converted for the served kind."""
         return views.object_of(self.registry, served, entry)
 
     async def commit(self, served: ServedType, path: str, obj: JsonObject, seen: int, *, delete: bool = False) -> Entry:
-        """Store an object over revision `seen`, or take it away.
-
-        Raises:
-            Stale: somebody else wrote it meanwhile.
-            StatusError: 413, 503, 507.
-        """
+        """Store or delete an object whose expected revision is `seen`. Raises Stale or StatusError (413, 503, 507)."""
         stored = views.stored_form(served, obj)
         return await self.hub.write(served.storage, path, stored, seen, delete=delete)

@@ -1,7 +1,6 @@
-"""The audit log: who asked for what, as whom, and what the answer was; one JSON line a request, never a body.
+"""The API server's audit log: one JSON line per write, denial or Secret read. Bodies are never logged.
 
-Changes, refusals and reads of Secrets are always written down; other reads are not. A line is with the system before its request is
-answered, so killing the server loses none; a machine that loses its power may lose what it had not written to the disk yet.
+Lines are written before the response, but not synced. They survive a crash, but possibly not a power failure.
 """
 
 from __future__ import annotations
@@ -35,8 +34,6 @@ def _who(request: Request) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Audited:
-    """One request and its answer."""
-
     request: Request
     status: int
     seconds: float
@@ -54,7 +51,7 @@ class Audit:
         self._size, self._torn = os.fstat(self._file).st_size, False
 
     def write(self, seen: Audited) -> None:
-        """Note a change or a refusal; a disk that cannot take the line loses it, the request goes on."""
+        """Log a request if it is auditable. A disk error loses the line, but does not fail the request."""
         request, target = seen.request, seen.request.target
         if target.verb not in _WRITES and seen.status not in (401, 403) and target.resource != "secrets":
             return
@@ -72,11 +69,10 @@ class Audit:
                 self._open()
 
     def _append(self, line: bytes) -> None:
-        """A line of its own, also after one of which a full disk took only a part."""
+        """Append a line, starting on a new one if a full disk truncated the last."""
         written = os.write(self._file, b"\n" + line if self._torn else line)
         self._torn = not written or written < len(line)
         self._size += written
 
     def close(self) -> None:
-        """No more lines are written."""
         os.close(self._file)

@@ -1,8 +1,4 @@
-"""Bodies in, media types out.
-
-Enters: header texts and body bytes (JSON or YAML). Leaves: plain objects with the duplicate keys that were found, and
-the form that a client accepts. It must not know kinds.
-"""
+"""Decode request bodies, and negotiate the response format."""
 
 from __future__ import annotations
 
@@ -22,23 +18,23 @@ READABLE = ("application/json", "application/yaml")
 
 
 class Duplicates:
-    """Remembers which parsed dictionaries repeated a key, so that paths can be named afterwards; YAML names lines (`told`)."""
+    """Collects duplicate keys while parsing. JSON ones are reported by path, and YAML ones by line."""
 
     def __init__(self) -> None:
         self.found: dict[int, list[str]] = {}
-        self.told: list[str] = []
+        self.yaml_messages: list[str] = []
 
     def hook(self, pairs: list[tuple[str, Any]]) -> JsonObject:
         """For `json.loads(object_pairs_hook=...)`: the last value of a repeated key counts."""
-        made = dict(pairs)
-        if len(made) != len(pairs):
+        result = dict(pairs)
+        if len(result) != len(pairs):
             names = [name for name, _ in pairs]
-            self.found[id(made)] = [name for name in made if names.count(name) > 1]
-        return made
+            self.found[id(result)] = [name for name in result if names.count(name) > 1]
+        return result
 
     def problems(self, value: Any) -> list[str]:
-        """A sentence for each repeated key of a whole document."""
-        return [*self.told, *(f'duplicate field "{path}"' for path in self.paths(value))]
+        """Return a message for each duplicate key."""
+        return [*self.yaml_messages, *(f'duplicate field "{path}"' for path in self.paths(value))]
 
     def paths(self, value: Any, path: str = "") -> list[str]:
         """Dotted paths of the repeated keys below `value`."""
@@ -67,16 +63,12 @@ _SURROGATE = re.compile(r"\\(?:\\|u[dD][89abAB]..\\u[dD][c-fC-F]..|u[dD][89a-fA-
 
 
 def _paired(found: re.Match[str]) -> str:
-    """Halves of characters that stand alone become U+FFFD, as Go decodes them."""
+    """Replace a lone surrogate with U+FFFD, as Go does."""
     return "\\ufffd" if len(found[0]) == 6 else found[0]
 
 
 def parse_json(body: bytes, seen: Duplicates | None = None) -> Any:
-    """JSON of a body.
-
-    Raises:
-        ValueError: no JSON.
-    """
+    """Parse a JSON body. Raises ValueError."""
     try:
         text = body.decode("utf-8-sig")
         if "\\ud" in text or "\\uD" in text:
@@ -88,14 +80,14 @@ def parse_json(body: bytes, seen: Duplicates | None = None) -> Any:
 
 
 def decode(body: bytes, content_type: str, what: str, *, binary: bool = True) -> tuple[JsonObject, list[str]]:
-    """The object of a body and a sentence for each repeated key.
+    """Return the decoded object and a message for each duplicate key.
 
     Args:
-        what: the kind that is expected, for messages.
-        binary: whether protobuf is read; custom resources have none.
+        what: the expected kind, for messages.
+        binary: whether to accept protobuf, which custom resources do not support.
 
     Raises:
-        StatusError: 415 for a media type that is not read, 400 for a body that is no object.
+        StatusError: 415 for an unsupported media type, or 400 if the body is not an object.
     """
     media = content_type.partition(";")[0].strip().lower() or "application/json"
     if media not in MEDIA_TYPES or (media == protobuf.MEDIA_TYPE and not binary):
@@ -104,7 +96,7 @@ def decode(body: bytes, content_type: str, what: str, *, binary: bool = True) ->
     try:
         found = _PARSERS[media](body, seen)
     except ValueError as error:
-        raise bad_request(_unrecognized(what, _go_words(error), body)) from error
+        raise bad_request(_unrecognized(what, _go_message(error), body)) from error
     if found is None:
         found = {}
     if binary and isinstance(found, dict) and str(found.get("apiVersion", "")).count("/") > 1:
@@ -126,7 +118,7 @@ def _unrecognized(what: str, why: str, body: bytes) -> str:
     return f"the object provided is unrecognized (must be of type {what}): {why} ({shown}{' ...' if len(body) > _SHOWN else ''})"
 
 
-def _go_words(error: ValueError) -> str:
+def _go_message(error: ValueError) -> str:
     """A parse error as Go's decoders word it."""
     if not isinstance(error, json.JSONDecodeError):
         return (
@@ -138,7 +130,7 @@ def _go_words(error: ValueError) -> str:
 
 
 def go_json_error(error: ValueError) -> str:
-    """A JSON error as Go words it: where the text ends too early, or by the character that does not fit."""
+    """Word a JSON syntax error as Go does."""
     if not isinstance(error, json.JSONDecodeError):
         return str(error)
     rest = error.doc[error.pos :].lstrip()
@@ -165,10 +157,10 @@ def _parse_yaml(body: bytes, seen: Duplicates) -> Any:
     from moorage.core import yamljson
     from moorage.core.yamltext import Unreadable, load
 
-    if (sent := yamljson.plain(body)) is not None:  # most who apply are programs, whose YAML is JSON
+    if (sent := yamljson.plain(body)) is not None:  # fast path: most apply requests send JSON
         return sent
     try:
-        return load(body, seen.told)
+        return load(body, seen.yaml_messages)
     except Unreadable as error:
         line = f"line {error.line}: " if error.line else ""
         raise ValueError(f"yaml: {line}{error.why}") from error
@@ -183,7 +175,7 @@ _PARSERS = {"application/json": parse_json, "application/yaml": _parse_yaml, pro
 
 @dataclass(frozen=True, slots=True)
 class Form:
-    """The form in which a client wants objects; `listed`: PartialObjectMetadataList, which only fits a list."""
+    """The requested response format. `listed` means PartialObjectMetadataList."""
 
     shape: Literal["object", "table", "partial"] = "object"
     version: str = "v1"
@@ -192,7 +184,6 @@ class Form:
     listed: bool = False
 
     def encode(self, value: JsonObject) -> bytes:
-        """The body of an answer in this form."""
         if self.media == "application/yaml":
             import yaml
 
@@ -212,11 +203,7 @@ _SHAPES: dict[str, Literal["table", "partial"]] = {
 
 
 def negotiate(headers: Mapping[str, str], query: Mapping[str, str]) -> Form:
-    """The first acceptable form of the Accept header.
-
-    Raises:
-        StatusError: 406, nothing that is asked for can be given.
-    """
+    """Choose the first supported format in the Accept header, or raise 406."""
     accept = headers.get("accept", "")
     if accept in ("", "*/*", "application/json") and "pretty" not in query:
         return _JSON

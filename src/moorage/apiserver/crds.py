@@ -1,8 +1,4 @@
-"""CustomResourceDefinitions: checked when written, served at once, their names and conditions kept, cleaned up when deleted.
-
-Enters: CRD objects. Leaves: kinds in the registry and the CRD's status. One served version: several are refused.
-Source: apiextensions validation; the naming, establishing and finalizing controllers.
-"""
+"""The CRD controller: serves custom kinds, maintains their conditions and deletes their objects with them."""
 
 from __future__ import annotations
 
@@ -13,9 +9,9 @@ import structlog
 
 from moorage.apiserver.api import Api
 from moorage.apiserver.apply import track_update
-from moorage.apiserver.controllers.worker import settle
+from moorage.apiserver.controllers.worker import run_worker
 from moorage.apiserver.errors import StatusError
-from moorage.apiserver.handlers.delete import CRD_CLEANUP, collect, let_go
+from moorage.apiserver.handlers.delete import CRD_CLEANUP, collect, remove_finalizer
 from moorage.apiserver.registry import CRDS
 from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import Change, Entry
@@ -51,27 +47,27 @@ def served_type(crd: JsonObject, revision: int) -> ServedType:
 
 
 class Definitions:
-    """Keeps the registry and the status of CRDs in step with what is stored."""
+    """Keeps the registry and each CRD's status in sync with the stored CRDs."""
 
     def __init__(self, api: Api) -> None:
         self._api = api
         self._serving: dict[str, tuple[ServedType, JsonObject]] = {}
         self._queue: asyncio.Queue[str] = asyncio.Queue()
         self._crds = api.registry.builtin(STORAGE)
-        api.hub.listeners.append(self._notice)
+        api.hub.listeners.append(self._on_change)
 
     def load(self) -> None:
-        """Serve what is stored."""
+        """Serve the stored CRDs."""
         for entry in self._api.hub.collections[STORAGE].select(""):
             self._serve(entry)
             self._queue.put_nowait(entry.key)
 
-    def _notice(self, change: Change) -> None:
+    def _on_change(self, change: Change) -> None:
         if change.storage != STORAGE:
             return
         if change.type == "DELETED":
             self._withdraw(change.entry.key)
-            self._wake_others()
+            self._retry_conflicts()
         else:
             self._serve(change.entry)
             self._queue.put_nowait(change.entry.key)
@@ -126,8 +122,7 @@ class Definitions:
         return taken
 
     async def run(self) -> None:
-        """Write conditions, finalizers and clean-ups as they come due."""
-        await settle(self._queue, self._reconcile, "crd", _RETRY)
+        await run_worker(self._queue, self._reconcile, "crd", _RETRY)
 
     async def _reconcile(self, key: str) -> None:
         hub = self._api.hub
@@ -169,14 +164,14 @@ class Definitions:
         return {**crd, "status": status}
 
     async def _clean_up(self, crd: JsonObject, entry: Entry) -> None:
-        """Delete all objects of a CRD that is going, then let it go."""
+        """Delete a terminating CRD's objects, then remove its finalizer."""
         if CRD_CLEANUP not in (crd["metadata"].get("finalizers") or ()):
             return
         left = await self._delete_instances(entry.key)
         if left:
             asyncio.get_running_loop().call_later(_RETRY, self._queue.put_nowait, entry.key)
             return
-        await let_go(self._api, self._crds, entry, CRD_CLEANUP)
+        await remove_finalizer(self._api, self._crds, entry, CRD_CLEANUP)
 
     async def _delete_instances(self, key: str) -> int:
         known = self._serving.get(key)
@@ -191,8 +186,8 @@ class Definitions:
                 log.warning("instance_not_deleted", crd=key, name=entry.key, why=error.message)
         return len(collection.entries)
 
-    def _wake_others(self) -> None:
-        """A CRD went: names that it held may be taken by another one."""
+    def _retry_conflicts(self) -> None:
+        """Retry CRDs with name conflicts after another CRD was deleted."""
         for key in self._keys_waiting():
             self._queue.put_nowait(key)
 

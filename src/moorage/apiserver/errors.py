@@ -1,8 +1,4 @@
-"""The answers that say no: metav1.Status, worded as kube-apiserver words them.
-
-StatusError carries an HTTP code, a reason, a sentence and details; the functions below build each kind of refusal.
-Source: apimachinery `api/errors`.
-"""
+"""API errors, returned as metav1.Status with kube-apiserver's wording."""
 
 from __future__ import annotations
 
@@ -15,7 +11,7 @@ from moorage.schema import FieldError
 
 
 class StatusError(Exception):
-    """A refusal that the client gets as metav1.Status."""
+    """An error that the client receives as a metav1.Status."""
 
     def __init__(
         self,
@@ -48,7 +44,7 @@ class StatusError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Subject:
-    """What a refusal is about: a name within a group and plural (or kind, for Invalid)."""
+    """The object that an error refers to: its name, group, and plural (or kind, for Invalid)."""
 
     name: str
     group: str
@@ -72,14 +68,13 @@ class Subject:
 
 
 class NoSuchPage(StatusError):
-    """404 in plain text, as Kubernetes answers for paths that nothing of its own serves."""
+    """The plain-text 404 that Kubernetes returns for unknown paths."""
 
     def __init__(self) -> None:
         super().__init__(404, "NotFound", "404 page not found")
 
 
 def not_found(resource: ResourceType, name: str) -> StatusError:
-    """404 for an object."""
     about = Subject.of(resource, name)
     return StatusError(404, "NotFound", f'{about.qualified} "{name}" not found', about.details)
 
@@ -90,7 +85,6 @@ def no_such_resource() -> StatusError:
 
 
 def already_exists(resource: ResourceType, name: str) -> StatusError:
-    """409 for a create."""
     about = Subject.of(resource, name)
     return StatusError(409, "AlreadyExists", f'{about.qualified} "{name}" already exists', about.details)
 
@@ -106,12 +100,10 @@ def conflict(resource: ResourceType, name: str, why: str = MODIFIED) -> StatusEr
 
 
 def bad_request(message: str) -> StatusError:
-    """400."""
     return StatusError(400, "BadRequest", message)
 
 
 def forbidden(resource: ResourceType, name: str, why: str) -> StatusError:
-    """403 for a request on a resource."""
     about = Subject.of(resource, name)
     return StatusError(403, "Forbidden", f'{about.qualified} "{name}" is forbidden: {why}', about.details)
 
@@ -126,12 +118,10 @@ def invalid(resource: ResourceType, name: str, errors: Sequence[FieldError]) -> 
 
 
 def unauthorized() -> StatusError:
-    """401."""
     return StatusError(401, "Unauthorized", "Unauthorized")
 
 
 def method_not_allowed() -> StatusError:
-    """405."""
     return StatusError(405, "MethodNotAllowed", "the server does not allow this method on the requested resource", {})
 
 
@@ -143,25 +133,22 @@ def not_supported(resource: ResourceType, verb: str) -> StatusError:
 
 
 def not_acceptable(accepted: Sequence[str]) -> StatusError:
-    """406 naming the media types that would do."""
     text = ", ".join(accepted)
     return StatusError(406, "NotAcceptable", f"406: Not Acceptable\n\nAvailable representations: {text}")
 
 
 def no_such_form(accepted: Sequence[str]) -> StatusError:
-    """406: the media type would do, what is asked of it (`as`, `v`, `g`) would not."""
+    """406 for a supported media type with unsupported `as`, `v` or `g` parameters."""
     return StatusError(406, "NotAcceptable", f"only the following media types are accepted: {', '.join(accepted)}")
 
 
 def unsupported_media_type(accepted: Sequence[str]) -> StatusError:
-    """415 naming the media types that would do."""
     text = ", ".join(accepted)
     message = f"the body of the request was in an unknown format - accepted media types include: {text}"
     return StatusError(415, "UnsupportedMediaType", message)
 
 
 def too_large(what: str) -> StatusError:
-    """413."""
     return StatusError(413, "RequestEntityTooLarge", what)
 
 
@@ -173,18 +160,16 @@ def rv_too_large(requested: int, current: int) -> StatusError:
 
 
 def internal(message: str) -> StatusError:
-    """500."""
     details = {"causes": [{"message": message}]}
     return StatusError(500, "InternalError", f"Internal error occurred: {message}", details)
 
 
 def too_many(message: str) -> StatusError:
-    """429."""
     return StatusError(429, "TooManyRequests", message, {"retryAfterSeconds": 1})
 
 
 def storage_refused(full: bool, why: str) -> StatusError:
-    """507 when the disk is full, 503 when it cannot be written; reads go on."""
+    """507 if the disk is full, or 503 for other write errors. Reads still work."""
     if full:
         message = f"the disk that holds the store is full ({why}): reads go on, writes work again when space is freed"
         return StatusError(507, "InsufficientStorage", message)

@@ -1,7 +1,4 @@
-"""Where a built-in object does not fit its Go struct, in the words of Go's JSON decoder. Pure.
-
-Asked only when the schema engine has found a wrong type: the first misfit in schema order is told.
-"""
+"""Describe type mismatches in built-in objects with the messages of Go's JSON decoder."""
 
 from __future__ import annotations
 
@@ -23,11 +20,7 @@ _GO_NAMES = {"boolean": "bool", "number": "float64"}
 def first_mismatch(
     schema: JsonObject, definitions: Mapping[str, JsonObject], obj: JsonObject, *, restored: bool = False
 ) -> str:
-    """The complaint about the first field that does not fit; empty when Go would take the object.
-
-    Args:
-        restored: in the words of the converter that strategic merges go through.
-    """
+    """Return the first mismatch in schema order, or "". `restored` selects the wording used after a strategic merge."""
     kind = (schema.get("x-kubernetes-group-version-kind") or [{"kind": obj.get("kind", "")}])[0]["kind"]
     return (_Restore if restored else _Walk)(definitions).visit(schema, obj, kind, "")
 
@@ -36,7 +29,7 @@ _HALF: Final = {"int32": 2**31, "int64": 2**63}
 
 
 def is_integer(value: Any, form: str = "int64") -> bool:
-    """Whether a number from JSON is an integer that Go's type of this name holds."""
+    """Whether a JSON number fits the named Go integer type."""
     half = _HALF.get(form, 2**63)
     return isinstance(value, int) and not isinstance(value, bool) and -half <= value < half
 
@@ -69,7 +62,7 @@ class _Walk:
             schema = self._definitions[full]
 
     def visit(self, schema: JsonObject, value: Any, struct: str, path: str) -> str:
-        """The first complaint at or below a value."""
+        """Return the first mismatch in a value."""
         schema, name = self._resolve(schema)
         if value is None or schema.get("x-kubernetes-preserve-unknown-fields"):
             return ""

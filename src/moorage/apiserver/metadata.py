@@ -1,7 +1,4 @@
-"""ObjectMeta: what the server sets, what it refuses. Pure.
-
-Source: apiserver `rest.BeforeCreate`, `rest.BeforeUpdate`; apimachinery `ValidateObjectMeta`.
-"""
+"""Set and validate ObjectMeta, following `rest.BeforeCreate`, `rest.BeforeUpdate` and `ValidateObjectMeta`."""
 
 from __future__ import annotations
 
@@ -26,11 +23,7 @@ _OWNER_FIELDS = ("apiVersion", "kind", "name", "uid", "controller", "blockOwnerD
 
 
 def prepare_create(obj: JsonObject, key: Key, now: str) -> None:
-    """Set what a new object gets: namespace, generated name, uid, creation time.
-
-    Raises:
-        StatusError: 400 when body and path disagree.
-    """
+    """Set the namespace, generated name, UID and creation time. Raises 400 if the body and path disagree."""
     meta = obj["metadata"]
     if meta.get("resourceVersion"):
         raise bad_request("resourceVersion should not be set on objects to be created")
@@ -68,7 +61,7 @@ def set_namespace(meta: JsonObject, namespace: str) -> None:
 
 
 def require_name(meta: JsonObject, key: Key) -> None:
-    """Raises 400 when a whole object does not say whose place it takes, or says another's."""
+    """Raise 400 if the body's name is missing or differs from the path."""
     given = meta.get("name") or ""
     if not given:
         raise bad_request(f"the name of the object ({key.name} based on URL) was undeterminable: name must be provided")
@@ -85,7 +78,7 @@ def check_name(obj: JsonObject, key: Key) -> None:
 
 
 def prepare_update(obj: JsonObject, old: JsonObject) -> None:
-    """Keep what an update cannot change; fill in what it left out."""
+    """Restore immutable and omitted fields from the stored object."""
     meta, before = obj["metadata"], old["metadata"]
     for name in ("creationTimestamp", "deletionGracePeriodSeconds", "generation"):
         if name in before:
@@ -104,7 +97,7 @@ def prepare_update(obj: JsonObject, old: JsonObject) -> None:
 
 
 def validate(served: ServedType, obj: JsonObject) -> list[FieldError]:
-    """Complaints about name, labels, annotations, finalizers and owners."""
+    """Validate the name, labels, annotations, finalizers and owner references."""
     meta = obj["metadata"]
     found: list[FieldError] = []
     generate = meta.get("generateName")
@@ -124,8 +117,8 @@ def validate(served: ServedType, obj: JsonObject) -> list[FieldError]:
     return found + _annotations(meta) + _finalizers(served, meta) + _owners(meta)
 
 
-def times_told(served: ServedType) -> int:
-    """How often an update tells a complaint about labels, annotations or owners: Kubernetes checks them in several places."""
+def error_repeats(served: ServedType) -> int:
+    """How often Kubernetes repeats a metadata error on update, because it validates in several places."""
     return 4 if served.resource.group == "" and served.resource.kind in _CHECKED_WHOLE else 3
 
 
@@ -160,7 +153,7 @@ def _annotations(meta: JsonObject) -> list[FieldError]:
 
 
 def _knows_finalizers(served: ServedType) -> bool:
-    """Whether a kind takes only the finalizers that Kubernetes knows, or ones with a domain."""
+    """Whether a kind accepts only standard or domain-qualified finalizers."""
     return not served.custom and served.resource.group != "apiextensions.k8s.io"
 
 
@@ -183,7 +176,7 @@ def _finalizers(served: ServedType, meta: JsonObject) -> list[FieldError]:
 
 
 def finalizer_warnings(meta: JsonObject) -> tuple[str, ...]:
-    """Advice about finalizers of custom resources without a domain."""
+    """Warn about finalizers without a domain on custom resources."""
     return tuple(
         f'metadata.finalizers: "{name}": prefer a domain-qualified finalizer name to avoid accidental conflicts with other '
         "finalizer writers"
@@ -225,7 +218,7 @@ def _in_order(owner: JsonObject) -> JsonObject:
 
 
 def validate_update(obj: JsonObject, old: JsonObject) -> list[FieldError]:
-    """Complaints about metadata that an update may not change."""
+    """Reject changes to immutable metadata."""
     meta, before = obj["metadata"], old["metadata"]
     found: list[FieldError] = []
     for name in ("name", "namespace", "uid", "creationTimestamp", "deletionTimestamp"):
@@ -241,7 +234,7 @@ def validate_update(obj: JsonObject, old: JsonObject) -> list[FieldError]:
 
 
 def check_preconditions(obj: JsonObject, uid: str | None, version: str | None) -> str:
-    """The sentence of a precondition that fails; empty when all hold."""
+    """Return the message of a failed precondition, or ""."""
     meta = obj["metadata"]
     if uid is not None and uid != meta.get("uid"):
         return f"Precondition failed: UID in precondition: {uid}, UID in object meta: {meta.get('uid')}"

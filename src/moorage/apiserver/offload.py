@@ -1,8 +1,7 @@
-"""Work on large objects, beside the event loop: what others ask for goes on being answered meanwhile.
+"""Process large objects in threads, so that the event loop keeps serving other requests.
 
-Enters: a pure function and how many bytes it works on. Leaves: what it gives or raises. Small work is done at once, on the loop.
-Large work shares two threads, whatever the number of clients: the interpreter runs one thread at a time, and each further one would
-take its share from the loop. What is handed in must not touch the hub or anything else that belongs to the loop.
+There are only two threads, because each competes with the loop for the GIL. Offloaded functions must not touch state
+that belongs to the loop.
 """
 
 from __future__ import annotations
@@ -16,28 +15,22 @@ from typing import Final, TypeVar
 from moorage.apiserver.errors import too_many
 
 LARGE: Final = 32 * 1024
-"""Bytes from which on work goes to a thread: below, even an apply of a field in each ten bytes takes the loop for less than 0.1 s."""
+"""The size in bytes at which work moves to a thread. Below it, the worst-case apply takes under 0.1 s."""
 _THREADS: Final = 2
 _WAITING: Final = 64
 _SWITCH: Final = 0.001
-"""Seconds after which a thread hands the interpreter to the loop that waits for it. One small request waits for it several times."""
-Answer = TypeVar("Answer")
+"""The GIL switch interval during offloaded work. A small request waits for the GIL several times."""
+Result = TypeVar("Answer")
 
 
-class Aside:
-    """The threads of one server."""
-
+class Offloader:
     def __init__(self) -> None:
         self._threads = ThreadPoolExecutor(_THREADS, thread_name_prefix="large")
         self._running = 0
         self._usual = sys.getswitchinterval()
 
-    async def run(self, size: int, work: Callable[[], Answer]) -> Answer:
-        """What `work` gives, done in a thread when `size` (bytes) is large.
-
-        Raises:
-            StatusError: 429, too much large work waits already; and what `work` raises.
-        """
+    async def run(self, size: int, work: Callable[[], Result]) -> Result:
+        """Call `work`, in a thread if `size` is large. Raises 429 if too much is already queued."""
         if size < LARGE:
             return work()
         if self._running >= _WAITING:
@@ -52,5 +45,5 @@ class Aside:
                 sys.setswitchinterval(self._usual)
 
     def close(self) -> None:
-        """Drop what waits; a thread that works ends by itself."""
+        """Cancel queued work without waiting for running threads."""
         self._threads.shutdown(wait=False, cancel_futures=True)

@@ -1,7 +1,6 @@
-"""The OpenAPI v2 document in protobuf, the only form in which kubectl fetches it (to check `kind: List` manifests).
+"""Encode the OpenAPI v2 document as protobuf, which kubectl needs to validate `kind: List` manifests.
 
-Enters: the Swagger document. Leaves: the definitions as bytes of openapi.v2.Document; paths are left out, kubectl reads them
-from v3. Source: the field numbers of gnostic's openapiv2.
+Paths are omitted, because kubectl reads them from v3. Field numbers follow gnostic's openapiv2.
 """
 
 from __future__ import annotations
@@ -14,12 +13,11 @@ from moorage.core.meta import JsonObject
 
 ASKED = "application/com.github.proto-openapi.spec.v2@v1.0+protobuf"
 MEDIA_TYPE = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
-"""The answer names no `@`: clients could not read it."""
+"""Clients cannot parse a Content-Type that contains `@`."""
 _TEXTS = {"$ref": 1, "format": 2, "description": 4}
 
 
 def encode_document(document: JsonObject) -> bytes:
-    """The bytes of a document."""
     info = _text(1, document["info"]["title"]) + _text(2, document["info"]["version"])
     definitions = b"".join(_named(1, name, _schema(schema)) for name, schema in document["definitions"].items())
     return _text(1, "2.0") + _bytes(2, info) + _bytes(8, b"") + _bytes(9, definitions)

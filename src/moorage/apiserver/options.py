@@ -1,7 +1,4 @@
-"""Query parameters and bodies that steer a request: resourceVersion rules, dry run, DeleteOptions. Pure.
-
-Source: API concepts, "Resource versions"; `metav1.ListOptions` and `DeleteOptions` validation.
-"""
+"""Parse and validate ListOptions, DeleteOptions and write options."""
 
 from __future__ import annotations
 
@@ -29,11 +26,7 @@ _VALIDATIONS = ("", "Ignore", "Warn", "Strict")
 
 
 def read_version(text: str) -> int:
-    """The number of a resourceVersion; 0 for none.
-
-    Raises:
-        StatusError: 400, no number.
-    """
+    """Parse a resourceVersion, where "" is 0. Raises 400."""
     if not text:
         return 0
     if not text.isascii() or not text.isdecimal():
@@ -44,7 +37,7 @@ def read_version(text: str) -> int:
 
 @dataclass(frozen=True, slots=True)
 class ListOptions:
-    """What a list asks for. `version` 0 with `match` empty means the newest."""
+    """List parameters. Version 0 with an empty `match` means the latest revision."""
 
     version: int
     match: str
@@ -61,7 +54,7 @@ def list_options(request: Request) -> ListOptions:
     query = request.query
     version, match = query.get("resourceVersion", ""), query.get("resourceVersionMatch", "")
     token, limit = query.get("continue", ""), _number(query.get("limit", ""))
-    _number(query.get("timeoutSeconds", ""))  # a list waits for nothing, but the parameter must be a number
+    _number(query.get("timeoutSeconds", ""))  # unused for lists, but still validated
     errors = _match_errors(version, match, token)
     if "sendInitialEvents" in query:
         errors.append(forbidden("sendInitialEvents", "sendInitialEvents is forbidden for list"))
@@ -104,17 +97,13 @@ def _number(text: str) -> int:
 
 
 def make_token(version: int, start: str) -> str:
-    """A continue token: the revision of the first page and the key to go on from."""
+    """Build a continue token from the first page's revision and the next key."""
     text = json.dumps({"v": "meta.k8s.io/v1", "rv": version, "start": start}, separators=(",", ":"))
     return base64.urlsafe_b64encode(text.encode()).decode().rstrip("=")
 
 
 def read_token(token: str) -> tuple[int, str]:
-    """Revision (-1: go on inconsistently, at the newest) and key of a continue token.
-
-    Raises:
-        StatusError: 400, no token of ours.
-    """
+    """Return a continue token's revision (-1 for the latest) and key. Raises 400."""
     try:
         text = base64.urlsafe_b64decode(token + "=" * (-len(token) % 4)).decode("latin-1")
         found = json.loads(text)
@@ -153,8 +142,6 @@ def _unprintable(text: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class DeleteOptions:
-    """What a delete asks for."""
-
     policy: str = ""
     uid: str | None = None
     version: str | None = None

@@ -1,8 +1,6 @@
-"""JSON patch, merge patch and strategic merge patch, pure.
+"""JSON Patch (RFC 6902) and JSON Merge Patch (RFC 7396). Inputs are never modified.
 
-Enters: an object and a patch. Leaves: a new object; neither input is changed. Must not know kinds, defaults or owners.
-Where Kubernetes is more lenient than RFC 6902 (replacing a key that is not there, negative indices), this follows Kubernetes.
-Source: RFC 6902, RFC 7396; answers recorded from kube-apiserver 1.36.3.
+Like Kubernetes, JSON Patch also allows negative indexes and replacing a missing key.
 """
 
 from __future__ import annotations
@@ -29,11 +27,7 @@ _GO_KINDS = {
 
 
 def merge_patch(obj: Any, patch: Any) -> Any:
-    """RFC 7396: null removes, objects merge, everything else replaces.
-
-    Raises:
-        PatchError: 400, the patch of an object is no object.
-    """
+    """Apply a merge patch. Raises PatchError (400) if a resource's patch is not an object."""
     if isinstance(obj, dict) and "apiVersion" in obj and not isinstance(patch, dict):
         kind = _GO_KINDS[type(patch)]
         text = f"error decoding patch: json: cannot unmarshal {kind} into Go value of type map[string]interface {{}}"
@@ -44,13 +38,13 @@ def merge_patch(obj: Any, patch: Any) -> Any:
 def _merged(target: Any, patch: Any) -> Any:
     if not isinstance(patch, dict):
         return copied(patch)
-    made = target if isinstance(target, dict) else {}
+    result = target if isinstance(target, dict) else {}
     for name, value in patch.items():
         if value is None:
-            made.pop(name, None)
+            result.pop(name, None)
         else:
-            made[name] = _merged(made.get(name), value)
-    return made
+            result[name] = _merged(result.get(name), value)
+    return result
 
 
 class _Refused(Exception):
@@ -58,11 +52,7 @@ class _Refused(Exception):
 
 
 def json_patch(obj: Any, ops: Any) -> Any:
-    """RFC 6902, all operations or none.
-
-    Raises:
-        PatchError: 400, the patch is no list of objects; 422, an operation does not apply.
-    """
+    """Apply all operations or none. Raises PatchError: 400 if the patch is malformed, or 422 if an operation fails."""
     _check_form(ops)
     document = copied(obj)
     for op in ops:
@@ -74,7 +64,7 @@ def json_patch(obj: Any, ops: Any) -> Any:
 
 
 def _why(op: dict[str, Any], error: Exception) -> str:
-    """What is wrong with one operation, for those who do not see the patch."""
+    """Describe a failed operation for a client that cannot see the patch, such as a webhook's."""
     kind, path = op.get("op"), op.get("path")
     if not isinstance(error, KeyError):
         return f"error in {kind} for path: '{path}': {error}"
@@ -92,7 +82,7 @@ def _check_form(ops: Any) -> None:
 
 
 def _pointer(op: dict[str, Any], name: str = "path") -> list[str]:
-    """Segments of a JSON pointer; what stands before the first slash is ignored, the whole document has none and is refused."""
+    """Split a JSON pointer. Text before the first slash is ignored, and the root pointer is rejected."""
     segments = str(op[name]).split("/")
     if len(segments) < 2:
         raise _Refused("the path names no member")

@@ -1,7 +1,6 @@
-"""Protobuf bodies of built-in kinds, as kubectl and client-go send them; answers are JSON, which both accept.
+"""Decode the protobuf bodies that kubectl and client-go send for built-in kinds.
 
-Enters: an envelope (`k8s\\0` + runtime.Unknown). Leaves: the plain object. Field numbers are data/protobuf.json.
-Source: Protocol Buffers encoding; API concepts, "Kubernetes Protobuf encoding".
+Field numbers are in `data/protobuf.json`. Responses are JSON, which both clients accept.
 """
 
 from __future__ import annotations
@@ -36,11 +35,7 @@ def _messages() -> dict[str, Fields]:
 
 
 def decode(body: bytes) -> JsonObject:
-    """The object of a protobuf body.
-
-    Raises:
-        ValueError: no Kubernetes protobuf, or of a kind that has none.
-    """
+    """Decode a `runtime.Unknown` envelope. Raises ValueError for invalid data or an unknown kind."""
     if not body.startswith(_MAGIC):
         raise ValueError("provided data does not appear to be a protobuf message, expected prefix [107 56 115 0]")
     version = kind = ""
@@ -65,24 +60,24 @@ def _message(name: str, data: bytes, depth: int) -> JsonObject:
     if depth > _DEEPEST:
         raise ValueError("exceeded max depth")
     known = _messages()[name]
-    made: JsonObject = {}
+    result: JsonObject = {}
     for number, raw in protowire.fields(data):
         row = known.get(str(number))
         if row is None:
             continue
         json_name, kind, keep = row
         if kind[0] == "[":
-            made.setdefault(json_name, []).append(_value(kind[1:], raw, depth))
+            result.setdefault(json_name, []).append(_value(kind[1:], raw, depth))
         elif kind[0] == "{":
             key, value = _pair(kind[1:], raw, depth)
-            made.setdefault(json_name, {})[key] = value
+            result.setdefault(json_name, {})[key] = value
         else:
             value = _value(kind, raw, depth)
             if json_name == "":
-                made.update(value)
+                result.update(value)
             elif value is not None and (keep or value not in ("", 0, False)):
-                made[json_name] = value
-    return made
+                result[json_name] = value
+    return result
 
 
 def _pair(kind: str, data: int | bytes, depth: int) -> tuple[str, Any]:

@@ -1,7 +1,4 @@
-"""Which kinds are served: built-ins from data, others from CustomResourceDefinitions.
-
-Enters: data/*.json once, and CRDs as they are established. Leaves: ServedType by group, version and plural. No I/O after start.
-"""
+"""The registry of served kinds: built-in ones from `data/*.json`, and custom ones from CRDs."""
 
 from __future__ import annotations
 
@@ -37,13 +34,9 @@ def _load(name: str) -> Any:
 
 @dataclass(frozen=True)
 class _BuiltIns:
-    """What Kubernetes brings along; nobody changes it.
+    """The built-in kinds, shared by all servers in the process.
 
-    Attributes:
-        definitions: component schemas by name.
-        types: the kinds.
-        subresource_kinds: rows of resources.json by group and version, and by `<plural>/<subresource>`.
-        object_meta: the compiled schema of `metadata`.
+    `subresource_kinds` holds rows of resources.json by (group version, `plural/subresource`).
     """
 
     definitions: dict[str, JsonObject]
@@ -54,7 +47,6 @@ class _BuiltIns:
 
 @cache
 def _built_ins() -> _BuiltIns:
-    """Read once a process."""
     definitions: dict[str, JsonObject] = builtin_definitions()
     resources: dict[str, list[JsonObject]] = _load("resources.json")
     compiler = Compiler(definitions)
@@ -94,8 +86,6 @@ def _types(
 
 
 class Registry:
-    """All served kinds."""
-
     def __init__(self) -> None:
         built = _built_ins()
         self.definitions, self.subresource_kinds = built.definitions, built.subresource_kinds
@@ -114,23 +104,21 @@ class Registry:
         self.changes += 1
 
     def define(self, served: ServedType) -> None:
-        """Serve a kind of a CRD, or its changed form."""
+        """Start serving a custom kind, or update it."""
         self._by_storage.pop(served.storage, None)
         self._put(served)
 
     def forget(self, served: ServedType) -> None:
-        """Serve a kind no more."""
+        """Stop serving a kind."""
         rt = served.resource
         self._types.pop((rt.group, rt.version, rt.plural), None)
         self._by_storage.pop(served.storage, None)
         self.changes += 1
 
     def types(self) -> list[ServedType]:
-        """All served kinds."""
         return list(self._types.values())
 
     def find(self, group: str, version: str, plural: str) -> ServedType | None:
-        """The kind at that address."""
         return self._types.get((group, version, plural))
 
     def of_storage(self, storage: str) -> ServedType | None:
@@ -138,7 +126,7 @@ class Registry:
         return self._by_storage.get(storage)
 
     def builtin(self, storage: str) -> ServedType:
-        """The same of a kind that is always there."""
+        """Look up a built-in kind by its storage name."""
         return self._by_storage[storage]
 
     def of_kind(self, api_version: str, kind: str) -> ServedType | None:
@@ -192,7 +180,7 @@ def key_of_target(served: ServedType, target: Target) -> Key:
 
 
 def check_patched_version(served: ServedType, obj: JsonObject) -> None:
-    """Raises 422 when a patch gave a custom resource another apiVersion, where a body with one is 400."""
+    """Raise 422 if a patch changed a custom resource's apiVersion. A full body would get 400."""
     rt, version = served.resource, obj.get("apiVersion")
     if served.custom and isinstance(version, str) and version and version != rt.api_version:
         shown = ResourceType(version.rpartition("/")[0], rt.version, rt.kind, rt.plural)
@@ -201,7 +189,7 @@ def check_patched_version(served: ServedType, obj: JsonObject) -> None:
 
 
 def check_gvk(served: ServedType, obj: JsonObject) -> None:
-    """Raises 400 when a body is of another kind than the path; fills in what is left out for built-ins."""
+    """Raise 400 if the body's kind differs from the path's. For built-in kinds, fill in omitted values."""
     rt = served.resource
     given = (obj.get("apiVersion") or "", obj.get("kind") or "")
     if given == (rt.api_version, rt.kind):

@@ -1,7 +1,4 @@
-"""What the server knows of one served kind: its schema, verbs, names and columns, as plain frozen data.
-
-Enters: nothing. Leaves: `ServedType`, read by verbs, discovery, OpenAPI and tables. It must hold no state and do no I/O.
-"""
+"""A served kind's schema, verbs, names and columns."""
 
 from __future__ import annotations
 
@@ -16,17 +13,16 @@ from moorage.schema import Compiler, Structural
 
 @dataclass(frozen=True, eq=False)
 class ServedType:
-    """One kind that the server serves, built in or defined by a CustomResourceDefinition.
+    """A built-in or custom kind that the server serves.
 
     Attributes:
-        schema: OpenAPI v3 schema of the whole object; `$ref`s point into `definitions`.
-        subresources: names such as `status`, `scale`.
-        columns: built-ins: rows of records/kubernetes/tables.json; CRDs: their additionalPrinterColumns as given.
+        schema: the object's OpenAPI v3 schema, whose `$ref`s point into `definitions`.
+        columns: rows of `data/tables.json`, or a CRD's additionalPrinterColumns.
         definitions: component schemas by name, without the `#/components/schemas/` prefix.
-        compiler: compiles the schemas of all kinds that share the definitions.
-        storage: the name under which objects are stored; two views of one object (Events) share it.
-        since: objects stored up to this revision may lack what the schema says now, so reads prune and default them.
-        crd: the stored CustomResourceDefinition (`spec.versions[0]` is the served one), None for built-ins.
+        compiler: shared by all kinds with the same definitions.
+        storage: the storage name, which both Event APIs share.
+        since: objects up to this revision may predate the schema, so reads prune and default them.
+        crd: the CustomResourceDefinition, or None for a built-in kind.
     """
 
     resource: ResourceType
@@ -57,7 +53,7 @@ class ServedType:
 
     @cached_property
     def structural(self) -> Structural:
-        """The compiled schema, made at first use; one that is already there serves again."""
+        """The schema, compiled on first use."""
         return _of_crd(json.dumps(self.schema)) if self.compiler is None else Structural.by(self.compiler, self.schema)
 
     @cached_property
@@ -69,5 +65,5 @@ class ServedType:
 
 @lru_cache(maxsize=64)
 def _of_crd(schema: str) -> Structural:
-    """A definition is served anew whenever anything of it changes, its schema rarely does."""
+    """Cached, because most changes to a CRD leave its schema unchanged."""
     return Structural.compile(json.loads(schema))

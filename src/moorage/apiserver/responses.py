@@ -1,7 +1,4 @@
-"""Objects as answers: plain, as Table, as PartialObjectMetadata. No I/O; large ones are formed beside the loop.
-
-Enters: entries and the form a client accepts. Leaves: response bytes; stored bytes are passed on untouched where they can be.
-"""
+"""Encode objects and lists as JSON, YAML, Table or PartialObjectMetadata. Stored bytes are reused where possible."""
 
 from __future__ import annotations
 
@@ -22,17 +19,13 @@ Include = Literal["Metadata", "Object", "None"]
 
 
 async def one(api: Api, request: Request, served: ServedType, entry: Entry, status: int = 200) -> Response:
-    """One object.
-
-    Raises:
-        StatusError: 400 and 406, a form that it cannot be given in.
-    """
+    """Respond with one object. Raises 400 or 406 for an unsupported format."""
     form = negotiate(request.headers, request.query)
     if form.listed:
         raise StatusError(406, "NotAcceptable", "content is not a list")
     if form.shape == "object" and form.media == "application/json" and not form.pretty:
         return Response(status, bytes_of(api.registry, served, entry))
-    return await api.aside.run(
+    return await api.offload.run(
         len(entry.raw), lambda: Response(status, _formed(api, request, served, form, entry), form.media)
     )
 
@@ -49,11 +42,7 @@ def _formed(api: Api, request: Request, served: ServedType, form: Form, entry: E
 async def many(
     api: Api, request: Request, served: ServedType, entries: Sequence[Entry], list_meta: JsonObject
 ) -> Response:
-    """A list.
-
-    Raises:
-        StatusError: 400 and 406, a form that it cannot be given in.
-    """
+    """Respond with a list. Raises 400 or 406 for an unsupported format."""
     form = negotiate(request.headers, request.query)
     rt = served.resource
     if form.shape == "partial" and not form.listed:
@@ -64,9 +53,9 @@ async def many(
     if form.shape == "object":
         body = _listed(api, served, entries, list_meta)
         if form.media != "application/json" or form.pretty:
-            body = await api.aside.run(size, lambda: form.encode(Entry("", 0, body).parse()))
+            body = await api.offload.run(size, lambda: form.encode(Entry("", 0, body).parse()))
         return Response(200, body, form.media)
-    return await api.aside.run(
+    return await api.offload.run(
         size, lambda: Response(200, _all_formed(api, request, served, (form, entries, list_meta)), form.media)
     )
 
@@ -109,9 +98,9 @@ def table(
     if include not in ("None", "Metadata", "Object"):
         why = f"Invalid value: \"{include}\": must be 'Metadata', 'Object', 'None', or empty"
         raise bad_request(f"Unable to convert to Table as requested: includeObject: {why}")
-    made = to_table(served, objects, now=api.clock(), list_meta=list_meta, include=cast(Include, include))
-    made["apiVersion"] = f"meta.k8s.io/{form.version}"
-    return made
+    result = to_table(served, objects, now=api.clock(), list_meta=list_meta, include=cast(Include, include))
+    result["apiVersion"] = f"meta.k8s.io/{form.version}"
+    return result
 
 
 def partial(obj: JsonObject, form: Form) -> JsonObject:

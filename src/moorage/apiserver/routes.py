@@ -1,4 +1,4 @@
-"""Which verb file answers which request."""
+"""Route resource requests to their handlers."""
 
 from __future__ import annotations
 
@@ -46,11 +46,7 @@ REVIEW_GROUPS = ("authentication.k8s.io", "authorization.k8s.io")
 
 
 async def serve(api: Api, request: Request) -> Response:
-    """The answer to a request on a resource.
-
-    Raises:
-        StatusError: 404, 405, and what the verb raises.
-    """
+    """Handle a resource request. Raises StatusError."""
     served = api.registry.resolve(request.target)
     target = request.target
     if request.method == "HEAD":

@@ -1,8 +1,4 @@
-"""Where an object keeps the numbers that its Scale shows. Pure.
-
-Enters: kinds and objects. Leaves: values at the paths that a CustomResourceDefinition names, and complaints about them.
-Source: apiextensions, "Scale subresource".
-"""
+"""Locate and validate the fields behind a kind's scale subresource."""
 
 from __future__ import annotations
 
@@ -30,7 +26,7 @@ def walk(obj: Any, path: str) -> Any:
 
 
 def scale_errors(served: ServedType, obj: JsonObject) -> list[FieldError]:
-    """Complaints about the replicas of a custom resource that can be scaled."""
+    """Validate the replica counts of a scalable custom resource."""
     if not served.custom or "scale" not in served.subresources:
         return []
     found = []

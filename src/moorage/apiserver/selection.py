@@ -1,7 +1,4 @@
-"""Which objects a list, watch or collection delete is about. Pure.
-
-Enters: query parameters. Leaves: a predicate over entries. Source: apiserver field label conversion of each kind.
-"""
+"""Label and field selection for list, watch and deletecollection requests."""
 
 from __future__ import annotations
 

@@ -32,7 +32,7 @@ from moorage.apiserver.http import unknown_method
 from moorage.apiserver.registry import Registry
 from moorage.apiserver.storage.reserve import Reserve
 from moorage.apiserver.storage.store import WriteRefused
-from moorage.apiserver.storage.watch_cache import Hub
+from moorage.apiserver.storage.watch_cache import WatchCache
 from moorage.apiserver.tls import Pki, ensure_pki, signing_key
 from moorage.apiserver.webhook import Caller
 from moorage.core.meta import JsonObject
@@ -86,7 +86,7 @@ class Server:
         """
         _secure_directory(self._dir)
         self._reserve = Reserve(self._dir / "store.reserve")
-        self.hub = Hub(self._dir / "store.db")
+        self.hub = WatchCache(self._dir / "store.db")
         self.hub.open(must_exist=any((self._dir / name).exists() for name in _SIGNS_OF_USE))
         try:
             self.pki = ensure_pki(self._dir / "pki", self._names, _now())
@@ -151,7 +151,7 @@ class Server:
             with suppress(asyncio.CancelledError):
                 await task
         self._tasks.clear()
-        self.api.aside.close()
+        self.api.offload.close()
         await asyncio.to_thread(self.hub.close)
         self._audit.close()
 

@@ -1,8 +1,7 @@
-"""What is remembered of created objects by their shape: whether decoding and defaulting leave them as they are, and their
-managedFields.
+"""Speed up creates by caching results per object shape (field names and types).
 
-Both follow from which fields there are and what types they have, not from their texts, unless there are lists of objects:
-controllers create thousands of objects of few shapes. Pure but for its memory, which is bounded.
+Controllers create many objects with few shapes. Unless an object contains a list of objects, its shape determines its
+managedFields and whether it needs pruning or defaulting.
 """
 
 from __future__ import annotations
@@ -21,21 +20,17 @@ from moorage.schema.node import Node
 
 _MOST = 2048
 LONGEST_BODY = 16 * 1024
-"""Larger objects are of no common shape, and would fill the memory."""
+"""Larger objects rarely share a shape, and would fill the cache."""
 _FREE = frozenset({"name", "generateName", "namespace", "labels", "annotations", "finalizers"})
 Shape = tuple[Any, ...]
 
 
 class HasObjects(Exception):
-    """The value holds a list of more than texts: its fields are named by their values."""
+    """The value contains a list of non-strings, so its field paths depend on its values."""
 
 
 def shape_of(value: Any) -> Any:
-    """What of a value decides about its fields: names, types, and which values are empty.
-
-    Raises:
-        HasObjects: values within lists of objects decide, too.
-    """
+    """Return a value's field names, types and emptiness. Raises HasObjects."""
     kind = type(value)
     if kind is str:
         return "s" if value else ""
@@ -48,30 +43,26 @@ def shape_of(value: Any) -> Any:
     return None if value is None else (kind.__name__, bool(value))
 
 
-class Created:
-    """What was learned from objects that were created before."""
-
+class ShapeCache:
     def __init__(self) -> None:
         self._fields: dict[Shape, JsonObject] = {}
         self._whole: dict[Shape, bool] = {}
 
     def find(self, key: Shape, now: str) -> list[JsonObject] | None:
-        """The managedFields of a create like one that was seen before, by the same writer."""
+        """Return the cached managedFields for this manager and shape."""
         entry = self._fields.get(key)
         return None if entry is None else [{**entry, "time": now}]
 
     def note(self, key: Shape, entries: list[JsonObject]) -> None:
-        """Remember what a create came to."""
+        """Cache a create's managedFields."""
         if len(self._fields) >= _MOST:
             self._fields.clear()
         if len(entries) == 1:
             self._fields[key] = entries[0]
 
     def whole(self, registry: Registry, served: ServedType, request: Request, obj: JsonObject) -> Shape | None:
-        """The shape of an object as it was sent, when nothing would be dropped, filled in or complained about; else None.
-
-        Raises:
-            StatusError: 400, another kind.
+        """Return the object's shape if it needs no pruning, defaulting or further checks. Raises 400 for the wrong
+        kind.
         """
         if len(request.body) > LONGEST_BODY:
             return None
@@ -105,7 +96,7 @@ def _is_whole(registry: Registry, served: ServedType, request: Request, obj: Jso
 
 
 def _is_plain(node: Node, value: Any) -> bool:
-    """Whether nothing but types is asked of the values in `value`."""
+    """Whether the schema constrains only the types of the values."""
     if not isinstance(value, dict | list):
         return node.plain and type(value) in node.kinds
     if node.bounds or node.all_of or node.any_of or node.one_of or node.negated:

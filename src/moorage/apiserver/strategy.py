@@ -1,7 +1,6 @@
-"""What happens to an object between the wire and the store: decode, default, prepare, validate. Pure.
+"""The steps between a request body and the store: decode, default, prepare and validate.
 
-Enters: an object as a client sent it, and the stored one. Leaves: the object as it may be stored, or all complaints.
-Built-in kinds go through builtin.py, custom ones through their schema; both through `metadata`.
+Built-in kinds use the `builtin` package, and custom kinds their schema.
 """
 
 from __future__ import annotations
@@ -39,11 +38,7 @@ _UNCHECKED = invalid_value(
 def decode_object(
     registry: Registry, served: ServedType, request: Request, found: tuple[JsonObject, list[str]]
 ) -> JsonObject:
-    """The object of a body: kind checked, unknown fields dropped and reported as `fieldValidation` asks.
-
-    Raises:
-        StatusError: 400, another kind, wrong types of a built-in, or unknown fields under Strict.
-    """
+    """Check a body's kind and types, and prune unknown fields according to `fieldValidation`. Raises 400."""
     obj, repeated = found
     check_gvk(served, obj)
     metadata.require_metadata(obj, served.resource.kind)
@@ -84,7 +79,7 @@ def _drop_repeated_owners(request: Request, meta: JsonObject) -> None:
 
 
 def prune(registry: Registry, served: ServedType, obj: JsonObject) -> list[str]:
-    """Drop what the schema does not know; the dropped paths."""
+    """Remove unknown fields, and return their paths."""
     if not served.custom:
         return served.structural.prune(obj)
     meta = obj["metadata"]
@@ -124,7 +119,7 @@ def default(served: ServedType, obj: JsonObject) -> None:
 
 
 def prepare_create(served: ServedType, obj: JsonObject) -> None:
-    """What a create may not set is dropped; generation starts at 1."""
+    """Drop fields that a create may not set, and set the generation to 1."""
     if not served.custom:
         builtin.prepare_create(served.resource, obj)
         return
@@ -134,7 +129,7 @@ def prepare_create(served: ServedType, obj: JsonObject) -> None:
 
 
 def prepare_update(served: ServedType, obj: JsonObject, old: JsonObject, subresource: str) -> None:
-    """Keep what this write may not change; a changed specification raises generation."""
+    """Restore fields that this write may not change, and increment the generation if the spec changed."""
     if not served.custom:
         if subresource == "status":
             builtin.prepare_status(served.resource, obj, old)
@@ -172,10 +167,10 @@ def has_wrong_types(served: ServedType, obj: JsonObject) -> bool:
 
 
 def validate(served: ServedType, obj: JsonObject, old: JsonObject | None, subresource: str = "") -> Verdict:
-    """All complaints and warnings about an object that is to be stored."""
+    """Return all errors and warnings for an object about to be stored."""
     errors = metadata.validate(served, obj)
     if old is not None:
-        errors = errors * metadata.times_told(served) + metadata.validate_update(obj, old) * 2
+        errors = errors * metadata.error_repeats(served) + metadata.validate_update(obj, old) * 2
     warnings: tuple[str, ...] = ()
     if served.custom:
         found = _by_schema(served, obj, old)
@@ -191,14 +186,14 @@ def validate(served: ServedType, obj: JsonObject, old: JsonObject | None, subres
 
 
 def _below_status(error: FieldError) -> FieldError:
-    """The same complaint as a write of the status words it: the sentence names the field from the status on."""
+    """On a status write, kube-apiserver's message gives the path relative to `status`."""
     if error.path.startswith("status.") and error.detail.startswith(f"{error.path} in body"):
         return error._replace(detail=error.detail.removeprefix("status."))
     return error
 
 
 def definition_errors(crd: JsonObject, old: JsonObject | None) -> list[FieldError]:
-    """Complaints about a CustomResourceDefinition; one whose specification stays as it was stored is not judged again."""
+    """Validate a CRD, unless its spec is unchanged."""
     if old is None:
         return validate_crd(crd)
     if crd["spec"] == old["spec"]:

@@ -1,7 +1,7 @@
-"""How a stored object reads in the kind that a client asks for. Pure.
+"""Convert stored objects for the kind that a client requested.
 
-Most kinds are served as stored. Two are not: events.k8s.io shows core Events in its own words, and custom resources
-stored before their schema changed are pruned and defaulted by the present one.
+Most are served as stored. events.k8s.io renames the fields of core Events, and custom resources stored before a schema
+change are pruned and defaulted on read.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ _CORE_WORDS = {new: old for old, new in _EVENT_WORDS.items()}
 
 
 def is_plain(served: ServedType, entry: Entry) -> bool:
-    """Whether the stored bytes are what a client of this kind gets."""
+    """Whether the stored bytes can be served unchanged."""
     return entry.rev > served.since and served.resource.group != "events.k8s.io"
 
 
 def object_of(registry: Registry, served: ServedType, entry: Entry) -> JsonObject:
-    """A fresh copy of the object as this kind shows it."""
+    """Return a converted copy of the object."""
     if is_plain(served, entry):
         return entry.parse()
     obj = entry.parse()
@@ -47,7 +47,7 @@ def object_of(registry: Registry, served: ServedType, entry: Entry) -> JsonObjec
 
 
 def bytes_of(registry: Registry, served: ServedType, entry: Entry) -> bytes:
-    """The object as this kind shows it, encoded; remembered on the entry."""
+    """Return the converted and encoded object, cached on the entry."""
     if is_plain(served, entry):
         return entry.raw
     if entry.read is None or entry.read[0] is not served:
@@ -56,7 +56,7 @@ def bytes_of(registry: Registry, served: ServedType, entry: Entry) -> bytes:
 
 
 def stored_form(served: ServedType, obj: JsonObject) -> JsonObject:
-    """The object as it is stored, from the form of this kind."""
+    """Convert an object to its stored form."""
     if served.resource.group == "events.k8s.io":
         return {**renamed(served, obj, _CORE_WORDS), "kind": "Event", "apiVersion": "v1"}
     return ordered(served, obj)
@@ -68,7 +68,7 @@ def renamed(served: ServedType, obj: JsonObject, words: dict[str, str]) -> JsonO
 
 
 def ordered(served: ServedType, obj: JsonObject) -> JsonObject:
-    """The object with kind, apiVersion and metadata first: lists of built-ins leave the first two out."""
+    """Put kind, apiVersion and metadata first, so that `list_item` can strip the first two."""
     rt = served.resource
     head: JsonObject = {"kind": rt.kind, "apiVersion": rt.api_version, "metadata": obj["metadata"]}
     head.update((name, value) for name, value in obj.items() if name not in head)

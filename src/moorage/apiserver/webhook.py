@@ -1,7 +1,6 @@
-"""One admission webhook: what it is registered for, and one call to it.
+"""Match and call one admission webhook.
 
-Enters: a webhook of a configuration and an AdmissionReview. Leaves: the review's response, or CallFailed. In one-machine
-mode the service moorage-system/moorage-webhook is a function of this process. Source: admission.k8s.io/v1.
+In one-machine mode, calls to the Service moorage-system/moorage-webhook stay in this process.
 """
 
 from __future__ import annotations
@@ -20,7 +19,7 @@ import aiohttp
 from aiohttp.abc import AbstractResolver, ResolveResult
 
 from moorage.apiserver.resource_info import ServedType
-from moorage.apiserver.storage.watch_cache import Hub
+from moorage.apiserver.storage.watch_cache import WatchCache
 from moorage.core.errors import EnvironmentError_
 from moorage.core.meta import JsonObject
 from moorage.core.selectors import LabelSelector, from_wire
@@ -36,7 +35,7 @@ _ANSWER_LIMIT = 3 * 1024 * 1024
 
 
 class CallFailed(Exception):
-    """The webhook could not be asked, or its answer made no sense."""
+    """The webhook was unreachable or returned an invalid response."""
 
 
 class ConditionFailed(Exception):
@@ -132,9 +131,9 @@ def _is_resource(pattern: str, plural: str, subresource: str) -> bool:
 
 
 class ServiceResolver(AbstractResolver):
-    """Names of Services are their ClusterIPs; other names go to the system."""
+    """Resolves Service names to ClusterIPs, and other names with the system resolver."""
 
-    def __init__(self, hub: Hub) -> None:
+    def __init__(self, hub: WatchCache) -> None:
         self._hub = hub
 
     async def resolve(
@@ -160,21 +159,17 @@ class ServiceResolver(AbstractResolver):
         ]
 
     async def close(self) -> None:
-        """Nothing is held."""
+        """There is nothing to release."""
 
 
 class Caller:
     """Calls webhooks, over https or in process."""
 
-    def __init__(self, hub: Hub, in_process: Mapping[str, Handler]) -> None:
+    def __init__(self, hub: WatchCache, in_process: Mapping[str, Handler]) -> None:
         self._hub, self._in_process = hub, in_process
 
     async def call(self, webhook: Webhook, review: JsonObject) -> JsonObject:
-        """The `response` of the webhook's answer.
-
-        Raises:
-            CallFailed: no answer in time, or one that makes no sense.
-        """
+        """Return the AdmissionReview's `response`. Raises CallFailed."""
         config = webhook.wire["clientConfig"]
         service = config.get("service") or {}
         path = service.get("path") or ""
@@ -226,7 +221,7 @@ def _trust(bundle: str | None) -> ssl.SSLContext:
 
 
 def _refused(status: int) -> str:
-    """An answer that is no 200, as Kubernetes tells of it; what it says is of no account."""
+    """Describe an HTTP error as Kubernetes does, ignoring the body."""
     if status >= 500:
         return 'an error on the server ("unknown") has prevented the request from succeeding'
     if status == 404:

@@ -1,7 +1,4 @@
-"""The one way an object is changed: read, transform, admit, validate, commit; again when somebody else was faster.
-
-Enters: an Edit. Leaves: the entry as stored (or as it would be, for a dry run). It must not know HTTP.
-"""
+"""The write path for all verbs: read, transform, admit, validate and commit, with retries on conflict."""
 
 from __future__ import annotations
 
@@ -22,7 +19,7 @@ from moorage.core.meta import JsonObject, Key, ResourceType
 
 _ATTEMPTS = 10
 _EVENT = ResourceType("", "v1", "Event", "events")
-"""How refusals name an Event, in whatever group it is written."""
+"""Errors refer to Events by their core name, in either API group."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,11 +27,11 @@ class Edit:
     """A write of one object.
 
     Attributes:
-        transform: gives the wanted object from the current one (a copy, None when absent); may raise StatusError.
-        tracked: whether managedFields follow this write (server-side apply sets them itself).
-        may_create: whether an absent object is created.
-        retry: whether a lost race is tried again.
-        shape: of an object that decoding and defaulting leave as it is (creation.py).
+        transform: builds the desired object from a copy of the current one, or from None. May raise StatusError.
+        tracked: whether to update managedFields. Server-side apply sets them itself.
+        may_create: whether a missing object is created.
+        retry: whether to retry after a concurrent write.
+        shape: set if the object is known to need no decoding or defaulting (see `shape_cache.py`).
     """
 
     served: ServedType
@@ -54,18 +51,12 @@ class Edit:
 
 @dataclass(frozen=True, slots=True)
 class Written:
-    """What a write came to."""
-
     entry: Entry
     created: bool = False
 
 
 async def write_object(api: Api, edit: Edit) -> Written:
-    """Perform an edit.
-
-    Raises:
-        StatusError: every refusal.
-    """
+    """Perform an edit. Raises StatusError."""
     served, storage, path = edit.served, edit.served.storage, str(edit.key)
     for _ in range(_ATTEMPTS):
         before = await api.hub.settled(storage, path) if edit.key.name else None
@@ -82,11 +73,7 @@ async def write_object(api: Api, edit: Edit) -> Written:
 
 
 async def create_object(api: Api, edit: Edit) -> Written:
-    """Create an object that must not exist.
-
-    Raises:
-        StatusError: 409 AlreadyExists and every other refusal.
-    """
+    """Create an object. Raises StatusError, including 409 if it exists."""
     return await _create(api, edit, fresh=True)
 
 
@@ -95,11 +82,11 @@ async def _create(api: Api, edit: Edit, *, fresh: bool = False) -> Written:
     if not fresh and not edit.may_create:
         raise not_found(rt, edit.key.name)
     size = len(edit.request.body)
-    obj = await api.aside.run(size, lambda: _proposed(api, edit))
+    obj = await api.offload.run(size, lambda: _proposed(api, edit))
     obj = await api.admission.mutate(edit.request, served, obj, None, edit.subresource)
     strategy.prepare_create(served, obj)
     api.allocate(served, obj)
-    obj = await api.aside.run(size, lambda: _accepted(edit, obj, None))
+    obj = await api.offload.run(size, lambda: _accepted(edit, obj, None))
     api.check_escalation(edit.request, served, obj, None)
     await api.admission.validate(edit.request, served, obj, None, edit.subresource)
     name = obj["metadata"]["name"]
@@ -123,7 +110,7 @@ async def _create(api: Api, edit: Edit, *, fresh: bool = False) -> Written:
 
 
 def _proposed(api: Api, edit: Edit) -> JsonObject:
-    """The object that an edit makes of nothing, before anybody else has a say."""
+    """Build the new object, before admission."""
     obj = edit.transform(None)
     metadata.prepare_create(obj, edit.key, api.now())
     check_namespace(api, edit.served, obj)
@@ -133,11 +120,7 @@ def _proposed(api: Api, edit: Edit) -> JsonObject:
 
 
 def _accepted(edit: Edit, obj: JsonObject, old: JsonObject | None) -> JsonObject:
-    """The object as it may be stored.
-
-    Raises:
-        StatusError: 422.
-    """
+    """Validate the object for storage, or raise 422."""
     obj = settled(old, obj)
     _check_valid(edit, obj, old)
     return obj
@@ -145,11 +128,11 @@ def _accepted(edit: Edit, obj: JsonObject, old: JsonObject | None) -> JsonObject
 
 async def _update(api: Api, edit: Edit, before: Entry) -> Written:
     served, size = edit.served, max(len(edit.request.body), len(before.raw))
-    old, obj = await api.aside.run(size, lambda: _changed(api, edit, before))
+    old, obj = await api.offload.run(size, lambda: _changed(api, edit, before))
     obj = await api.admission.mutate(edit.request, served, obj, old, edit.subresource)
     strategy.prepare_update(served, obj, old, edit.subresource)
     api.allocate(served, obj)
-    obj = await api.aside.run(size, lambda: _accepted(edit, obj, old))
+    obj = await api.offload.run(size, lambda: _accepted(edit, obj, old))
     api.check_escalation(edit.request, served, obj, old)
     await api.admission.validate(edit.request, served, obj, old, edit.subresource)
     if obj == old:
@@ -157,12 +140,12 @@ async def _update(api: Api, edit: Edit, before: Entry) -> Written:
     if edit.dry_run:
         return Written(_unstored(served, before.key, obj))
     if old["metadata"].get("deletionTimestamp") and finished(served, obj):
-        return await _let_go(api, edit, before, old, obj)
+        return await _finish_deletion(api, edit, before, old, obj)
     return Written(await api.commit(served, before.key, obj, before.rev))
 
 
 def _changed(api: Api, edit: Edit, before: Entry) -> tuple[JsonObject, JsonObject]:
-    """The object as it is, and as the edit wants it, before anybody else has a say."""
+    """Return the old and the edited object, before admission."""
     old = api.read(edit.served, before)
     obj = edit.transform(copied(old))
     _check_preconditions(edit, obj, old)
@@ -174,22 +157,22 @@ def _changed(api: Api, edit: Edit, before: Entry) -> tuple[JsonObject, JsonObjec
     return old, obj
 
 
-async def _let_go(api: Api, edit: Edit, before: Entry, old: JsonObject, obj: JsonObject) -> Written:
-    """End an object that nothing holds any more: watchers see its last stored state, the writer what it wrote."""
+async def _finish_deletion(api: Api, edit: Edit, before: Entry, old: JsonObject, obj: JsonObject) -> Written:
+    """Delete an object whose last finalizer was removed. Watchers see its stored state, and the client its own write."""
     answer = _unstored(edit.served, before.key, obj)
     await api.commit(edit.served, before.key, old, before.rev, delete=True)
     return Written(answer)
 
 
 def finished(served: ServedType, obj: JsonObject) -> bool:
-    """Whether nothing holds a terminating object any more."""
+    """Whether a terminating object has no finalizers left."""
     if obj["metadata"].get("finalizers"):
         return False
     return not (served.resource == NAMESPACES and (obj.get("spec") or {}).get("finalizers"))
 
 
 def _track(api: Api, edit: Edit, old: JsonObject | None, obj: JsonObject) -> JsonObject:
-    """The object with its owners; one that does not fit its schema has none, as in Kubernetes."""
+    """Update managedFields. As in Kubernetes, an object that does not fit its schema gets none."""
     try:
         if edit.subresource and edit.served.custom and strategy.has_wrong_types(edit.served, obj):
             raise BadValue("", "wrong types")
@@ -198,7 +181,7 @@ def _track(api: Api, edit: Edit, old: JsonObject | None, obj: JsonObject) -> Jso
             obj,
             manager=edit.request.manager,
             types=type_map(api, edit.served),
-            now="" if edit.subresource == "scale" else api.now(),  # Kubernetes notes no time there
+            now="" if edit.subresource == "scale" else api.now(),  # Kubernetes records no time for scale
             subresource=edit.subresource,
             api_version=edit.served.resource.api_version,
         )
@@ -208,7 +191,7 @@ def _track(api: Api, edit: Edit, old: JsonObject | None, obj: JsonObject) -> Jso
 
 
 def _track_created(api: Api, edit: Edit, obj: JsonObject) -> JsonObject:
-    """As `_track`, from memory where an object of this shape was created before."""
+    """Like `_track`, but cached by the object's shape."""
     if "managedFields" in obj["metadata"] or len(edit.request.body) > LONGEST_BODY:
         return _track(api, edit, None, obj)
     try:
@@ -225,7 +208,7 @@ def _track_created(api: Api, edit: Edit, obj: JsonObject) -> JsonObject:
 
 
 def type_map(api: Api, served: ServedType) -> TypeMap:
-    """The merge rules of a kind, made once."""
+    """Return a kind's merge rules, cached."""
     found = api.type_maps.get(served)
     if found is None:
         found = api.type_maps[served] = TypeMap.of(
@@ -244,7 +227,7 @@ def _check_preconditions(edit: Edit, obj: JsonObject, old: JsonObject) -> None:
 
 
 def other_uid(rt: ResourceType, key: Key, old: JsonObject, uid: str) -> StatusError:
-    """409 for a write that is meant for an object of another uid."""
+    """Build the 409 error for a failed UID precondition."""
     why = metadata.check_preconditions(old, uid, None)
     head = f"StorageError: invalid object, Code: 4, Key: /registry/{rt.plural}/{key}, ResourceVersion: 0, AdditionalErrorMsg: "
     return conflict(rt, key.name, head + why)

@@ -1,11 +1,7 @@
-"""Server-side apply and the tracking of field owners, pure.
+"""Server-side apply and field ownership (`metadata.managedFields`), as pure functions.
 
-Enters: the stored object, the wanted one, and the time as text. Leaves: the new object with its `metadata.managedFields`.
-It must not store, validate or default anything.
-
-Order of a write, as Kubernetes has it: decode and default, then `track_update` or (`apply_object`, then default), then
-what the kind's strategy does (`prepare_create`, `prepare_update`, addresses and other generated fields), then `settled`.
-Fields that the strategy fills in are owned by nobody.
+As in Kubernetes, a write is defaulted and passed to `track_update`, or passed to `apply_object` and then defaulted. The
+kind's strategy runs next, and `settled` last. Fields that the strategy sets have no owner.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The difference of two objects as three sets of fields.
-
-Enters: two JSON values and their type. Leaves: `Difference`. Must not change either value.
-"""
+"""Compare two objects, yielding the added, modified and removed fields."""
 
 from __future__ import annotations
 
@@ -15,8 +12,6 @@ from moorage.schema.patch.types import Shape, TypeNode, is_one_value, shape_of
 
 @dataclass(slots=True)
 class Difference:
-    """Fields that only the new value has, that differ, and that only the old value has."""
-
     added: FieldSet = field(default_factory=FieldSet)
     modified: FieldSet = field(default_factory=FieldSet)
     removed: FieldSet = field(default_factory=FieldSet)
@@ -26,17 +21,17 @@ class Difference:
 
     @property
     def taken(self) -> FieldSet:
-        """Fields that the new value sets anew."""
+        """Added and modified fields."""
         return self.added.union(self.modified)
 
     def outside(self, ignored: FieldSet) -> Difference:
-        """The difference without some trees."""
+        """Exclude the given subtrees."""
         parts = (part.without_trees(ignored) for part in (self.added, self.modified, self.removed))
         return Difference(*parts)
 
 
 def difference(node: TypeNode, old: Any, new: Any) -> Difference:
-    """How `new` differs from `old`; a parent that came or went is named as well as what is below it."""
+    """Compare `new` with `old`. An added or removed parent is listed along with its children."""
     found = Difference()
     _compare(node, old, new, (), found)
     return found

@@ -1,7 +1,4 @@
-"""`metadata.managedFields`: who owns which fields, decoded, changed and encoded again.
-
-Enters: entries as they stand on the wire. Leaves: the same, ordered and bounded as Kubernetes does. Must not look at objects.
-"""
+"""Decode and encode `metadata.managedFields`, with Kubernetes' ordering and size limit."""
 
 from __future__ import annotations
 
@@ -20,7 +17,7 @@ BEFORE_FIRST_APPLY = "before-first-apply"
 
 @dataclass(frozen=True, slots=True)
 class Manager:
-    """Who wrote: appliers are known whatever version they used, updaters by version too."""
+    """A field manager's identity. The API version counts for Update managers, but not for Apply managers."""
 
     name: str
     operation: str
@@ -28,7 +25,7 @@ class Manager:
     api_version: str = ""
 
     def __str__(self) -> str:
-        """As conflicts print it."""
+        """Format as in conflict messages."""
         text = '"' + self.name.replace("\\", "\\\\").replace('"', '\\"') + '"'
         if self.subresource:
             text += f' with subresource "{self.subresource}"'
@@ -37,7 +34,7 @@ class Manager:
 
 @dataclass(frozen=True, slots=True)
 class Owned:
-    """What one manager owns, since when, and in which version it spoke last."""
+    """A manager's fields, with the API version and time of its last write."""
 
     fields: FieldSet
     api_version: str
@@ -48,11 +45,7 @@ Managers: TypeAlias = dict[Manager, Owned]
 
 
 def decode(entries: Iterable[Mapping[str, Any]] | None) -> Managers:
-    """Managers of an object.
-
-    Raises:
-        ValueError: an entry is no fieldsV1 entry.
-    """
+    """Parse managedFields. Raises ValueError for an invalid entry."""
     found: Managers = {}
     for entry in entries or ():
         if not entry:
@@ -92,7 +85,7 @@ def _entry(manager: Manager, owned: Owned) -> JsonObject:
 
 
 def _bounded(managers: Managers) -> Managers:
-    """At most ten updaters: the oldest are joined, so that an object does not grow with each new client."""
+    """Merge the oldest Update managers beyond ten, so that an object does not grow with each new client."""
     updaters = [item for item in managers.items() if item[0].operation == UPDATE and item[1].fields]
     if len(updaters) <= MAX_UPDATE_MANAGERS:
         return managers

@@ -1,7 +1,6 @@
-"""Sets of field paths, in the wire form that `metadata.managedFields` uses.
+"""Sets of field paths in the FieldsV1 format of `metadata.managedFields`.
 
-Enters: path elements as text (`f:spec`, `k:{"name":"a"}`, `v:"x"`, `i:0`). Leaves: new sets; no operation changes its operands
-except `add`. Must not know schemas. Source: API concepts, "Server-side apply", fieldsV1.
+Path elements look like `f:spec`, `k:{"name":"a"}`, `v:"x"` and `i:0`. Only `add` modifies a set.
 """
 
 from __future__ import annotations
@@ -65,14 +64,12 @@ class FieldSet:
 
     @classmethod
     def of(cls, *paths: Path) -> FieldSet:
-        """The set of these paths."""
-        made = cls()
+        result = cls()
         for path in paths:
-            made.add(path)
-        return made
+            result.add(path)
+        return result
 
     def add(self, path: Path) -> None:
-        """Put a path into this set."""
         here = self
         for element in path[:-1]:
             here = here.children.setdefault(element, FieldSet())
@@ -98,7 +95,6 @@ class FieldSet:
     __hash__ = None  # type: ignore[assignment]
 
     def union(self, other: FieldSet) -> FieldSet:
-        """Paths in either."""
         children = dict(self.children)
         for element, below in other.children.items():
             mine = children.get(element)
@@ -106,7 +102,7 @@ class FieldSet:
         return FieldSet(self.members | other.members, children)
 
     def difference(self, other: FieldSet) -> FieldSet:
-        """Paths here that are not in `other`; what lies below a removed path stays."""
+        """Remove the paths in `other`, but keep their children."""
         children = {}
         for element, below in self.children.items():
             theirs = other.children.get(element)
@@ -128,7 +124,6 @@ class FieldSet:
         return FieldSet(self.members - other.members, children)
 
     def intersection(self, other: FieldSet) -> FieldSet:
-        """Paths in both."""
         children = {}
         for element, below in self.children.items():
             theirs = other.children.get(element)
@@ -137,7 +132,7 @@ class FieldSet:
         return FieldSet(self.members & other.members, children)
 
     def paths(self) -> Iterator[Path]:
-        """All paths: those that end here first, then what lies below, each in wire order."""
+        """Yield this level's members, then their children, in FieldsV1 order."""
         for element in sorted(self.members, key=_sort_key):
             yield (element,)
         for element in sorted(self.children, key=_sort_key):
@@ -157,21 +152,17 @@ class FieldSet:
 
     @classmethod
     def from_wire(cls, wire: Mapping[str, Any]) -> FieldSet:
-        """The set that a fieldsV1 object stands for.
-
-        Raises:
-            ValueError: an element is none of `f:`, `k:`, `v:`, `i:`, or its JSON is broken.
-        """
-        made = cls()
+        """Parse a FieldsV1 object. Raises ValueError for an invalid element."""
+        result = cls()
         for text, below in wire.items():
             if text == ".":
                 continue
             element = _canonical(text)
             if not below or "." in below:
-                made.members.add(element)
+                result.members.add(element)
             if below and below.keys() != {"."}:
-                made.children[element] = cls.from_wire(below)
-        return made
+                result.children[element] = cls.from_wire(below)
+        return result
 
 
 def _canonical(element: str) -> str:

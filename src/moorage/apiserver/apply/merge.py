@@ -1,8 +1,4 @@
-"""Server-side apply: a declared configuration laid over the stored object.
-
-Enters: the stored object or None, and the applied configuration. Leaves: the merged object with `metadata.managedFields`.
-Must not default or validate: that is done with what leaves here. Source: API concepts, "Server-side apply".
-"""
+"""Server-side apply: merge an applied configuration into the stored object. The caller defaults and validates it."""
 
 from __future__ import annotations
 
@@ -14,7 +10,6 @@ from typing import Any
 from moorage.apiserver.apply.compare import Difference, difference
 from moorage.apiserver.apply.fieldmanagers import APPLY, BEFORE_FIRST_APPLY, UPDATE, Manager, Managers, Owned, encode
 from moorage.apiserver.apply.fieldset import FieldSet
-from moorage.apiserver.apply.fitting import misfit_text, misfits
 from moorage.apiserver.apply.ownership import (
     UNOWNED,
     cleaned,
@@ -26,6 +21,7 @@ from moorage.apiserver.apply.ownership import (
     union_of,
 )
 from moorage.apiserver.apply.track import decoded, plain, settled
+from moorage.apiserver.apply.typecheck import join_errors, type_errors
 from moorage.apiserver.apply.values import BadValue, fields_of, merge, remove, with_named
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject
@@ -35,11 +31,7 @@ LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
 
 
 class ApplyConflict(Exception):
-    """Others own fields that the configuration would change; 409, reason Conflict.
-
-    Attributes:
-        causes: (field path, message) of each conflict; the cause's type on the wire is FieldManagerConflict.
-    """
+    """Other managers own fields that would change (409). `causes` has a (field path, message) pair for each."""
 
     def __init__(self, causes: tuple[tuple[str, str], ...], message: str) -> None:
         self.causes, self.message = causes, message
@@ -47,13 +39,11 @@ class ApplyConflict(Exception):
 
 
 class ApplyInvalid(Exception):
-    """The configuration cannot be applied whatever is stored; 400, reason BadRequest."""
+    """The applied configuration is malformed (400)."""
 
 
 @dataclass(frozen=True)
 class _Write:
-    """One apply: by whom, to which type."""
-
     manager: Manager
     types: TypeMap
     version: str
@@ -70,17 +60,17 @@ def apply_object(
     now: str,
     subresource: str = "",
 ) -> JsonObject:
-    """The object after an apply; equal to `live` when the configuration changes neither fields nor owners.
+    """Return the object after an apply. It equals `live` if neither fields nor owners change.
 
-    Fields that this manager applied before and now leaves out are removed, unless another manager owns them.
+    Fields that this manager applied before and now omits are removed, unless another manager owns them.
 
     Args:
-        live: the stored object, or None: the answer is then the new object, without defaults.
-        now: RFC 3339 UTC time with whole seconds.
+        live: the stored object, or None to create one.
+        now: an RFC 3339 UTC time with whole seconds.
 
     Raises:
-        ApplyConflict: without `force`, a field is owned by another manager and would change.
-        ApplyInvalid: managedFields were sent, or an associative list has duplicates or items without keys.
+        ApplyConflict: without `force`, a field that another manager owns would change.
+        ApplyInvalid: managedFields were sent, or an associative list has duplicate or missing keys.
     """
     if (applied.get("metadata") or {}).get("managedFields"):
         raise ApplyInvalid("metadata.managedFields must be nil")
@@ -90,8 +80,8 @@ def apply_object(
     before = managers.get(write.manager)
     ignored = ignored_fields(types, subresource)
     wanted = remove(types.root, applied, ignored)
-    if complaints := list(misfits(types.root, applied)):
-        raise ApplyInvalid(f"failed to create typed patch object ({_title(applied)}): {misfit_text(complaints)}")
+    if errors := list(type_errors(types.root, applied)):
+        raise ApplyInvalid(f"failed to create typed patch object ({_title(applied)}): {join_errors(errors)}")
     try:
         merged, managers, changed = _applied(stored, wanted, write, managers)
     except BadValue as bad:
@@ -106,19 +96,19 @@ def apply_object(
     if not changed:
         merged = stored
         managers = _undated(managers, write.manager, before)
-    made = copied(merged)
+    result = copied(merged)
     if live is not None:
-        _note_last_applied(made, applied, write)
-    made["metadata"]["managedFields"] = encode(managers)
-    if not made["metadata"]["managedFields"]:
-        del made["metadata"]["managedFields"]
-    return settled(live, made)
+        _note_last_applied(result, applied, write)
+    result["metadata"]["managedFields"] = encode(managers)
+    if not result["metadata"]["managedFields"]:
+        del result["metadata"]["managedFields"]
+    return settled(live, result)
 
 
 def _beyond_last_applied(
     found: list[tuple[Manager, FieldSet]], live: JsonObject | None, write: _Write
 ) -> list[tuple[Manager, FieldSet]]:
-    """Conflicts without those about fields that kubectl's client-side apply declared: kubectl takes them over silently."""
+    """Drop conflicts on fields from kubectl's client-side apply, which kubectl may take over."""
     text = ((live or {}).get("metadata", {}).get("annotations") or {}).get(LAST_APPLIED)
     if write.manager.name != "kubectl" or not text:
         return found
@@ -143,7 +133,7 @@ def _stored(live: JsonObject | None, applied: JsonObject) -> JsonObject:
 
 
 def _managers(live: JsonObject | None, write: _Write) -> Managers:
-    """Stored owners; those of an object that was never tracked go to `before-first-apply`."""
+    """Return the stored managers. An untracked object's fields are assigned to `before-first-apply`."""
     if live is None:
         return {}
     managers = known(decoded(live), write.version, write.types)
@@ -158,7 +148,7 @@ def _managers(live: JsonObject | None, write: _Write) -> Managers:
 def _applied(
     stored: JsonObject, wanted: JsonObject, write: _Write, managers: Managers
 ) -> tuple[JsonObject, Managers, Difference]:
-    """The merged object without what was given up, the owners with the new claim, and what changed."""
+    """Return the merged and pruned object, the updated managers and the changes."""
     root = write.types.root
     merged = merge(root, stored, wanted)
     before = managers.get(write.manager)
@@ -170,10 +160,10 @@ def _applied(
 
 
 def _prune(merged: JsonObject, last: FieldSet, managers: Managers, types: TypeMap) -> JsonObject:
-    """Takes away what the manager owned and no longer claims, except what others own and what lies below it unowned."""
+    """Remove the fields that the manager no longer applies, unless others own them."""
     root = types.root
     named_last = with_named(root, last)
-    named_last = FieldSet(named_last.members - {"f:metadata"}, named_last.children)  # the server's own part stays
+    named_last = FieldSet(named_last.members - {"f:metadata"}, named_last.children)  # never prune metadata itself
     bare = remove(root, merged, named_last)
     owned = with_named(root, union_of(managers.values()))
     whole = with_named(root, everything(types, merged))
@@ -189,9 +179,9 @@ def everything(types: TypeMap, obj: Mapping[str, Any]) -> FieldSet:
     return fields_of(types.root, obj)
 
 
-def _note_last_applied(made: JsonObject, applied: JsonObject, write: _Write) -> None:
-    """kubectl's annotation follows its server-side applies, so that people may return to client-side apply."""
-    annotations = made["metadata"].get("annotations") or {}
+def _note_last_applied(result: JsonObject, applied: JsonObject, write: _Write) -> None:
+    """Keep kubectl's annotation current, so that users can return to client-side apply."""
+    annotations = result["metadata"].get("annotations") or {}
     if write.manager.name == "kubectl" and not write.manager.subresource and LAST_APPLIED in annotations:
         annotations[LAST_APPLIED] = (
             json.dumps(applied, sort_keys=True, separators=(",", ":"), ensure_ascii=False) + "\n"

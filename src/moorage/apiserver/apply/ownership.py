@@ -1,7 +1,4 @@
-"""Rules that apply and ordinary writes share: which fields nobody can own, and how a change moves ownership.
-
-Enters: managers and a difference. Leaves: managers. Must not look at objects.
-"""
+"""Field ownership rules shared by server-side apply and ordinary writes."""
 
 from __future__ import annotations
 
@@ -15,7 +12,7 @@ from moorage.schema.patch.types import TypeMap, TypeNode
 
 
 def dotted(path: str) -> Path:
-    """The path of plain fields written `metadata.name`."""
+    """Parse a path such as `metadata.name`."""
     return tuple(field_element(name) for name in path.split("."))
 
 
@@ -31,7 +28,7 @@ _SYSTEM = (
     "resourceVersion",
 )
 UNOWNED = FieldSet.of(*map(dotted, ("apiVersion", "kind", "metadata", *(f"metadata.{name}" for name in _SYSTEM))))
-"""Fields that the server sets or that name the object: nobody owns them."""
+"""System fields, which have no owner."""
 
 _STATUS, _SPEC, _METADATA = (FieldSet.of(dotted(name)) for name in ("status", "spec", "metadata"))
 _KEPT_BY_STATUS = {"Deployment": "metadata.labels", "Pod": "metadata.ownerReferences"}
@@ -39,7 +36,7 @@ _KEPT_BY_STATUS = {"Deployment": "metadata.labels", "Pod": "metadata.ownerRefere
 
 
 def ignored_fields(types: TypeMap, subresource: str) -> FieldSet:
-    """Trees that a write through this door does not change, and so cannot own."""
+    """Return the subtrees that a write to this subresource cannot change, and so cannot own."""
     if subresource == "status":
         if not types.builtin:
             return _SPEC.union(_METADATA)
@@ -49,7 +46,7 @@ def ignored_fields(types: TypeMap, subresource: str) -> FieldSet:
 
 
 def conflicts_of(managers: Managers, taken: FieldSet, writer: Manager) -> list[tuple[Manager, FieldSet]]:
-    """Other managers of the fields that `writer` sets anew, by name."""
+    """Return the other managers of the fields that `writer` changes, sorted."""
     found = [(manager, owned.fields.intersection(taken)) for manager, owned in managers.items() if manager != writer]
     return sorted(((manager, fields) for manager, fields in found if fields), key=lambda item: _identity(item[0]))
 
@@ -59,7 +56,7 @@ def _identity(manager: Manager) -> tuple[str, ...]:
 
 
 def hand_over(managers: Managers, changed: Difference, writer: Manager) -> Managers:
-    """Managers after a change: others lose what was set anew or went away."""
+    """Remove changed and deleted fields from all managers except `writer`."""
     lost = changed.taken.union(changed.removed)
     if not lost:
         return dict(managers)
@@ -70,16 +67,13 @@ def hand_over(managers: Managers, changed: Difference, writer: Manager) -> Manag
 
 
 def cleaned(managers: Managers) -> Managers:
-    """Managers without system fields, and without those who own nothing."""
+    """Drop system fields and empty managers."""
     kept = ((manager, replace(owned, fields=owned.fields.difference(UNOWNED))) for manager, owned in managers.items())
     return {manager: owned for manager, owned in kept if owned.fields}
 
 
 def known(managers: Managers, api_version: str, types: TypeMap) -> Managers:
-    """Managers whose version is the one that is served; sets of versions that are gone mean nothing any more.
-
-    Where a type became atomic since (a changed CRD), who owned a part owns the whole.
-    """
+    """Drop managers of other API versions. If a CRD change made a type atomic, owners of a part now own all of it."""
     return {
         manager: replace(owned, fields=_fitted(types.root, owned.fields))
         for manager, owned in managers.items()
@@ -99,7 +93,6 @@ def _fitted(node: TypeNode, fields: FieldSet) -> FieldSet:
 
 
 def union_of(parts: Iterable[Owned]) -> FieldSet:
-    """All fields that these own."""
     found = FieldSet()
     for owned in parts:
         found = found.union(owned.fields)
@@ -107,7 +100,7 @@ def union_of(parts: Iterable[Owned]) -> FieldSet:
 
 
 def conflict_texts(found: list[tuple[Manager, FieldSet]]) -> tuple[tuple[tuple[str, str], ...], str]:
-    """Causes (field path, message) and the sentence of a refused apply, in Kubernetes' words."""
+    """Format the causes and message of an apply conflict, as Kubernetes does."""
     rows = [(manager, path_text(path)) for manager, fields in found for path in fields.paths()]
     causes = tuple((field, f"conflict with {manager}") for manager, field in rows)
     if len(rows) == 1:

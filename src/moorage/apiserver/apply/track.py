@@ -1,8 +1,4 @@
-"""Ownership of ordinary writes: create, update and patch.
-
-Enters: the object before and after. Leaves: the object after, with its `metadata.managedFields`. Must not change anything else.
-Source: API concepts, "Field management"; entries of operation Update.
-"""
+"""Update `metadata.managedFields` for create, update and patch requests."""
 
 from __future__ import annotations
 
@@ -31,15 +27,15 @@ def track_update(
     subresource: str = "",
     api_version: str = "",
 ) -> JsonObject:
-    """The new object with owners: the manager takes over what it changed; what went away is owned by nobody.
+    """Return `new` with its managedFields updated: the manager takes over the fields that it changed.
+
+    Readable entries in `new` replace the stored ones, and `managedFields: [{}]` clears them.
 
     Args:
         old: the stored object, or None on create.
-        new: the object as sent or patched, defaulted, before the kind's strategy fills in generated fields.
-        now: RFC 3339 UTC time with whole seconds.
-        api_version: the version that the writer spoke; `new`'s own by default.
-
-    `managedFields: [{}]` in `new` forgets all owners. Entries in `new` replace the stored ones, as far as they can be read.
+        new: the defaulted object, before the kind's strategy adds generated fields.
+        now: an RFC 3339 UTC time with whole seconds.
+        api_version: the version of the request, by default that of `new`.
     """
     version = api_version or new["apiVersion"]
     if new["metadata"].get("managedFields") == [{}]:
@@ -59,10 +55,7 @@ def track_update(
 
 
 def settled(old: JsonObject | None, new: JsonObject) -> JsonObject:
-    """`new`, or the same with the old managedFields where they and the object differ in nothing but times.
-
-    A write that changes nothing must not change the object by noting when it happened.
-    """
+    """Keep the old managedFields if only their timestamps differ, so that a no-op write stays a no-op."""
     if old is None or not same(untimed(old), untimed(new)):
         return new
     return _with(new, old["metadata"].get("managedFields") or [])
@@ -83,14 +76,14 @@ def plain(obj: Mapping[str, Any]) -> JsonObject:
 
 
 def _with(obj: JsonObject, entries: list[JsonObject]) -> JsonObject:
-    made = plain(copied(obj))
+    result = plain(copied(obj))
     if entries:
-        made["metadata"]["managedFields"] = copied(entries)
-    return made
+        result["metadata"]["managedFields"] = copied(entries)
+    return result
 
 
 def _blank(types: TypeMap, new: JsonObject) -> JsonObject:
-    """A new object of the type, with the nulls that a built-in prints for what was never set."""
+    """An empty object of the type, with the nulls that a built-in kind has for unset fields."""
     return {**types.blank, **{name: None for name, value in new.items() if value is None and types.builtin}}
 
 

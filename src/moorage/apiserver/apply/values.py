@@ -1,7 +1,6 @@
-"""Objects walked by their type: the fields an object sets, the merge of two objects, and an object without some fields.
+"""Type-aware operations on objects: list their fields, merge them and remove fields.
 
-Enters: JSON values and their `TypeNode`s. Leaves: `FieldSet`s and new JSON values; inputs are never changed, but outputs may share
-parts with them. Must not know managers. Source: API concepts, "Server-side apply".
+Inputs are never modified, but results may share parts with them.
 """
 
 from __future__ import annotations
@@ -13,11 +12,11 @@ from moorage.apiserver.apply.fieldset import FieldSet, Path, field_element, key_
 from moorage.schema.patch.types import TypeNode, is_one_value, shape_of
 
 ABSENT: Final = object()
-"""Stands for a field that is not there; None is a field that is there and null."""
+"""An absent field. None would be JSON null."""
 
 
 class BadValue(ValueError):
-    """A list whose items cannot be told apart; `field` is its path in conflict notation."""
+    """A list has items with missing or duplicate keys. `field` is its path."""
 
     def __init__(self, field: str, why: str) -> None:
         self.field = field
@@ -34,11 +33,7 @@ def same(left: Any, right: Any) -> bool:
 
 
 def item_element(node: TypeNode, item: Any, path: Path) -> str:
-    """The path element by which a list of this type knows an item.
-
-    Raises:
-        BadValue: a list map's item is no object or sets none of the keys.
-    """
+    """Return the path element that identifies a list item. Raises BadValue if it has no key."""
     if not node.keys:
         return value_element(item)
     if not isinstance(item, dict):
@@ -85,7 +80,7 @@ def fields_of(node: TypeNode, value: Any) -> FieldSet:
 
 
 def _collect(node: TypeNode, value: Any, path: Path, found: FieldSet) -> None:
-    """Puts what is below a map or list into its set."""
+    """Add the children of a map or list to `found`."""
     if shape_of(node, value) == "map":
         for name, below in (value or {}).items():
             lone = below is None or below == {} or name not in node.fields
@@ -105,9 +100,9 @@ def _note(node: TypeNode, value: Any, path: Path, found: FieldSet, *, lone: bool
 
 
 def merge(node: TypeNode, live: Any, applied: Any, path: Path = ()) -> Any:
-    """`applied` laid over `live`: maps and associative lists item by item, everything else replaced.
+    """Merge `applied` into `live`. Maps and associative lists merge by item, and other values are replaced.
 
-    What does not change is the same Python object afterwards, so that comparing it costs nothing.
+    Unchanged parts keep their identity, which makes later comparison cheap.
     """
     if applied is ABSENT:
         return live
@@ -150,10 +145,9 @@ def _merge_list(node: TypeNode, live: list[Any], applied: Any, path: Path) -> li
 
 
 def remove(node: TypeNode, value: Any, gone: FieldSet, path: Path = ()) -> Any:
-    """The value without the fields of a set.
+    """Return the value without the given fields. An emptied map or list stays, empty.
 
-    A map or list of which nothing is left stays, empty. (Kubernetes makes it null, and then refuses its own result for a
-    custom resource, although the other owner of the empty map changed nothing.)
+    Kubernetes sets it to null instead, and then rejects its own result for custom resources.
     """
     shape = shape_of(node, value)
     if not value or not gone or is_one_value(node, shape):
@@ -176,7 +170,7 @@ def remove(node: TypeNode, value: Any, gone: FieldSet, path: Path = ()) -> Any:
 
 
 def with_named(node: TypeNode, fields: FieldSet) -> FieldSet:
-    """The set, plus each declared field that is a parent of a member: structs go when nothing in them is left."""
+    """Add each declared parent field to the set, so that a struct is removed along with its last field."""
     named = {element for element in fields.children if element[0] == "f" and element[2:] in node.fields}
     children = {element: with_named(_below(node, element), below) for element, below in fields.children.items()}
     return FieldSet(fields.members | named, children)

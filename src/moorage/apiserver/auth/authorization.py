@@ -1,8 +1,4 @@
-"""May they: RBAC over the stored roles, worded as Kubernetes words its refusals.
-
-Enters: requests with their user, and changes of roles and bindings. Leaves: nothing, or 403 with the sentence. Roles are read
-from the hub; the decision is rbac's, which is made anew after a change.
-"""
+"""Authorize requests with the stored RBAC roles and bindings. The authorizer is rebuilt whenever they change."""
 
 from __future__ import annotations
 
@@ -14,7 +10,7 @@ from moorage.apiserver.errors import StatusError, forbidden, not_found
 from moorage.apiserver.rbac import Attributes, Authorizer, RoleNotFound, aggregate, cluster_role_bindings, cluster_roles
 from moorage.apiserver.request import ADMIN_GROUP, Request, Target, User
 from moorage.apiserver.resource_info import ServedType
-from moorage.apiserver.storage.watch_cache import Change, Hub
+from moorage.apiserver.storage.watch_cache import Change, WatchCache
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, ResourceType
 
@@ -25,14 +21,12 @@ _ROLES = {kind: ResourceType(_GROUP, "v1", kind, f"{kind.lower()}s") for kind in
 
 
 class Access:
-    """Decides by the roles and bindings that are stored."""
-
-    def __init__(self, hub: Hub) -> None:
+    def __init__(self, hub: WatchCache) -> None:
         self._hub = hub
         self._made: Authorizer | None = None
-        hub.listeners.append(self._notice)
+        hub.listeners.append(self._on_change)
 
-    def _notice(self, change: Change) -> None:
+    def _on_change(self, change: Change) -> None:
         if change.storage in _STORAGES:
             self._made = None
 
@@ -46,7 +40,7 @@ class Access:
         return self._made
 
     def decide(self, user: User, target: Target) -> tuple[bool, str]:
-        """Whether the user may do what a target says, and why (a sentence, may be empty)."""
+        """Return whether the request is allowed, and an optional reason."""
         if ADMIN_GROUP in user.groups:
             return True, ""
         decision = self._authorizer.decide(attributes(user, target))
@@ -57,7 +51,7 @@ class Access:
         return self._authorizer.rules_for(user.name, user.groups, namespace)
 
     def check_escalation(self, request: Request, served: ServedType, obj: JsonObject, old: JsonObject | None) -> None:
-        """Raises 403 when a role or binding gives more than its writer has."""
+        """Raise 403 if a role or binding grants more than its author has."""
         rt = served.resource
         if rt.group != _GROUP or ADMIN_GROUP in request.user.groups:
             return
@@ -70,12 +64,12 @@ class Access:
             raise forbidden(rt, obj["metadata"].get("name", ""), why)
 
     def require(self, user: User, target: Target) -> None:
-        """Raises 403 when the user may not do what a target says."""
+        """Raise 403 unless the request is allowed."""
         if not self.decide(user, target)[0]:
             raise refusal(user, target)
 
     async def bootstrap(self, api: Api) -> None:
-        """Create the roles and bindings that always exist, where they are missing; gather aggregated rules."""
+        """Create the missing default roles and bindings, and aggregate their rules."""
         await together(self._create(api, manifest) for manifest in (*cluster_roles(), *cluster_role_bindings()))
         await self.gather(api)
 
@@ -89,11 +83,7 @@ class Access:
         await api.commit(served, name, obj, 0)
 
     async def gather(self, api: Api) -> None:
-        """Write the rules of ClusterRoles that gather them from others.
-
-        Raises:
-            StatusError: the disk refused.
-        """
+        """Update the rules of aggregated ClusterRoles."""
         served = api.registry.builtin(_CLUSTER_ROLES)
         entries = list(self._hub.collections[_CLUSTER_ROLES].select(""))
         roles = [entry.parse() for entry in entries]
@@ -106,7 +96,6 @@ class Access:
 
 
 def attributes(user: User, target: Target) -> Attributes:
-    """A request as rbac sees it."""
     if not target.is_resource:
         return Attributes(user.name, user.groups, target.verb, path=target.path)
     return Attributes(
@@ -122,7 +111,7 @@ def attributes(user: User, target: Target) -> Attributes:
 
 
 def refusal(user: User, target: Target) -> StatusError:
-    """403 as Kubernetes words it."""
+    """Build a 403 error with Kubernetes' wording."""
     if not target.is_resource:
         why = f'User "{user.name}" cannot {target.verb} path "{target.path}"'
         return StatusError(403, "Forbidden", f"forbidden: {why}", {})

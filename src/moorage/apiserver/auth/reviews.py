@@ -1,4 +1,4 @@
-"""Reviews that are answered and never stored: who is this, may they."""
+"""TokenReview, SelfSubjectReview and the access reviews, which are evaluated but never stored."""
 
 from __future__ import annotations
 
@@ -20,17 +20,11 @@ from moorage.schema.fielderror import Verbatim, go_json
 
 
 class Reviews:
-    """Answers TokenReview, SelfSubjectReview and the four access reviews."""
-
     def __init__(self, tokens: Tokens, access: Access) -> None:
         self._tokens, self._access = tokens, access
 
     async def create(self, api: Api, request: Request, served: ServedType) -> Response:
-        """The review of the body with its status.
-
-        Raises:
-            StatusError: 400, 415, 422.
-        """
+        """Evaluate a review, and return it with its status."""
         negotiate(request.headers, request.query)
         body, _ = decode(request.body, request.headers.get("content-type", ""), served.resource.kind)
         check_gvk(served, body)
@@ -127,7 +121,7 @@ def user_wire(user: User) -> JsonObject:
 
 
 def _nameless(served: ServedType) -> ResourceType:
-    """How refusals name a review: by its group alone."""
+    """Kubernetes' errors identify a review by its group alone."""
     return ResourceType(served.resource.group, served.resource.version, "", served.resource.plural)
 
 

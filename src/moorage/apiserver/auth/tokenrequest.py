@@ -1,4 +1,4 @@
-"""POST serviceaccounts/token: a TokenRequest answered with a signed token."""
+"""POST serviceaccounts/token: issue a ServiceAccount token."""
 
 from __future__ import annotations
 
@@ -24,11 +24,6 @@ _SHORTEST, _USUAL, _LONGEST = 600, 3600, 1 << 32
 
 
 async def create_token(api: Api, request: Request, served: ServedType) -> Response:
-    """A token for the ServiceAccount of the request's name.
-
-    Raises:
-        StatusError: 400, 404, 409, 415, 422.
-    """
     negotiate(request.headers, request.query)
     body, _ = decode(request.body, request.headers.get("content-type", ""), "TokenRequest")
     key = key_of_target(served, request.target)
@@ -68,13 +63,13 @@ async def create_token(api: Api, request: Request, served: ServedType) -> Respon
 
 
 def _owned(api: Api, request: Request, schema: JsonObject, answer: JsonObject) -> JsonObject:
-    """The answer with the fields that its writer owns."""
+    """Add managedFields to the response."""
     types = TypeMap.of(schema, api.registry.definitions)
     spec = {name: value for name, value in answer["spec"].items() if value is not None}
     sent = {**answer, "metadata": {}, "spec": spec}
     sent.pop("status")
-    made = track_update(None, sent, manager=request.manager, types=types, now=api.now(), subresource="token")
-    return {**answer, "metadata": {**answer["metadata"], "managedFields": made["metadata"].get("managedFields")}}
+    result = track_update(None, sent, manager=request.manager, types=types, now=api.now(), subresource="token")
+    return {**answer, "metadata": {**answer["metadata"], "managedFields": result["metadata"].get("managedFields")}}
 
 
 def _check(seconds: int) -> None:

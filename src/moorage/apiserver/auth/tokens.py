@@ -1,7 +1,4 @@
-"""ServiceAccount tokens: signed JWTs, bound to an account, a time and an audience.
-
-Enters: accounts and wishes. Leaves: tokens, and the users that valid tokens stand for. Source: RFC 7515, 7519; TokenRequest.
-"""
+"""Issue and verify ServiceAccount tokens, which are JWTs bound to an account, a lifetime and audiences."""
 
 from __future__ import annotations
 
@@ -19,7 +16,7 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.asymmetric.utils import decode_dss_signature, encode_dss_signature
 
 from moorage.apiserver.request import User
-from moorage.apiserver.storage.watch_cache import Hub
+from moorage.apiserver.storage.watch_cache import WatchCache
 from moorage.core.meta import JsonObject
 
 ISSUER = "https://kubernetes.default.svc"
@@ -36,7 +33,7 @@ def _decode(text: str) -> bytes:
 
 @dataclass(frozen=True, slots=True)
 class Claim:
-    """What a token is to say."""
+    """The contents of a token to issue."""
 
     namespace: str
     account: str
@@ -49,11 +46,11 @@ class Claim:
 class Tokens:
     """Signs and checks tokens with the server's key."""
 
-    def __init__(self, key: ec.EllipticCurvePrivateKey, hub: Hub, clock: Callable[[], datetime]) -> None:
+    def __init__(self, key: ec.EllipticCurvePrivateKey, hub: WatchCache, clock: Callable[[], datetime]) -> None:
         self._key, self._hub, self._clock = key, hub, clock
 
     def issue(self, claim: Claim) -> tuple[str, int]:
-        """A token and the second (since the epoch) at which it expires."""
+        """Return a token and its expiry as Unix time."""
         now = int(self._clock().timestamp())
         about: JsonObject = {
             "namespace": claim.namespace,
@@ -71,7 +68,7 @@ class Tokens:
         return f"{text}.{_encode(r.to_bytes(_SIZE) + s.to_bytes(_SIZE))}", now + claim.seconds
 
     def user(self, token: str, audiences: tuple[str, ...] = (ISSUER,)) -> User | None:
-        """The user of a token that is ours, in its time, for one of the audiences, and whose account still exists."""
+        """Return the token's user if its signature, lifetime and audience are valid and its bound objects still exist."""
         body = self._verified(token)
         if body is None or not set(body["aud"]) & set(audiences):
             return None

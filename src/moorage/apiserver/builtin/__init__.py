@@ -1,8 +1,4 @@
-"""What kube-apiserver does to its own kinds beyond their structure: defaults, generated parts, rules.
-
-Enters: a built-in object (its schema's own defaults are set already) and the stored one. Leaves: complaints; defaults and generated
-parts are set in place. Must not store anything, nor know HTTP.
-"""
+"""Defaulting, generated fields and validation for built-in kinds, following kube-apiserver 1.36."""
 
 from __future__ import annotations
 
@@ -53,15 +49,12 @@ _DEFAULTS: dict[tuple[str, str], Callable[[JsonObject], None]] = {
 
 
 def has_defaults(rt: ResourceType) -> bool:
-    """Whether values of this kind are filled in beyond what its schema says."""
+    """Whether the kind has defaults beyond those in its schema."""
     return (rt.group, rt.kind) in _DEFAULTS
 
 
 def default_builtin(rt: ResourceType, obj: JsonObject) -> None:
-    """Materialises, in place, the defaults that kube-apiserver prints of a decoded object that was tidied before.
-
-    Source: answers of kube-apiserver 1.36.3 (tests/apiserver/engine/cases).
-    """
+    """Apply a kind's defaults in place. Call `tidy` first."""
     fill = _DEFAULTS.get((rt.group, rt.kind))
     if fill is not None:
         fill(obj)

@@ -1,8 +1,4 @@
-"""Rules of containers: names, images, ports, environment, mounts, resources, probes, hooks.
-
-Enters: containers and the names of the pod's volumes. Leaves: complaints. Must not know workloads.
-Source: API reference of Container; recorded refusals. What is not promised (embedded.md point 7) is not checked.
-"""
+"""Validate containers: names, images, ports, environment, mounts, resources, probes and hooks."""
 
 from __future__ import annotations
 
@@ -13,17 +9,17 @@ from moorage.apiserver.builtin.check_volumes import ENVIRONMENT_FIELDS, field_re
 from moorage.apiserver.builtin.fields import (
     PROTOCOLS,
     Errors,
-    complaints,
+    invalid_each,
     known,
-    named,
     non_negatives,
     one_of,
     only_first,
-    own_label,
     port,
     port_name,
     port_or_name,
     quantity,
+    require_value,
+    unique_label,
 )
 from moorage.core import names
 from moorage.core.quantity import parse_quantity
@@ -37,9 +33,9 @@ _ENV_NAME = "a valid environment variable name must consist only of printable AS
 
 
 def check_container(path: str, container: Mapping[str, Any], volumes: frozenset[str], taken: set[str]) -> Errors:
-    """Complaints about a container; `taken` collects the names of a pod's containers."""
-    yield from own_label(f"{path}.name", container.get("name") or "", taken)
-    yield from named(f"{path}.image", container.get("image"))
+    """Validate a container. `taken` collects the pod's container names."""
+    yield from unique_label(f"{path}.name", container.get("name") or "", taken)
+    yield from require_value(f"{path}.image", container.get("image"))
     yield from _ports(f"{path}.ports", container.get("ports"))
     yield from _environment(path, container)
     yield from _mounts(f"{path}.volumeMounts", container.get("volumeMounts"), volumes)
@@ -48,7 +44,7 @@ def check_container(path: str, container: Mapping[str, Any], volumes: frozenset[
 
 
 def check_hooks(path: str, container: Mapping[str, Any]) -> Errors:
-    """Complaints about probes and lifecycle hooks."""
+    """Validate probes and lifecycle hooks."""
     for name in ("postStart", "preStop"):
         handler = (container.get("lifecycle") or {}).get(name)
         if handler is not None:
@@ -117,8 +113,10 @@ def _reference(path: str, kind: str, source: Mapping[str, Any]) -> Errors:
                 yield from one_of(f"{path}.resource", source["resource"], *_RESOURCE_FIELDS)
         case _:
             name, key = source.get("name") or "", source.get("key") or ""
-            yield from complaints(f"{path}.name", name, names.dns1123_subdomain(name))
-            yield from complaints(f"{path}.key", key, names.config_key(key)) if key else named(f"{path}.key", key)
+            yield from invalid_each(f"{path}.name", name, names.dns1123_subdomain(name))
+            yield from (
+                invalid_each(f"{path}.key", key, names.config_key(key)) if key else require_value(f"{path}.key", key)
+            )
 
 
 def _bulk_source(path: str, index: int, item: Mapping[str, Any]) -> Errors:
@@ -128,16 +126,16 @@ def _bulk_source(path: str, index: int, item: Mapping[str, Any]) -> Errors:
     elif len(kinds) > 1:
         yield invalid(path, "", "may not have more than one field specified at a time")
     for kind in kinds:
-        yield from named(f"{path}[{index}].{kind}.name", item[kind].get("name"))
+        yield from require_value(f"{path}[{index}].{kind}.name", item[kind].get("name"))
 
 
 def _mounts(path: str, mounts: Any, volumes: frozenset[str]) -> Errors:
     places: set[str] = set()
     for index, mount in enumerate(mounts or ()):
         here, place = f"{path}[{index}]", mount.get("mountPath") or ""
-        yield from named(f"{here}.name", mount.get("name"))
+        yield from require_value(f"{here}.name", mount.get("name"))
         yield from known(f"{here}.name", mount.get("name") or "", volumes)
-        yield from named(f"{here}.mountPath", place)
+        yield from require_value(f"{here}.mountPath", place)
         if place in places:
             yield invalid(f"{here}.mountPath", place, "must be unique")
         places.add(place)
@@ -165,7 +163,7 @@ def _more(left: Any, right: Any) -> bool:
 
 
 def _resource_name(path: str, name: str) -> Errors:
-    yield from complaints(path, name, names.qualified_name(name))
+    yield from invalid_each(path, name, names.qualified_name(name))
     if "/" not in name and name not in _AMOUNTS and not name.startswith("hugepages-"):
         yield invalid(path, name, "must be a standard resource type or fully qualified")
         yield invalid(path, name, "must be a standard resource for containers")
@@ -189,9 +187,9 @@ def _handler(path: str, handler: Mapping[str, Any]) -> Errors:
 def _one_handler(path: str, kind: str, handler: Mapping[str, Any]) -> Errors:
     match kind:
         case "exec":
-            yield from named(f"{path}.command", handler.get("command"))
+            yield from require_value(f"{path}.command", handler.get("command"))
         case "httpGet":
-            yield from named(f"{path}.path", handler.get("path"))
+            yield from require_value(f"{path}.path", handler.get("path"))
             yield from port_or_name(f"{path}.port", handler.get("port"))
             yield from one_of(f"{path}.scheme", handler.get("scheme"), "HTTP", "HTTPS")
         case "tcpSocket":

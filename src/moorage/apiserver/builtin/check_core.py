@@ -1,7 +1,4 @@
-"""Rules of the core group's kinds: ConfigMap, Secret, Service, PersistentVolumeClaim, Event, Endpoints; and Lease.
-
-Enters: defaulted objects and the stored ones. Leaves: complaints. Source: API reference of core/v1; recorded refusals.
-"""
+"""Validate ConfigMaps, Secrets, Services, PersistentVolumeClaims, Events, Endpoints and Leases."""
 
 from __future__ import annotations
 
@@ -17,14 +14,14 @@ from moorage.apiserver.builtin.fields import (
     IMMUTABLE,
     PROTOCOLS,
     Errors,
-    complaints,
+    invalid_each,
     ip_address,
     labels,
-    named,
     one_of,
     port,
     port_or_name,
     quantity,
+    require_value,
 )
 from moorage.core import names
 from moorage.core.meta import JsonObject
@@ -40,14 +37,14 @@ _PARTS = {
     "kubernetes.io/dockerconfigjson": (".dockerconfigjson",),
 }
 _POD_NETWORK = ipaddress.ip_network("127.96.0.0/11")
-"""Where the node gives pods their addresses (spec/embedded.md, Node)."""
+"""The loopback range of the embedded node's pods and Services."""
 _SERVICE_TYPES = ("ClusterIP", "ExternalName", "LoadBalancer", "NodePort")
 _ACCESS = ("ReadOnlyMany", "ReadWriteMany", "ReadWriteOnce", "ReadWriteOncePod")
 
 
 def _keys(path: str, data: Mapping[str, Any] | None) -> Errors:
     for key in data or {}:
-        yield from complaints(f"{path}[{key}]", key, names.config_key(key))
+        yield from invalid_each(f"{path}[{key}]", key, names.config_key(key))
 
 
 def _size(data: Mapping[str, str] | None, *, encoded: bool) -> int:
@@ -65,11 +62,10 @@ def _frozen(obj: JsonObject, old: JsonObject | None, *fields: str) -> Errors:
 
 
 def check_config_map(obj: JsonObject, old: JsonObject | None) -> Errors:
-    """Complaints about a ConfigMap."""
     yield from _frozen(obj, old, "data", "binaryData")
     data, binary = obj.get("data") or {}, obj.get("binaryData") or {}
     for key in data:
-        yield from complaints(f"data[{key}]", key, names.config_key(key))
+        yield from invalid_each(f"data[{key}]", key, names.config_key(key))
         if key in binary:
             yield invalid(f"data[{key}]", key, "duplicate of key present in binaryData")
     yield from _keys("binaryData", binary)
@@ -78,7 +74,7 @@ def check_config_map(obj: JsonObject, old: JsonObject | None) -> Errors:
 
 
 def check_secret(obj: JsonObject, old: JsonObject | None) -> Errors:
-    """Complaints about a Secret. No value of it ever stands in one."""
+    """Validate a Secret. Errors never contain its values."""
     if old is not None and obj.get("type") != old.get("type"):
         yield invalid("type", obj.get("type"), IMMUTABLE)
     yield from _frozen(obj, old, "data")
@@ -94,7 +90,7 @@ def _secret_parts(obj: JsonObject, data: Mapping[str, str]) -> Errors:
     for name in _PARTS.get(kind, ()):
         if name not in data:
             yield required(f"data[{name}]")
-        elif name.startswith(".docker") and (wrong := _json_complaint(data[name])):
+        elif name.startswith(".docker") and (wrong := _json_error(data[name])):
             yield invalid(f"data[{name}]", "<secret contents redacted>", wrong)
     if kind == "kubernetes.io/basic-auth" and not {"username", "password"} & data.keys():
         yield required("data[username]")
@@ -104,7 +100,7 @@ def _secret_parts(obj: JsonObject, data: Mapping[str, str]) -> Errors:
         yield required(f"metadata.annotations[{name}]")
 
 
-def _json_complaint(encoded: str) -> str:
+def _json_error(encoded: str) -> str:
     try:
         text = base64.b64decode(encoded).decode()
         json.loads(text)
@@ -118,7 +114,6 @@ def _json_complaint(encoded: str) -> str:
 
 
 def check_service(obj: JsonObject, old: JsonObject | None) -> Errors:
-    """Complaints about a Service."""
     spec = obj["spec"]
     ports, kind = spec.get("ports") or [], spec.get("type")
     if not ports and kind != "ExternalName" and spec.get("clusterIP") != "None":
@@ -142,7 +137,7 @@ def _external_name(name: str) -> Errors:
     if not name:
         yield required("spec.externalName")
     else:
-        yield from complaints("spec.externalName", name, names.dns1123_subdomain(name.removesuffix(".")))
+        yield from invalid_each("spec.externalName", name, names.dns1123_subdomain(name.removesuffix(".")))
 
 
 def _service_ports(ports: list[JsonObject]) -> Errors:
@@ -152,7 +147,7 @@ def _service_ports(ports: list[JsonObject]) -> Errors:
         if not name and len(ports) > 1:
             yield required(f"{here}.name")
         elif name and (wrong := names.dns1123_label(name)):
-            yield from complaints(f"{here}.name", name, wrong)
+            yield from invalid_each(f"{here}.name", name, wrong)
         elif name and name in seen_names:
             yield duplicate(f"{here}.name", name)
         seen_names.add(name)
@@ -192,7 +187,6 @@ def _cluster_addresses(spec: Mapping[str, Any], old: Mapping[str, Any] | None) -
 
 
 def check_claim(obj: JsonObject, old: JsonObject | None) -> Errors:
-    """Complaints about a PersistentVolumeClaim."""
     spec = obj["spec"]
     modes = spec.get("accessModes") or ()
     if not modes:
@@ -223,7 +217,7 @@ _CLAIM_FIELDS = (
 
 
 def _claim_difference(old: Mapping[str, Any], spec: Mapping[str, Any]) -> str:
-    """What changed, as Kubernetes prints two claims side by side."""
+    """Diff two claim specs, as Kubernetes does in its message."""
     before, after = (json.dumps(_claim_shown(item), indent=1, ensure_ascii=False).splitlines() for item in (old, spec))
     lines = list(difflib.unified_diff(before, after, lineterm=""))[2:]
     return "".join(f"{line}\n" for line in lines)
@@ -238,14 +232,14 @@ def _claim_shown(spec: Mapping[str, Any]) -> JsonObject:
 
 
 def check_event(obj: JsonObject, old: JsonObject | None) -> Errors:
-    """Complaints about an Event of the core view."""
+    """Validate a core/v1 Event."""
     about = (obj.get("involvedObject") or {}).get("namespace") or ""
     if old is None and about and about != obj["metadata"].get("namespace", about):
         yield invalid("involvedObject.namespace", about, "does not match event.namespace")
 
 
 def check_new_event(obj: JsonObject, old: JsonObject | None) -> Errors:
-    """Complaints about an Event of group events.k8s.io, whose rules are stricter."""
+    """Validate an events.k8s.io Event, which has stricter rules."""
     about = (obj.get("regarding") or {}).get("namespace") or ""
     if old is None and about and about != obj["metadata"].get("namespace", about):
         yield invalid("involvedObject.namespace", about, "does not match event.namespace")
@@ -259,14 +253,13 @@ def check_new_event(obj: JsonObject, old: JsonObject | None) -> Errors:
 
 def _reporter(obj: JsonObject) -> Errors:
     controller = obj.get("reportingController") or ""
-    yield from named("reportingController", controller)
-    yield from complaints("reportingController", controller, names.qualified_name(controller))
+    yield from require_value("reportingController", controller)
+    yield from invalid_each("reportingController", controller, names.qualified_name(controller))
     for name in ("reportingInstance", "action", "reason"):
-        yield from named(name, obj.get(name))
+        yield from require_value(name, obj.get(name))
 
 
 def check_endpoints(obj: JsonObject, _old: JsonObject | None) -> Errors:
-    """Complaints about Endpoints."""
     for index, subset in enumerate(obj.get("subsets") or ()):
         path = f"subsets[{index}]"
         if not subset.get("addresses") and not subset.get("notReadyAddresses"):
@@ -288,7 +281,6 @@ def _endpoint_address(path: str, address: str) -> Errors:
 
 
 def check_lease(obj: JsonObject, _old: JsonObject | None) -> Errors:
-    """Complaints about a Lease."""
     spec = obj.get("spec") or {}
     duration, transitions = spec.get("leaseDurationSeconds"), spec.get("leaseTransitions")
     if isinstance(duration, int) and duration <= 0:

@@ -1,7 +1,4 @@
-"""Rules of pod specs and pod templates, as far as embedded.md point 7 promises them.
-
-Enters: pod specs, defaulted. Leaves: complaints. Must not know the workload around them.
-"""
+"""Validate pods and pod templates. `docs/reference/one-machine.md` lists the supported rules."""
 
 from __future__ import annotations
 
@@ -10,7 +7,7 @@ from typing import Any
 
 from moorage.apiserver.builtin.check_containers import check_container, check_hooks
 from moorage.apiserver.builtin.check_volumes import check_volumes
-from moorage.apiserver.builtin.fields import Errors, annotation_keys, complaints, labels, one_of
+from moorage.apiserver.builtin.fields import Errors, annotation_keys, invalid_each, labels, one_of
 from moorage.core import names
 from moorage.core.meta import JsonObject
 from moorage.schema import forbidden, invalid, required
@@ -25,7 +22,6 @@ _FIXED = (
 
 
 def check_template(path: str, template: Mapping[str, Any]) -> Errors:
-    """Complaints about a pod template."""
     meta = template.get("metadata") or {}
     yield from labels(f"{path}.labels", meta.get("labels"))
     yield from annotation_keys(f"{path}.annotations", meta.get("annotations"))
@@ -33,7 +29,6 @@ def check_template(path: str, template: Mapping[str, Any]) -> Errors:
 
 
 def check_pod(obj: JsonObject, old: JsonObject | None) -> Errors:
-    """Complaints about a pod; an update may change little of its spec."""
     yield from check_pod_spec("spec", obj["spec"])
     for name in ("containers", "initContainers"):
         for index, container in enumerate(obj["spec"].get(name) or ()):
@@ -69,7 +64,6 @@ def _fixed_parts(spec: Mapping[str, Any]) -> JsonObject:
 
 
 def check_pod_spec(path: str, spec: Mapping[str, Any]) -> Errors:
-    """Complaints about a pod spec."""
     yield from check_volumes(f"{path}.volumes", spec.get("volumes"))
     yield from _containers(path, spec)
     if spec.get("hostNetwork"):
@@ -78,15 +72,15 @@ def check_pod_spec(path: str, spec: Mapping[str, Any]) -> Errors:
     yield from one_of(f"{path}.dnsPolicy", spec.get("dnsPolicy"), *_DNS)
     yield from labels(f"{path}.nodeSelector", spec.get("nodeSelector"))
     if account := spec.get("serviceAccountName"):
-        yield from complaints(f"{path}.serviceAccountName", account, names.dns1123_subdomain(account))
+        yield from invalid_each(f"{path}.serviceAccountName", account, names.dns1123_subdomain(account))
     if node := spec.get("nodeName"):
-        yield from complaints(f"{path}.nodeName", node, names.dns1123_subdomain(node))
+        yield from invalid_each(f"{path}.nodeName", node, names.dns1123_subdomain(node))
     deadline = spec.get("activeDeadlineSeconds")
     if isinstance(deadline, int) and not 1 <= deadline <= 2**31 - 1:
         yield invalid(f"{path}.activeDeadlineSeconds", deadline, "must be between 1 and 2147483647, inclusive")
     for name in ("hostname", "subdomain"):
         if value := spec.get(name):
-            yield from complaints(f"{path}.{name}", value, names.dns1123_label(value))
+            yield from invalid_each(f"{path}.{name}", value, names.dns1123_label(value))
     yield from _sysctls(path, spec)
 
 

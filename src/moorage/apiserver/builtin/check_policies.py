@@ -1,7 +1,4 @@
-"""Rules of disruption budgets, network policies, RBAC objects and webhook configurations.
-
-Enters: defaulted objects and the stored ones. Leaves: complaints. Source: API references of those groups; recorded refusals.
-"""
+"""Validate PodDisruptionBudgets, NetworkPolicies, RBAC objects and webhook configurations."""
 
 from __future__ import annotations
 
@@ -12,13 +9,13 @@ from urllib.parse import urlsplit
 from moorage.apiserver.builtin.conditions import check_conditions
 from moorage.apiserver.builtin.fields import (
     Errors,
-    at_most_all,
-    complaints,
-    named,
+    at_most_100_percent,
+    invalid_each,
     network,
     one_of,
     percent_or_number,
     port_or_name,
+    require_value,
     selector,
 )
 from moorage.core import names
@@ -31,7 +28,6 @@ _VERSIONS = ("v1", "v1beta1")
 
 
 def check_disruption_budget(obj: JsonObject, _old: JsonObject | None) -> Errors:
-    """Complaints about a PodDisruptionBudget."""
     spec = obj["spec"]
     if spec.get("minAvailable") is not None and spec.get("maxUnavailable") is not None:
         shown = {
@@ -44,12 +40,11 @@ def check_disruption_budget(obj: JsonObject, _old: JsonObject | None) -> Errors:
     for name in ("minAvailable", "maxUnavailable"):
         if spec.get(name) is not None:
             yield from percent_or_number(f"spec.{name}", spec[name])
-            yield from at_most_all(f"spec.{name}", spec[name])
+            yield from at_most_100_percent(f"spec.{name}", spec[name])
     yield from selector("spec.selector", spec.get("selector"))
 
 
 def check_network_policy(obj: JsonObject, _old: JsonObject | None) -> Errors:
-    """Complaints about a NetworkPolicy."""
     spec = obj["spec"]
     yield from selector("spec.podSelector", spec.get("podSelector"))
     for direction, peers in (("ingress", "from"), ("egress", "to")):
@@ -109,7 +104,6 @@ def _inside(inner: Any, outer: Any) -> bool:
 
 
 def check_role(obj: JsonObject, _old: JsonObject | None) -> Errors:
-    """Complaints about a Role or ClusterRole."""
     for index, rule in enumerate(obj.get("rules") or ()):
         path, paths = f"rules[{index}]", rule.get("nonResourceURLs") or []
         if not rule.get("verbs"):
@@ -128,11 +122,10 @@ def check_role(obj: JsonObject, _old: JsonObject | None) -> Errors:
 
 
 def check_binding(obj: JsonObject, old: JsonObject | None) -> Errors:
-    """Complaints about a RoleBinding or ClusterRoleBinding."""
     role, namespaced = obj["roleRef"], obj.get("kind") == "RoleBinding"
     yield from one_of("roleRef.apiGroup", role.get("apiGroup"), _RBAC)
     yield from one_of("roleRef.kind", role.get("kind"), *(("Role",) if namespaced else ()), "ClusterRole")
-    yield from named("roleRef.name", role.get("name"))
+    yield from require_value("roleRef.name", role.get("name"))
     for index, subject in enumerate(obj.get("subjects") or ()):
         yield from _subject(f"subjects[{index}]", subject, namespaced=namespaced)
     if old is not None and role != old["roleRef"]:
@@ -142,11 +135,11 @@ def check_binding(obj: JsonObject, old: JsonObject | None) -> Errors:
 
 def _subject(path: str, subject: Mapping[str, Any], *, namespaced: bool) -> Errors:
     kind, name = subject.get("kind") or "", subject.get("name") or ""
-    yield from named(f"{path}.name", name)
+    yield from require_value(f"{path}.name", name)
     match kind:
         case "ServiceAccount":
             if name:
-                yield from complaints(f"{path}.name", name, names.dns1123_subdomain(name))
+                yield from invalid_each(f"{path}.name", name, names.dns1123_subdomain(name))
             yield from one_of(f"{path}.apiGroup", subject.get("apiGroup") or "", "")
             if not namespaced and not subject.get("namespace"):
                 yield required(f"{path}.namespace")
@@ -157,7 +150,6 @@ def _subject(path: str, subject: Mapping[str, Any], *, namespaced: bool) -> Erro
 
 
 def check_webhooks(obj: JsonObject, _old: JsonObject | None) -> Errors:
-    """Complaints about a webhook configuration."""
     seen: set[str] = set()
     for index, hook in enumerate(obj.get("webhooks") or ()):
         path, name = f"webhooks[{index}]", hook.get("name") or ""
@@ -193,7 +185,7 @@ def _hook_name(path: str, name: str) -> Errors:
     if not name:
         yield required(path)
     elif wrong := names.dns1123_subdomain(name):
-        yield from complaints(path, name, wrong)
+        yield from invalid_each(path, name, wrong)
     elif name.count(".") < 2:
         yield invalid(path, name, "should be a domain with at least three segments separated by dots")
 
@@ -229,9 +221,9 @@ def _client(path: str, client: Mapping[str, Any]) -> Errors:
     elif url is not None:
         yield from _address(f"{path}.url", url)
     elif service is not None:
-        yield from named(f"{path}.service.name", service.get("name"))
-        # Kubernetes tells of a missing namespace at the name, too
-        yield from named(f"{path}.service.name", service.get("namespace"))
+        yield from require_value(f"{path}.service.name", service.get("name"))
+        # Kubernetes also reports a missing namespace under `name`.
+        yield from require_value(f"{path}.service.name", service.get("namespace"))
         where = service.get("port", 443)
         if not isinstance(where, int) or not 1 <= where <= 65535:
             text = "port is not valid: must be between 1 and 65535, inclusive"

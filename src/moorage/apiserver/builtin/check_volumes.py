@@ -1,14 +1,11 @@
-"""Rules of volumes and of the files they project.
-
-Enters: volumes of a pod spec. Leaves: complaints. Must not know containers. Source: API reference of Volume; recorded refusals.
-"""
+"""Validate a pod's volumes and the files that they project."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Any
 
-from moorage.apiserver.builtin.fields import Errors, named, only_first, own_label
+from moorage.apiserver.builtin.fields import Errors, only_first, require_value, unique_label
 from moorage.schema import forbidden, invalid, required
 
 _FILE_FIELDS = ("metadata.name", "metadata.namespace", "metadata.uid", "metadata.labels", "metadata.annotations")
@@ -20,12 +17,11 @@ _MODE = "must be a number between 0 and 0777 (octal), both inclusive"
 
 
 def check_volumes(path: str, volumes: Any) -> Errors:
-    """Complaints about the volumes of a pod."""
     seen: set[str] = set()
     for index, volume in enumerate(volumes or ()):
         here = f"{path}[{index}]"
         yield from _source(here, volume)
-        yield from own_label(f"{here}.name", volume.get("name") or "", seen)
+        yield from unique_label(f"{here}.name", volume.get("name") or "", seen)
 
 
 def _source(path: str, volume: Mapping[str, Any]) -> Errors:
@@ -37,13 +33,13 @@ def _source(path: str, volume: Mapping[str, Any]) -> Errors:
 def _check(path: str, kind: str, source: Mapping[str, Any]) -> Errors:
     match kind:
         case "secret":
-            yield from named(f"{path}.secretName", source.get("secretName"))
+            yield from require_value(f"{path}.secretName", source.get("secretName"))
             yield from _files(path, source)
         case "configMap":
-            yield from named(f"{path}.name", source.get("name"))
+            yield from require_value(f"{path}.name", source.get("name"))
             yield from _files(path, source)
         case "persistentVolumeClaim":
-            yield from named(f"{path}.claimName", source.get("claimName"))
+            yield from require_value(f"{path}.claimName", source.get("claimName"))
         case "hostPath":
             yield from _host_path(f"{path}.path", source.get("path") or "")
         case "downwardAPI":
@@ -61,7 +57,7 @@ _ORDER = (
 
 
 def _host_path(path: str, value: str) -> Errors:
-    yield from named(path, value)
+    yield from require_value(path, value)
     if ".." in value.split("/"):
         yield invalid(path, value, "must not contain '..'")
 
@@ -70,7 +66,7 @@ def _files(path: str, source: Mapping[str, Any]) -> Errors:
     yield from _mode(f"{path}.defaultMode", source.get("defaultMode"))
     for index, item in enumerate(source.get("items") or ()):
         here = f"{path}.items[{index}]"
-        yield from named(f"{here}.key", item.get("key"))
+        yield from require_value(f"{here}.key", item.get("key"))
         yield from file_path(f"{here}.path", item.get("path") or "")
         yield from _mode(f"{here}.mode", item.get("mode"))
 
@@ -81,15 +77,15 @@ def _mode(path: str, value: Any) -> Errors:
 
 
 def file_path(path: str, value: str) -> Errors:
-    """A required relative path that stays inside."""
-    yield from named(path, value)
+    """Require a relative path within the volume."""
+    yield from require_value(path, value)
     yield from relative_path(path, value)
     if value.startswith("..") and not value.startswith("../"):
         yield invalid(path, value, "must not start with '..'")
 
 
 def relative_path(path: str, value: str) -> Errors:
-    """A path that is relative and does not climb."""
+    """Reject absolute paths and `..`."""
     if value.startswith("/"):
         yield invalid(path, value, "must be a relative path")
     if ".." in value.split("/"):
@@ -133,7 +129,7 @@ def _projected(path: str, source: Mapping[str, Any]) -> Errors:
         for kind in kinds[:1]:
             below = item[kind]
             if kind in ("secret", "configMap"):
-                yield from named(f"{here}.{kind}.name", below.get("name"))
+                yield from require_value(f"{here}.{kind}.name", below.get("name"))
                 yield from _files(f"{here}.{kind}", below)
             elif kind == "downwardAPI":
                 for entry in below.get("items") or ():

@@ -1,7 +1,4 @@
-"""Rules of Deployments, ReplicaSets, Jobs and CronJobs.
-
-Enters: defaulted objects and the stored ones. Leaves: complaints. Source: API reference of apps/v1, batch/v1; recorded refusals.
-"""
+"""Validate Deployments, ReplicaSets, Jobs and CronJobs."""
 
 from __future__ import annotations
 
@@ -10,11 +7,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from moorage.apiserver.builtin.check_pods import check_template
-from moorage.apiserver.builtin.cron import complaint
+from moorage.apiserver.builtin.cron import schedule_error
 from moorage.apiserver.builtin.fields import (
     IMMUTABLE,
     Errors,
-    at_most_all,
+    at_most_100_percent,
     non_negatives,
     one_of,
     percent_or_number,
@@ -35,7 +32,7 @@ def _labels(spec: Mapping[str, Any]) -> Any:
 
 
 def _selection(spec: Mapping[str, Any], kind: str) -> Errors:
-    """A selector that is there, is not empty and matches the template."""
+    """Require a non-empty selector that matches the template."""
     wanted = spec.get("selector")
     if wanted is None:
         yield required("spec.selector")
@@ -58,7 +55,6 @@ def _always(spec: Mapping[str, Any]) -> Errors:
 
 
 def check_deployment(obj: JsonObject, old: JsonObject | None) -> Errors:
-    """Complaints about a Deployment."""
     spec = obj["spec"]
     yield from non_negatives(spec, "spec", "replicas")
     yield from _selection(spec, "deployment")
@@ -75,7 +71,7 @@ def check_deployment(obj: JsonObject, old: JsonObject | None) -> Errors:
 
 
 def _counts(obj: JsonObject, old: JsonObject, *fields: str) -> Errors:
-    """A status that changes tells of no more replicas than there are."""
+    """Check that the counts in a changed status do not exceed its replicas."""
     status = obj.get("status") or {}
     if status == (old.get("status") or {}):
         return
@@ -106,11 +102,10 @@ def _rolling(path: str, rolling: Mapping[str, Any]) -> Errors:
         yield from percent_or_number(f"{path}.{name}", rolling.get(name, 0))
     if all(rolling.get(name) in (0, "0%") for name in ("maxUnavailable", "maxSurge")):
         yield invalid(f"{path}.maxUnavailable", rolling.get("maxUnavailable"), "may not be 0 when `maxSurge` is 0")
-    yield from at_most_all(f"{path}.maxUnavailable", rolling.get("maxUnavailable"))
+    yield from at_most_100_percent(f"{path}.maxUnavailable", rolling.get("maxUnavailable"))
 
 
 def check_replica_set(obj: JsonObject, old: JsonObject | None) -> Errors:
-    """Complaints about a ReplicaSet."""
     spec = obj["spec"]
     yield from non_negatives(spec, "spec", "replicas", "minReadySeconds")
     yield from _selection(spec, "replica set")
@@ -122,7 +117,6 @@ def check_replica_set(obj: JsonObject, old: JsonObject | None) -> Errors:
 
 
 def check_job(obj: JsonObject, old: JsonObject | None) -> Errors:
-    """Complaints about a Job."""
     spec = obj["spec"]
     yield from _generated_selector(obj, created=old is None)
     yield from _job_spec("spec", spec)
@@ -170,7 +164,7 @@ def _job_update(spec: Mapping[str, Any], old: Mapping[str, Any]) -> Errors:
 
 
 def check_cron_job(obj: JsonObject, old: JsonObject | None) -> Errors:
-    """Complaints about a CronJob; its name leaves room for the suffix of its Jobs."""
+    """Validate a CronJob. Its name must leave space for its Jobs' suffix."""
     spec, name = obj["spec"], obj["metadata"].get("name") or ""
     if old is None and len(name) > 52:
         yield invalid("metadata.name", name, "must be no more than 52 characters")
@@ -195,7 +189,7 @@ def _schedule(schedule: str) -> Errors:
         yield required(path)
     elif "TZ" in schedule:
         yield invalid(path, schedule, "cannot use TZ or CRON_TZ in schedule, use timeZone field instead")
-    elif wrong := complaint(schedule):
+    elif wrong := schedule_error(schedule):
         yield invalid(path, schedule, wrong)
 
 

@@ -1,7 +1,4 @@
-"""Which rules hold for which kind.
-
-Enters: a defaulted built-in object and the stored one. Leaves: all complaints. Must not change either.
-"""
+"""Dispatch validation of built-in objects by kind."""
 
 from __future__ import annotations
 
@@ -39,6 +36,6 @@ _RULES: dict[tuple[str, str], Callable[[JsonObject, JsonObject | None], Errors]]
 
 
 def validate_builtin(rt: ResourceType, obj: JsonObject, old: JsonObject | None) -> list[FieldError]:
-    """Complaints about a built-in object beyond its structure and metadata (spec/embedded.md, point 7)."""
+    """Return a built-in object's errors, apart from those in its structure and metadata."""
     rules = _RULES.get((rt.group, rt.kind))
     return list(rules(obj, old)) if rules is not None else []

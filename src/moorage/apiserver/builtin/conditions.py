@@ -1,14 +1,11 @@
-"""Match conditions of webhooks, checked when they are registered.
-
-Enters: conditions as written. Leaves: complaints: what cannot be compiled, is no truth value, or asks for what this server does not have.
-"""
+"""Validate the CEL `matchConditions` of webhook configurations."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from moorage.apiserver.builtin.fields import Errors, complaints
+from moorage.apiserver.builtin.fields import Errors, invalid_each
 from moorage.core import names
 from moorage.schema import duplicate, forbidden, invalid, required
 from moorage.schema.cel.engine import CelError, Program
@@ -19,7 +16,6 @@ _MOST = 64
 
 
 def check_conditions(path: str, conditions: Sequence[Mapping[str, Any]]) -> Errors:
-    """Complaints about the match conditions of one webhook."""
     if len(conditions) > _MOST:
         yield forbidden(path, f"must have at most {_MOST} items")
     seen: set[str] = set()
@@ -31,7 +27,7 @@ def check_conditions(path: str, conditions: Sequence[Mapping[str, Any]]) -> Erro
         else:
             yield from _expression(f"{here}.expression", expression)
         yield from (
-            complaints(f"{here}.name", name, names.qualified_name(name)) if name else iter([required(f"{here}.name")])
+            invalid_each(f"{here}.name", name, names.qualified_name(name)) if name else iter([required(f"{here}.name")])
         )
         if name in seen:
             yield duplicate(f"{here}.name", name)

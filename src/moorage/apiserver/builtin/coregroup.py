@@ -1,7 +1,4 @@
-"""Defaults of the small kinds of the core group: Secret, Service, PersistentVolumeClaim, Namespace, Endpoints, Event, Pod status.
-
-Enters: objects as decoded; they are changed in place. Must not check anything. Source: API reference of core/v1.
-"""
+"""Apply the defaults of core/v1 kinds in place."""
 
 from __future__ import annotations
 
@@ -14,7 +11,6 @@ from moorage.core.meta import JsonObject
 
 
 def default_secret(obj: JsonObject) -> None:
-    """`stringData` goes into `data`; the type is Opaque where none is given."""
     texts = obj.pop("stringData", None) or {}
     if texts:
         encoded = {name: base64.b64encode(text.encode()).decode() for name, text in texts.items()}
@@ -23,7 +19,6 @@ def default_secret(obj: JsonObject) -> None:
 
 
 def default_service(obj: JsonObject) -> None:
-    """Type ClusterIP, no affinity, target ports equal to ports, traffic to the whole cluster."""
     spec = obj.setdefault("spec", {})
     fill(spec, {"sessionAffinity": "None", "type": "ClusterIP"})
     if spec["sessionAffinity"] == "None":
@@ -45,7 +40,6 @@ def default_service(obj: JsonObject) -> None:
 
 
 def default_claim(obj: JsonObject) -> None:
-    """A claim of a file system."""
     spec = obj.setdefault("spec", {})
     spec.setdefault("volumeMode", "Filesystem")
     status = obj.setdefault("status", {})
@@ -56,34 +50,31 @@ def default_claim(obj: JsonObject) -> None:
 
 
 def default_namespace(obj: JsonObject) -> None:
-    """A namespace carries its own name as a label."""
     meta = obj["metadata"]
     if meta.get("name"):
         meta["labels"] = {**(meta.get("labels") or {}), "kubernetes.io/metadata.name": meta["name"]}
 
 
 def default_endpoints(obj: JsonObject) -> None:
-    """Ports are TCP."""
     for subset in obj.get("subsets") or ():
         for port in subset.get("ports") or ():
             port["protocol"] = port.get("protocol") or "TCP"
 
 
 def default_event(obj: JsonObject) -> None:
-    """Times and reporters are always printed."""
+    """Kubernetes always serializes these fields, even when they are unset."""
     nulls([obj], "firstTimestamp", "lastTimestamp", "eventTime")
     fill(obj, {"reportingComponent": "", "reportingInstance": ""})
     obj.setdefault("source", {})
 
 
 def default_new_event(obj: JsonObject) -> None:
-    """The same for the view of group events.k8s.io."""
+    """Default an events.k8s.io Event."""
     nulls([obj], "deprecatedFirstTimestamp", "deprecatedLastTimestamp", "eventTime")
     obj.setdefault("deprecatedSource", {})
 
 
 def default_pod_with_status(obj: JsonObject) -> None:
-    """A pod, the times of its conditions and container states included."""
     default_pod(obj)
     status = obj.get("status") or {}
     nulls(status.get("conditions"), "lastProbeTime", "lastTransitionTime")
@@ -99,7 +90,7 @@ def _states(state: JsonObject, name: str) -> list[JsonObject]:
 
 
 def addresses(obj: JsonObject) -> None:
-    """Fields of a Service that follow from its address: families, policy, the list of addresses."""
+    """Derive a Service's `clusterIPs`, `ipFamilies` and `ipFamilyPolicy` from its address."""
     spec = obj["spec"]
     if spec.get("type") == "ExternalName" or not spec.get("clusterIP"):
         return

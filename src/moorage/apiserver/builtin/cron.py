@@ -1,7 +1,4 @@
-"""Whether a text is a cron schedule, in the words that a CronJob's refusal has.
-
-Enters: the text of `spec.schedule`. Leaves: the complaint, or "". Must not compute times.
-"""
+"""Check a CronJob's schedule syntax, with kube-apiserver's messages."""
 
 from __future__ import annotations
 
@@ -11,8 +8,8 @@ _BOUNDS = ((0, 59, ""), (0, 23, ""), (1, 31, ""), (1, 12, _MONTHS), (0, 6, _DAYS
 _DESCRIPTORS = frozenset({"@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly"})
 
 
-def complaint(schedule: str) -> str:
-    """What is wrong with a schedule; empty when nothing is."""
+def schedule_error(schedule: str) -> str:
+    """Return the error in a schedule, or ""."""
     if schedule.startswith("@"):
         known = schedule in _DESCRIPTORS or schedule.startswith("@every ")
         return "" if known else f"unrecognized descriptor: {schedule}"

@@ -1,7 +1,4 @@
-"""The small rules that many kinds share, each giving complaints about one field.
-
-Enters: a path and a value. Leaves: FieldErrors in kube-apiserver's words. Must not know kinds.
-"""
+"""Field validators shared by the built-in kinds, with kube-apiserver's messages."""
 
 from __future__ import annotations
 
@@ -26,49 +23,45 @@ IMMUTABLE = "field is immutable"
 
 
 def non_negative(path: str, value: Any) -> Errors:
-    """A number that may be absent and must not be below zero."""
     if isinstance(value, int) and value < 0:
         yield invalid(path, value, "must be greater than or equal to 0")
 
 
 def non_negatives(obj: Mapping[str, Any], path: str, *fields: str) -> Errors:
-    """The same for several fields of one object."""
     for name in fields:
         yield from non_negative(f"{path}.{name}", obj.get(name))
 
 
 def one_of(path: str, value: Any, *supported: str) -> Errors:
-    """A value that is one of these, listed in this order."""
     if value not in supported:
         listed = ", ".join(json.dumps(item) for item in supported)
         yield FieldError(path, ErrorType.NOT_SUPPORTED, f"supported values: {listed}", value)
 
 
-def complaints(path: str, value: str, found: Iterable[str]) -> Errors:
-    """An `Invalid value` for each complaint about a text."""
+def invalid_each(path: str, value: str, found: Iterable[str]) -> Errors:
+    """Yield an "Invalid value" error for each message."""
     for text in found:
         yield invalid(path, value, text)
 
 
-def named(path: str, value: Any) -> Errors:
-    """A required text that is not restricted further."""
+def require_value(path: str, value: Any) -> Errors:
+    """Require a non-empty value."""
     if not value:
         yield required(path)
 
 
-def own_label(path: str, name: str, taken: set[str]) -> Errors:
-    """A required RFC 1123 label that nothing else of the list has; `taken` collects them."""
+def unique_label(path: str, name: str, taken: set[str]) -> Errors:
+    """Require a unique RFC 1123 label. `taken` collects the labels seen so far."""
     if not name:
         yield required(path)
     elif wrong := names.dns1123_label(name):
-        yield from complaints(path, name, wrong)
+        yield from invalid_each(path, name, wrong)
     elif name in taken:
         yield duplicate(path, name)
     taken.add(name)
 
 
 def port(path: str, value: Any) -> Errors:
-    """A port number."""
     if not isinstance(value, int) or not 1 <= value <= 65535:
         yield invalid(path, value, "must be between 1 and 65535, inclusive")
 
@@ -88,21 +81,18 @@ def port_name(path: str, value: str) -> Errors:
 
 
 def port_or_name(path: str, value: Any) -> Errors:
-    """A port number or a port's name."""
     yield from port_name(path, value) if isinstance(value, str) else port(path, value)
 
 
 def labels(path: str, values: Mapping[str, str] | None) -> Errors:
-    """Keys and values of labels."""
     for key, value in (values or {}).items():
-        yield from complaints(path, key, names.qualified_name(key))
-        yield from complaints(path, value, names.label_value(value))
+        yield from invalid_each(path, key, names.qualified_name(key))
+        yield from invalid_each(path, value, names.label_value(value))
 
 
 def annotation_keys(path: str, values: Mapping[str, str] | None) -> Errors:
-    """Keys of annotations."""
     for key in values or {}:
-        yield from complaints(path, key, names.qualified_name(key.lower()))
+        yield from invalid_each(path, key, names.qualified_name(key.lower()))
 
 
 def selector(path: str, value: Mapping[str, Any] | None) -> Errors:
@@ -125,13 +115,13 @@ def _expression(path: str, item: Mapping[str, Any]) -> Errors:
         case other:
             yield invalid(f"{path}.operator", other, "not a valid selector operator")
     key = item.get("key") or ""
-    yield from complaints(f"{path}.key", key, names.qualified_name(key))
+    yield from invalid_each(f"{path}.key", key, names.qualified_name(key))
     for index, text in enumerate(values):
-        yield from complaints(f"{path}.values[{index}]", text, names.label_value(text))
+        yield from invalid_each(f"{path}.values[{index}]", text, names.label_value(text))
 
 
 def percent_or_number(path: str, value: Any) -> Errors:
-    """A count, or a share such as `25%`."""
+    """Require a count, or a percentage such as `25%`."""
     if isinstance(value, int):
         yield from non_negative(path, value)
     elif not _PERCENT.fullmatch(value):
@@ -139,8 +129,8 @@ def percent_or_number(path: str, value: Any) -> Errors:
         yield invalid(path, value, text + "regex used for validation is '[0-9]+%')")
 
 
-def at_most_all(path: str, value: Any) -> Errors:
-    """A share of at most 100%."""
+def at_most_100_percent(path: str, value: Any) -> Errors:
+    """Reject percentages above 100%."""
     if isinstance(value, str) and _PERCENT.fullmatch(value) and int(value[:-1]) > 100:
         yield invalid(path, value, "must not be greater than 100%")
 
@@ -181,7 +171,7 @@ def unchanged(path: str, value: Any, old: Any) -> Errors:
 
 
 def known(path: str, value: str, all_known: Iterable[str]) -> Errors:
-    """A name of something that stands elsewhere in the object."""
+    """Require a name that is declared elsewhere in the object."""
     if value not in all_known:
         yield not_found(path, value)
 
@@ -195,7 +185,7 @@ def selects(value: JsonObject | None, found: Mapping[str, str] | None) -> bool:
 
 
 def only_first(path: str, kinds: Sequence[str], what: str, check: Callable[[str, str], Errors]) -> Errors:
-    """Of several kinds the first is checked, by its place and name; the others are one too many."""
+    """Check the first of several mutually exclusive fields, and forbid the rest."""
     for index, kind in enumerate(kinds):
         if index:
             yield forbidden(f"{path}.{kind}", f"may not specify more than 1 {what}")

@@ -1,8 +1,4 @@
-"""What a kind does to an object before it is stored: status and generation, generated labels, parts that no update changes.
-
-Enters: the defaulted object and the stored one; the object is changed in place. Must not check anything.
-Source: the strategies of kube-apiserver, seen through its answers.
-"""
+"""Prepare built-in objects for storage: status, generation, generated labels and preserved fields."""
 
 from __future__ import annotations
 
@@ -27,7 +23,7 @@ GENERATIONS = frozenset(
         ("admissionregistration.k8s.io", "MutatingWebhookConfiguration"),
     }
 )
-"""Kinds whose `metadata.generation` counts changes of what is wanted."""
+"""Kinds that have a `metadata.generation`."""
 
 _STATUSES = GENERATIONS | {("", "Namespace"), ("", "PersistentVolumeClaim"), ("", "Service")}
 _BLANK: dict[str, JsonObject] = {
@@ -51,7 +47,7 @@ def has_status(rt: ResourceType) -> bool:
 
 
 def prepare_create(rt: ResourceType, obj: JsonObject) -> None:
-    """A new object has no status yet, generation 1, and what the kind generates from its uid."""
+    """Reset the status, set the generation to 1 and add generated fields."""
     if has_status(rt) and rt.kind != "CustomResourceDefinition":
         obj["status"] = dict(_BLANK.get(rt.kind, {}))
     if _key(rt) in GENERATIONS:
@@ -72,20 +68,20 @@ def prepare_create(rt: ResourceType, obj: JsonObject) -> None:
 
 
 def _no_empty_rules(obj: JsonObject) -> None:
-    """The stored form knows no difference between an empty list and none; who sent one owns the field all the same."""
+    """An empty list is stored as null, but its sender still owns the field."""
     obj["rules"] = obj.get("rules") or None
 
 
 def _drop_election(obj: JsonObject) -> None:
-    """Fields of coordinated election, which is not on, are dropped."""
+    """Drop the fields of coordinated leader election, which is disabled."""
     for name in ("strategy", "preferredHolder"):
         (obj.get("spec") or {}).pop(name, None)
 
 
 def prepare_update(rt: ResourceType, obj: JsonObject, old: JsonObject, subresource: str = "") -> None:
-    """Status stays as it was; a changed specification raises the generation; a Service keeps its address.
+    """Keep the status and a Service's address, and increment the generation if the spec changed.
 
-    Changed annotations raise the generation of a Deployment, too: its controller copies them.
+    A Deployment's annotations count too, because its controller copies them.
     """
     if has_status(rt):
         keep(obj, old, "status")
@@ -107,7 +103,7 @@ _KEPT_BY_STATUS = {"Deployment": ("labels", "generation"), "Pod": ("ownerReferen
 
 
 def prepare_status(rt: ResourceType, obj: JsonObject, old: JsonObject) -> None:
-    """Only the status changes, and metadata that controllers keep beside it."""
+    """Restrict a status update to the status and the metadata that controllers may change."""
     for name in (obj.keys() | old.keys()) - {"status", "metadata", "apiVersion", "kind"}:
         keep(obj, old, name)
     for name in _KEPT_BY_STATUS.get(rt.kind, ("generation",)):
@@ -120,7 +116,7 @@ def _changed(obj: JsonObject, old: JsonObject) -> bool:
 
 
 def keep(obj: JsonObject, old: JsonObject, name: str) -> None:
-    """The stored value of a field, or its absence."""
+    """Restore a field to its stored value, or remove it if it had none."""
     if name in old:
         obj[name] = old[name]
     else:

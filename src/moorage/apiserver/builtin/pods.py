@@ -1,8 +1,4 @@
-"""Defaults of pods and pod templates.
-
-Enters: a pod spec as decoded; it is changed in place. Must not check anything. Source: API reference of PodSpec, Container, Probe,
-Volume; answers of kube-apiserver 1.36.3.
-"""
+"""Apply the defaults of pods and pod templates in place."""
 
 from __future__ import annotations
 
@@ -26,7 +22,7 @@ _POD = {
 
 
 def fill(obj: JsonObject, defaults: JsonObject) -> None:
-    """Sets what is missing."""
+    """Set missing keys."""
     for name, value in defaults.items():
         obj.setdefault(name, value)
 
@@ -67,7 +63,7 @@ def default_pod(obj: JsonObject) -> None:
 
 
 def pull_policy(image: str) -> str:
-    """`Always` for an image without tag or with `latest`, `IfNotPresent` for all others and for what is no image name."""
+    """Return `Always` for an untagged or `latest` image, and otherwise `IfNotPresent`."""
     if not _IMAGE.fullmatch(image):
         return "IfNotPresent"
     name, _, digest = image.partition("@")

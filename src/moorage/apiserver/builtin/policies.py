@@ -1,7 +1,4 @@
-"""Defaults of network policies, RBAC bindings, webhook configurations and CustomResourceDefinitions.
-
-Enters: objects as decoded; they are changed in place. Must not check anything. Source: API references of those groups.
-"""
+"""Apply the defaults of NetworkPolicies, RBAC objects, webhook configurations and CRDs in place."""
 
 from __future__ import annotations
 
@@ -12,7 +9,6 @@ _RBAC = "rbac.authorization.k8s.io"
 
 
 def default_network_policy(obj: JsonObject) -> None:
-    """Ingress is always meant, egress where a rule says so; ports are TCP."""
     spec = obj.setdefault("spec", {})
     if not spec.get("policyTypes"):
         spec["policyTypes"] = ["Ingress", "Egress"] if "egress" in spec else ["Ingress"]
@@ -22,12 +18,10 @@ def default_network_policy(obj: JsonObject) -> None:
 
 
 def default_role(obj: JsonObject) -> None:
-    """A role without rules prints them as null."""
     obj.setdefault("rules", None)
 
 
 def default_binding(obj: JsonObject) -> None:
-    """Roles, users and groups are of the RBAC group."""
     role = obj.setdefault("roleRef", {})
     role["apiGroup"] = role.get("apiGroup") or _RBAC
     for subject in obj.get("subjects") or ():
@@ -36,7 +30,6 @@ def default_binding(obj: JsonObject) -> None:
 
 
 def default_webhooks(obj: JsonObject) -> None:
-    """Webhooks fail closed, match equivalent versions, and have ten seconds."""
     for hook in obj.get("webhooks") or ():
         fill(hook, {"failurePolicy": "Fail", "matchPolicy": "Equivalent", "timeoutSeconds": 10})
         hook.setdefault("namespaceSelector", {})
@@ -50,7 +43,6 @@ def default_webhooks(obj: JsonObject) -> None:
 
 
 def default_definition(obj: JsonObject) -> None:
-    """Names that follow from the kind, no conversion; the status prints its lists even when they are empty."""
     spec = obj.setdefault("spec", {})
     names = spec.setdefault("names", {})
     kind = names.get("kind") or ""

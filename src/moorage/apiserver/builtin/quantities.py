@@ -1,7 +1,6 @@
-"""Quantities in canonical form, as the server stores them: `0.5` becomes `500m`, `1024Mi` becomes `1Gi`.
+"""Convert quantities to canonical form: `0.5` becomes `500m`, and `1024Mi` becomes `1Gi`.
 
-Enters: quantities as clients write them. Leaves: text. A value that is no quantity is left alone, for validation to refuse.
-Source: apimachinery resource.Quantity, "canonical form".
+Invalid values are left for validation to reject.
 """
 
 from __future__ import annotations
@@ -13,9 +12,9 @@ from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
 
 _DECIMAL = {-9: "n", -6: "u", -3: "m", 0: "", 3: "k", 6: "M", 9: "G", 12: "T", 15: "P", 18: "E"}
-"""Beyond E there is no suffix, and kube-apiserver writes none: 1e21 bytes are stored as 1. So do we."""
+"""There is no suffix beyond E. Like kube-apiserver, this stores 1e21 as 1."""
 _MOST = (1 << 63) - 1
-"""Binary amounts end here; decimal ones do not."""
+"""The cap on binary quantities. Decimal ones have none."""
 _BINARY = ("", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei")
 
 

@@ -1,8 +1,4 @@
-"""Objects as Go structs would print them: what is empty and optional disappears, what is null and text becomes empty text.
-
-Enters: a decoded built-in object. It is changed in place. Must not set defaults that mean something: those are each kind's own.
-Source: field tags (`omitempty`) of the API types, seen through answers of kube-apiserver 1.36.3.
-"""
+"""Normalize built-in objects as a round trip through their Go structs would (`omitempty`)."""
 
 from __future__ import annotations
 
@@ -34,10 +30,10 @@ _KEPT_TEXT_PARENTS: Final = frozenset({"hostPath"})
 
 
 def tidy(obj: JsonObject) -> None:
-    """Drops nulls and empty optional values, in place; a null text in a map of texts becomes empty text.
+    """Drop nulls and empty optional values in place. Nulls in string maps become "".
 
-    To be called on what was decoded, before schema defaults: those drop nulls themselves. CustomResourceDefinitions are left
-    alone, because their schemas hold any JSON.
+    Call this before schema defaulting, which also drops nulls. CRDs are skipped, because their schemas hold arbitrary
+    JSON.
     """
     if obj.get("kind") == "CustomResourceDefinition":
         return
@@ -88,7 +84,7 @@ def _is_empty(key: str, value: Any, parent: str) -> bool:
 
 
 def nulls(items: Any, *names: str) -> None:
-    """Sets times that Go prints even when they are unset."""
+    """Set absent timestamps to null, as Go serializes them."""
     for item in items or ():
         for name in names:
             item.setdefault(name, None)

@@ -1,7 +1,4 @@
-"""Advice that a write of a built-in kind gives: what is accepted and likely wrong.
-
-Enters: a defaulted object. Leaves: sentences. Must not change it. Source: warnings of kube-apiserver 1.36.3.
-"""
+"""The warnings that kube-apiserver 1.36 returns for writes of built-in kinds."""
 
 from __future__ import annotations
 
@@ -25,13 +22,12 @@ _TEMPLATES = {
 _BYTES = frozenset({"memory", "ephemeral-storage", "storage"})
 _LONG = 18
 """Digits beyond which Kubernetes keeps a number in another form."""
-_TOLD = 32
-"""Pairs of ports at most: their number is the square of what was sent."""
+_MAX_PORT_WARNINGS = 32
+"""The limit on duplicate port warnings, whose number grows quadratically."""
 _PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----")
 
 
 def warn_builtin(rt: ResourceType, obj: JsonObject) -> tuple[str, ...]:
-    """Advice about a built-in object."""
     if rt.kind == "Secret" and rt.group == "" and obj.get("type") == "kubernetes.io/tls":
         return _pair(obj.get("data") or {})
     if rt.kind == "PersistentVolumeClaim":
@@ -50,7 +46,7 @@ def _pod(path: str, obj: Any) -> tuple[str, ...]:
             for part in ("limits", "requests"):
                 asked = (container.get("resources") or {}).get(part)
                 found += _fractions(f"{path}.{name}[{index}].resources.{part}", asked)
-    found += islice(_ports_twice(path, obj.get("containers") or ()), _TOLD)
+    found += islice(_ports_twice(path, obj.get("containers") or ()), _MAX_PORT_WARNINGS)
     if isinstance(grace, int) and grace < 0:
         why = "must be >= 0; negative values are invalid and will be treated as 1"
         found.append(f"{path}.terminationGracePeriodSeconds: {why}")
@@ -58,7 +54,7 @@ def _pod(path: str, obj: Any) -> tuple[str, ...]:
 
 
 def _ports_twice(path: str, containers: Iterable[JsonObject]) -> Iterator[str]:
-    """Each pair of ports that are one and the same."""
+    """Yield a warning for each pair of duplicate ports."""
     earlier: dict[tuple[Any, ...], list[str]] = {}
     for index, container in enumerate(containers):
         for number, port in enumerate(container.get("ports") or ()):
@@ -69,7 +65,7 @@ def _ports_twice(path: str, containers: Iterable[JsonObject]) -> Iterator[str]:
 
 
 def _fractions(path: str, amounts: JsonObject | None) -> list[str]:
-    """Amounts of bytes that are not whole."""
+    """Warn about fractional byte quantities."""
     found = []
     for name in _BYTES & (amounts or {}).keys():
         text = str((amounts or {})[name])
@@ -79,7 +75,7 @@ def _fractions(path: str, amounts: JsonObject | None) -> list[str]:
 
 
 def _thousandths(text: str) -> int:
-    """The amount in thousandths; of one that does not fit, what Kubernetes has in its 64 bits: nothing, or the rest of a long or binary number."""
+    """Return the quantity in thousandths, reproducing Kubernetes' 64-bit overflow."""
     try:
         whole = int(parse_quantity(text) * 1000)
     except ValueError:
@@ -93,7 +89,7 @@ def _thousandths(text: str) -> int:
 
 
 def _pair(data: JsonObject) -> tuple[str, ...]:
-    """Whether certificate and key of a TLS Secret are PEM at all."""
+    """Warn if a TLS Secret's certificate or key is not PEM."""
     for name, what in (("tls.crt", "certificate"), ("tls.key", "key")):
         try:
             text = base64.b64decode(data.get(name) or "").decode("latin-1")

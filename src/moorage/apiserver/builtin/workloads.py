@@ -1,7 +1,4 @@
-"""Defaults and lifecycle of Deployments, ReplicaSets, Jobs and CronJobs.
-
-Enters: objects as decoded; they are changed in place. Must not check anything. Source: API reference of apps/v1 and batch/v1.
-"""
+"""Apply the defaults of Deployments, ReplicaSets, Jobs and CronJobs in place."""
 
 from __future__ import annotations
 
@@ -20,7 +17,6 @@ def _template(spec: JsonObject) -> JsonObject:
 
 
 def default_deployment(obj: JsonObject) -> None:
-    """One replica, rolling update by quarters, ten old revisions, ten minutes to make progress."""
     spec = obj.setdefault("spec", {})
     fill(spec, {"replicas": 1, "revisionHistoryLimit": 10, "progressDeadlineSeconds": 600})
     strategy = spec.setdefault("strategy", {})
@@ -32,7 +28,6 @@ def default_deployment(obj: JsonObject) -> None:
 
 
 def default_replica_set(obj: JsonObject) -> None:
-    """One replica."""
     spec = obj.setdefault("spec", {})
     spec.setdefault("replicas", 1)
     _template(spec)
@@ -40,7 +35,6 @@ def default_replica_set(obj: JsonObject) -> None:
 
 
 def default_job(obj: JsonObject) -> None:
-    """One completion, six retries; the labels of the template are those of the Job, where it has none."""
     spec = obj.setdefault("spec", {})
     template = _template(spec)
     if "completions" not in spec and "parallelism" not in spec:
@@ -64,7 +58,6 @@ def default_job(obj: JsonObject) -> None:
 
 
 def default_cron_job(obj: JsonObject) -> None:
-    """Concurrent runs allowed, three successful and one failed run kept."""
     spec = obj.setdefault("spec", {})
     fill(
         spec,

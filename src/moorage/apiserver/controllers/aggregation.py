@@ -1,4 +1,4 @@
-"""ClusterRoles that gather the rules of others are kept in step with them."""
+"""Recompute aggregated ClusterRoles whenever a ClusterRole changes."""
 
 from __future__ import annotations
 
@@ -17,19 +17,16 @@ log = structlog.get_logger(__name__)
 
 
 class Aggregation:
-    """Gathers again after each change of a ClusterRole."""
-
     def __init__(self, api: Api, access: Access) -> None:
         self._api, self._access = api, access
         self._changed = asyncio.Event()
-        api.hub.listeners.append(self._notice)
+        api.hub.listeners.append(self._on_change)
 
-    def _notice(self, change: Change) -> None:
+    def _on_change(self, change: Change) -> None:
         if change.storage == _STORAGE:
             self._changed.set()
 
     async def run(self) -> None:
-        """Wait for changes and gather."""
         while True:
             await self._changed.wait()
             self._changed.clear()

@@ -1,7 +1,6 @@
-"""Garbage collection by owner references: Background, Foreground, Orphan.
+"""The garbage collector: Background, Foreground and Orphan deletion by owner reference.
 
-Enters: changes of any kind. Leaves: dependents deleted or freed, finalizers of the two waiting policies removed. Owners are
-found by their coordinates and compared by uid. What cannot be looked up is never deleted. Source: Kubernetes, "Garbage Collection".
+Owners are looked up by name and compared by UID. An object whose owner cannot be looked up is never deleted.
 """
 
 from __future__ import annotations
@@ -14,33 +13,31 @@ import structlog
 
 from moorage.apiserver.api import Api
 from moorage.apiserver.errors import StatusError
-from moorage.apiserver.handlers.delete import FOREGROUND, ORPHAN, collect, let_go
+from moorage.apiserver.handlers.delete import FOREGROUND, ORPHAN, collect, remove_finalizer
 from moorage.apiserver.options import DeleteOptions
 from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import Change, Entry, Stale
 from moorage.core.meta import JsonObject
 
 Item = tuple[str, str]
-Standing = Literal["solid", "dangling", "waiting"]
+OwnerState = Literal["solid", "dangling", "waiting"]
 _RETRY = 1.0
 _OWNED = b'"ownerReferences":['
-_GOING = b'"deletionTimestamp":'
+_TERMINATING = b'"deletionTimestamp":'
 log = structlog.get_logger(__name__)
 
 
 class Collector:
-    """Watches owners and dependents of one server."""
-
     def __init__(self, api: Api) -> None:
         self._api = api
         self._dependents: defaultdict[str, set[Item]] = defaultdict(set)
         self._owners: dict[Item, frozenset[str]] = {}
         self._queue: asyncio.Queue[Item] = asyncio.Queue()
         self._queued: set[Item] = set()
-        api.hub.listeners.append(self._notice)
+        api.hub.listeners.append(self._on_change)
 
     def load(self) -> None:
-        """Look at what is stored."""
+        """Index the stored objects."""
         for storage, collection in self._api.hub.collections.items():
             for entry in collection.select(""):
                 self._index(storage, entry)
@@ -58,7 +55,7 @@ class Collector:
             self._enqueue(item)
         elif item in self._owners:
             self._forget(item)
-        if _GOING in entry.raw and (b'"foregroundDeletion"' in entry.raw or b'"orphan"' in entry.raw):
+        if _TERMINATING in entry.raw and (b'"foregroundDeletion"' in entry.raw or b'"orphan"' in entry.raw):
             self._enqueue(item)
 
     def _forget(self, item: Item) -> frozenset[str]:
@@ -74,25 +71,25 @@ class Collector:
             self._queued.add(item)
             self._queue.put_nowait(item)
 
-    def _notice(self, change: Change) -> None:
+    def _on_change(self, change: Change) -> None:
         item = (change.storage, change.entry.key)
         if change.type != "DELETED":
             self._index(change.storage, change.entry)
-            if _GOING in change.entry.raw and self._dependents:
-                self._wake_dependents(change.entry)
+            if _TERMINATING in change.entry.raw and self._dependents:
+                self._enqueue_dependents(change.entry)
             return
         if item in self._owners:
-            self._wake_owners(change.entry)
+            self._enqueue_owners(change.entry)
             self._forget(item)
         if self._dependents:
-            self._wake_dependents(change.entry)
+            self._enqueue_dependents(change.entry)
 
-    def _wake_dependents(self, entry: Entry) -> None:
+    def _enqueue_dependents(self, entry: Entry) -> None:
         for dependent in tuple(self._dependents.get(entry.parse()["metadata"]["uid"], ())):
             self._enqueue(dependent)
 
-    def _wake_owners(self, entry: Entry) -> None:
-        """A dependent went: an owner in foreground deletion may go on."""
+    def _enqueue_owners(self, entry: Entry) -> None:
+        """Enqueue a deleted dependent's owners, which may be waiting in foreground deletion."""
         meta = entry.parse()["metadata"]
         for owner in meta.get("ownerReferences") or ():
             found = self._owner(owner, meta.get("namespace", ""))
@@ -108,7 +105,6 @@ class Collector:
         return served, self._api.hub.get(served.storage, key)
 
     async def run(self) -> None:
-        """Work through what was noticed."""
         while True:
             item = await self._queue.get()
             self._queued.discard(item)
@@ -129,15 +125,15 @@ class Collector:
             return
         obj = entry.parse()
         finalizers = obj["metadata"].get("finalizers") or ()
-        going = obj["metadata"].get("deletionTimestamp") is not None
-        if going and ORPHAN in finalizers:
+        terminating = obj["metadata"].get("deletionTimestamp") is not None
+        if terminating and ORPHAN in finalizers:
             await self._orphan(served, obj, entry)
-        elif going and FOREGROUND in finalizers:
+        elif terminating and FOREGROUND in finalizers:
             await self._foreground(served, obj, entry)
         elif obj["metadata"].get("ownerReferences"):
             await self._dependent(served, obj, entry)
 
-    def _standing(self, owner: JsonObject, namespace: str) -> Standing:
+    def _owner_state(self, owner: JsonObject, namespace: str) -> OwnerState:
         found = self._owner(owner, namespace)
         if found is None:
             return "solid"
@@ -145,21 +141,21 @@ class Collector:
         meta = entry.parse()["metadata"] if entry else {}
         if entry is None or meta["uid"] != owner["uid"]:
             return "dangling"
-        going = meta.get("deletionTimestamp") and FOREGROUND in (meta.get("finalizers") or ())
-        return "waiting" if going else "solid"
+        terminating = meta.get("deletionTimestamp") and FOREGROUND in (meta.get("finalizers") or ())
+        return "waiting" if terminating else "solid"
 
     async def _dependent(self, served: ServedType, obj: JsonObject, entry: Entry) -> None:
         meta = obj["metadata"]
         owners = meta["ownerReferences"]
-        standings = [self._standing(owner, meta.get("namespace", "")) for owner in owners]
-        if "solid" in standings:
-            kept = [owner for owner, standing in zip(owners, standings, strict=True) if standing == "solid"]
+        states = [self._owner_state(owner, meta.get("namespace", "")) for owner in owners]
+        if "solid" in states:
+            kept = [owner for owner, state in zip(owners, states, strict=True) if state == "solid"]
             if len(kept) != len(owners):
                 await self._set_owners(served, obj, entry, kept)
             return
         if meta.get("deletionTimestamp"):
             return
-        policy = "Foreground" if "waiting" in standings and self._dependents.get(meta["uid"]) else "Background"
+        policy = "Foreground" if "waiting" in states and self._dependents.get(meta["uid"]) else "Background"
         finalizers = meta.get("finalizers") or ()
         policy = "Orphan" if ORPHAN in finalizers else "Foreground" if FOREGROUND in finalizers else policy
         options = DeleteOptions(policy, uid=meta["uid"], version=meta["resourceVersion"])
@@ -172,7 +168,7 @@ class Collector:
         await self._api.commit(served, entry.key, {**obj, "metadata": meta}, entry.rev)
 
     async def _orphan(self, served: ServedType, obj: JsonObject, entry: Entry) -> None:
-        """Free all dependents, then let the owner go."""
+        """Remove the owner from its dependents, then remove its finalizer."""
         uid = obj["metadata"]["uid"]
         for storage, key in tuple(self._dependents.get(uid, ())):
             kind = self._api.registry.of_storage(storage)
@@ -182,10 +178,10 @@ class Collector:
             wire = dependent.parse()
             kept = [owner for owner in wire["metadata"].get("ownerReferences") or () if owner["uid"] != uid]
             await self._set_owners(kind, wire, dependent, kept)
-        await let_go(self._api, served, entry, ORPHAN)
+        await remove_finalizer(self._api, served, entry, ORPHAN)
 
     async def _foreground(self, served: ServedType, obj: JsonObject, entry: Entry) -> None:
-        """Let the owner go when nothing that blocks it is left."""
+        """Remove the owner's finalizer once no blocking dependent remains."""
         uid = obj["metadata"]["uid"]
         blocking = False
         for storage, key in tuple(self._dependents.get(uid, ())):
@@ -195,4 +191,4 @@ class Collector:
                 self._enqueue((storage, key))
                 blocking |= any(owner["uid"] == uid and owner.get("blockOwnerDeletion") for owner in owners)
         if not blocking:
-            await let_go(self._api, served, entry, FOREGROUND)
+            await remove_finalizer(self._api, served, entry, FOREGROUND)

@@ -1,7 +1,7 @@
-"""Namespaces: the ones that always exist, what each one holds, and deletion that ends.
+"""The namespace controller.
 
-Enters: namespace objects. Leaves: a default ServiceAccount and the CA in each, and, for one that is being deleted, its
-emptiness, then its end; conditions say what it waits for. Source: the namespace, serviceaccount and root-ca controllers.
+It creates the system namespaces, gives each namespace a default ServiceAccount and the root CA, and empties terminating
+namespaces.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from collections import Counter
 import structlog
 
 from moorage.apiserver.api import Api
-from moorage.apiserver.controllers.worker import settle, together
+from moorage.apiserver.controllers.worker import run_worker, together
 from moorage.apiserver.errors import StatusError
 from moorage.apiserver.handlers.delete import collect
 from moorage.apiserver.registry import CONFIG_MAPS, NAMESPACES, SERVICE_ACCOUNTS
@@ -29,15 +29,13 @@ log = structlog.get_logger(__name__)
 
 
 class Namespaces:
-    """Keeps namespaces furnished and lets deleted ones end."""
-
     def __init__(self, api: Api, ca: str) -> None:
         self._api, self._ca = api, ca
         self._queue: asyncio.Queue[str] = asyncio.Queue()
         self._namespaces = api.registry.builtin(NAMESPACES.group_resource)
-        api.hub.listeners.append(self._notice)
+        api.hub.listeners.append(self._on_change)
 
-    def _notice(self, change: Change) -> None:
+    def _on_change(self, change: Change) -> None:
         if change.storage == "namespaces":
             self._queue.put_nowait(change.entry.key)
         elif change.type == "DELETED" and "/" in change.entry.key:
@@ -53,7 +51,7 @@ class Namespaces:
             self._queue.put_nowait(name)
 
     async def bootstrap(self) -> None:
-        """Create the namespaces that always exist; furnish all."""
+        """Create the system namespaces, and reconcile all namespaces."""
         namespaces = self._api.hub.collections["namespaces"]
         await together(self._create(name) for name in INITIAL if namespaces.entries.get(name) is None)
         await together(self._reconcile(key) for key in list(namespaces.order))
@@ -70,8 +68,7 @@ class Namespaces:
         await self._api.commit(served, key, obj, seen)
 
     async def run(self) -> None:
-        """Work through namespaces as they change."""
-        await settle(self._queue, self._reconcile, "namespace", _RETRY)
+        await run_worker(self._queue, self._reconcile, "namespace", _RETRY)
 
     async def _reconcile(self, key: str) -> None:
         entry = await self._api.hub.settled("namespaces", key)
@@ -81,9 +78,9 @@ class Namespaces:
         if obj["metadata"].get("deletionTimestamp"):
             await self._finish(obj, entry)
         else:
-            await self._furnish(key)
+            await self._create_defaults(key)
 
-    async def _furnish(self, namespace: str) -> None:
+    async def _create_defaults(self, namespace: str) -> None:
         hub = self._api.hub
         if await hub.settled("serviceaccounts", f"{namespace}/default") is None:
             await self._put(
@@ -101,14 +98,14 @@ class Namespaces:
         await self._put(CONFIG_MAPS, path, obj, entry.rev if entry else 0)
 
     async def _finish(self, obj: JsonObject, entry: Entry) -> None:
-        """Empty a namespace that is being deleted; when it is empty, let it go."""
+        """Delete a terminating namespace's content, and finalize it once it is empty."""
         left = await self._empty(entry.key)
         entry_now = await self._api.hub.settled("namespaces", entry.key)
         if entry_now is None:
             return
         obj = entry_now.parse()
         if left:
-            await self._tell(obj, entry_now, left)
+            await self._report_remaining(obj, entry_now, left)
             asyncio.get_running_loop().call_later(_RETRY, self._queue.put_nowait, entry.key)
             return
         spec = dict(obj.get("spec") or {})
@@ -119,7 +116,7 @@ class Namespaces:
             await self._api.commit(self._namespaces, entry.key, wanted, entry_now.rev, delete=gone)
 
     async def _empty(self, namespace: str) -> list[tuple[ServedType, JsonObject]]:
-        """Delete all that stands in a namespace; what is left."""
+        """Delete everything in a namespace, and return what remains."""
         left: list[tuple[ServedType, JsonObject]] = []
         for served in {served.storage: served for served in self._api.registry.types()}.values():
             if not served.resource.namespaced or "delete" not in served.verbs:
@@ -137,8 +134,8 @@ class Namespaces:
             if error.code != 404:
                 log.warning("content_not_deleted", key=entry.key, kind=served.resource.kind, why=error.message)
 
-    async def _tell(self, obj: JsonObject, entry: Entry, left: list[tuple[ServedType, JsonObject]]) -> None:
-        """Say in the status what the namespace waits for."""
+    async def _report_remaining(self, obj: JsonObject, entry: Entry, left: list[tuple[ServedType, JsonObject]]) -> None:
+        """Report the remaining content in the namespace's conditions."""
         status = dict(obj.get("status") or {})
         merged = merge(from_wire(status.get("conditions")), _conditions(left), generation=0, now=self._api.now())
         wires = [condition.to_wire() for condition in merged]

@@ -1,4 +1,4 @@
-"""Events end an hour after their last write."""
+"""Delete Events an hour after their last write."""
 
 from __future__ import annotations
 
@@ -15,13 +15,10 @@ log = structlog.get_logger(__name__)
 
 
 class Expiry:
-    """Takes old Events away."""
-
     def __init__(self, api: Api) -> None:
         self._api = api
 
     async def run(self) -> None:
-        """Look once a minute."""
         while True:
             await asyncio.sleep(_EVERY)
             try:
@@ -30,11 +27,7 @@ class Expiry:
                 log.warning("events_not_expired", why=error.message)
 
     async def sweep(self) -> int:
-        """Take away the Events that are due; their number.
-
-        Raises:
-            StatusError: the disk refused.
-        """
+        """Delete expired Events, and return their number."""
         limit = self._api.clock().timestamp() - _EVENT_SECONDS
         served = self._api.registry.builtin("events")
         taken = 0

@@ -1,7 +1,4 @@
-"""The loop of a controller inside the server: one key after the other, again when somebody else wrote or the store refused.
-
-Enters: a queue of keys and what to do with one. Leaves: nothing; it runs until it is cancelled. Beside it: many writes at once.
-"""
+"""The work loop shared by the API server's internal controllers."""
 
 from __future__ import annotations
 
@@ -16,10 +13,10 @@ from moorage.apiserver.storage.watch_cache import Stale
 log = structlog.get_logger(__name__)
 
 
-async def settle(
+async def run_worker(
     queue: asyncio.Queue[str], reconcile: Callable[[str], Awaitable[None]], what: str, again: float
 ) -> None:
-    """Work through keys as they come; `again`: seconds until a refused one is tried anew."""
+    """Reconcile queued keys until cancelled. Conflicts retry at once, and other failures after `again` seconds."""
     while True:
         key = await queue.get()
         try:
@@ -32,7 +29,7 @@ async def settle(
 
 
 async def together(writes: Iterable[Awaitable[object]]) -> None:
-    """Writes that do not wait for one another, so that one sync to the disk carries them all; the first failure after all have ended."""
+    """Run writes concurrently, so that they share one fsync. The first failure is raised after all have finished."""
     for ended in await asyncio.gather(*writes, return_exceptions=True):
         if isinstance(ended, BaseException):
             raise ended

@@ -1,8 +1,4 @@
-"""POST pods/binding: a pod is given to a node. Source: Kubernetes API reference, Binding.
-
-Enters: a Binding whose target is a node. Leaves: the pod with `spec.nodeName` and the condition PodScheduled; the answer is a Status. It
-must not choose a node.
-"""
+"""POST pods/binding: assign a pod to a node."""
 
 from __future__ import annotations
 
@@ -24,11 +20,7 @@ _ATTEMPTS = 10
 
 
 async def bind(api: Api, request: Request, served: ServedType) -> Response:
-    """Give the pod of the request's name to the node of the body.
-
-    Raises:
-        StatusError: 400, 404, 409 (it has a node, or ends), 415, 422.
-    """
+    """Set `spec.nodeName` and PodScheduled. Raises 409 if the pod is already bound or terminating."""
     negotiate(request.headers, request.query)
     check_write_options(request)
     body, _ = decode(request.body, request.headers.get("content-type", ""), "Binding")
@@ -48,12 +40,12 @@ async def bind(api: Api, request: Request, served: ServedType) -> Response:
             raise conflict(_PLACE, key.name, why)
         _assign(pod, body, str(target["name"]), api.now())
         if request.query.get("dryRun"):
-            return _answer()
+            return _success()
         try:
             await api.commit(served, entry.key, pod, entry.rev)
         except Stale:
             continue
-        return _answer()
+        return _success()
     raise conflict(served.resource, key.name)
 
 
@@ -83,7 +75,7 @@ def _assign(pod: JsonObject, body: JsonObject, node: str, now: str) -> None:
     status["conditions"] = [*kept, scheduled]
 
 
-def _answer() -> Response:
+def _success() -> Response:
     return Response(
         201, encode({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201})
     )

@@ -1,4 +1,4 @@
-"""POST to a collection."""
+"""POST to a collection: create an object."""
 
 from __future__ import annotations
 
@@ -15,14 +15,9 @@ from moorage.core.meta import JsonObject
 
 
 async def create(api: Api, request: Request, served: ServedType) -> Response:
-    """Create the object of the body.
-
-    Raises:
-        StatusError: 400, 403, 404 (namespace), 409, 413, 415, 422.
-    """
     negotiate(request.headers, request.query)
     check_write_options(request)
-    obj, shape = await api.aside.run(len(request.body), lambda: _read(api, request, served))
+    obj, shape = await api.offload.run(len(request.body), lambda: _read(api, request, served))
 
     def wanted(_: JsonObject | None) -> JsonObject:
         return obj
@@ -33,7 +28,7 @@ async def create(api: Api, request: Request, served: ServedType) -> Response:
 
 
 def _read(api: Api, request: Request, served: ServedType) -> tuple[JsonObject, Shape | None]:
-    """The object of the body, and its shape when decoding and defaulting leave it as it is."""
+    """Decode the body. Also return its shape if it needs no pruning or defaulting."""
     media, kind = request.headers.get("content-type", ""), served.resource.kind
     obj, repeated = decode(request.body, media, kind, binary=not served.custom)
     shape = None if repeated else api.created.whole(api.registry, served, request, obj)

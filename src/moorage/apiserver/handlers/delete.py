@@ -25,7 +25,7 @@ _IN_BACKGROUND = DeleteOptions("Background")
 _SERVER = User("system:apiserver", (ADMIN_GROUP,))
 _KEPT_NAMESPACES = ("default", "kube-system", "kube-public")
 CRD_CLEANUP = "customresourcecleanup.apiextensions.k8s.io"
-"""Holds a CustomResourceDefinition that is being deleted until its objects are gone."""
+"""The finalizer that keeps a CRD until its objects are deleted."""
 _JOBS_WARNING = (
     "child pods are preserved by default when jobs are deleted; set propagationPolicy=Background to remove them or set "
     "propagationPolicy=Orphan to suppress this warning"
@@ -33,11 +33,6 @@ _JOBS_WARNING = (
 
 
 async def delete(api: Api, request: Request, served: ServedType) -> Response:
-    """Delete the object of the request's name, or begin to.
-
-    Raises:
-        StatusError: 400, 403, 404, 409, 422.
-    """
     negotiate(request.headers, request.query)
     options = delete_options(request)
     path = str(key_of_target(served, request.target))
@@ -58,11 +53,7 @@ async def delete(api: Api, request: Request, served: ServedType) -> Response:
 async def delete_object(
     api: Api, request: Request, served: ServedType, path: str, options: DeleteOptions
 ) -> tuple[Entry, bool]:
-    """Delete or begin to; the last state and whether it is gone.
-
-    Raises:
-        StatusError: 404, 409, and what admission says.
-    """
+    """Delete an object or mark it as terminating. Returns its last state and whether it was removed."""
     name = path.rpartition("/")[2]
     if served.storage == "namespaces" and name in _KEPT_NAMESPACES:
         raise forbidden(served.resource, name, "this namespace may not be deleted")
@@ -84,11 +75,7 @@ async def delete_object(
 
 
 async def collect(api: Api, served: ServedType, path: str, options: DeleteOptions = _IN_BACKGROUND) -> None:
-    """Delete in the name of the server itself.
-
-    Raises:
-        StatusError: as `delete_object`.
-    """
+    """Delete an object on the server's own behalf."""
     rt = served.resource
     target, headers = Target("", "delete", rt.group, rt.version, "", rt.plural), {"user-agent": "moorage-apiserver"}
     await delete_object(api, Request("", target, {}, headers, user=_SERVER), served, path, options)
@@ -114,7 +101,7 @@ def _check_preconditions(served: ServedType, old: JsonObject, options: DeleteOpt
 def terminating(
     api: Api, request: Request, served: ServedType, old: JsonObject, options: DeleteOptions
 ) -> tuple[JsonObject, bool]:
-    """The object as deletion leaves it, and whether it goes at once: then all but a pod look as they were stored."""
+    """Return the object after deletion, and whether it is removed at once. If so, only pods show any change."""
     obj = {**old, "metadata": dict(old["metadata"])}
     meta = obj["metadata"]
     finalizers = [name for name in meta.get("finalizers") or () if name not in _POLICY_FINALIZERS.values()]
@@ -135,12 +122,8 @@ def terminating(
     return obj, gone
 
 
-async def let_go(api: Api, served: ServedType, entry: Entry, finalizer: str) -> None:
-    """Take a finalizer of the server's own away; an object that nothing else holds is gone with it.
-
-    Raises:
-        Stale: somebody else wrote the object meanwhile.
-    """
+async def remove_finalizer(api: Api, served: ServedType, entry: Entry, finalizer: str) -> None:
+    """Remove one of the server's finalizers, and delete the object if it was the last. Raises Stale."""
     obj = entry.parse()
     meta = obj["metadata"]
     meta["finalizers"] = [name for name in meta["finalizers"] if name != finalizer]
@@ -151,7 +134,7 @@ async def let_go(api: Api, served: ServedType, entry: Entry, finalizer: str) -> 
 
 
 def _mark(api: Api, served: ServedType, obj: JsonObject, grace: int) -> None:
-    """Set deletionTimestamp and what goes with it; a shorter grace replaces a longer one."""
+    """Set the deletion timestamp. A shorter grace period replaces a longer one."""
     meta = obj["metadata"]
     known = meta.get("deletionTimestamp") is not None
     if not known or grace < meta.get("deletionGracePeriodSeconds", 0):
@@ -179,7 +162,7 @@ def _policy(request: Request, served: ServedType, old: JsonObject, options: Dele
 
 
 def _grace(served: ServedType, old: JsonObject, options: DeleteOptions) -> int:
-    """Seconds until a pod may be gone; other kinds have none."""
+    """Return the grace period in seconds, which only pods have."""
     if served.storage != "pods":
         return 0
     phase = (old.get("status") or {}).get("phase")

@@ -13,11 +13,7 @@ from moorage.apiserver.selection import selection
 
 
 async def delete_collection(api: Api, request: Request, served: ServedType) -> Response:
-    """Delete what is selected; the answer lists what was.
-
-    Raises:
-        StatusError: what deleting one of them raises, but for 404.
-    """
+    """Delete the selected objects and list them. Objects that are already gone are skipped."""
     options = delete_options(request)
     chosen = selection(api.registry, served, request)
     entries = [entry for entry in api.hub.collections[served.storage].select(chosen.namespace) if chosen.matches(entry)]

@@ -1,7 +1,4 @@
-"""Discovery: which groups, versions and resources there are; the legacy documents and the aggregated ones. Pure.
-
-Source: API concepts, "API discovery"; `apidiscovery.k8s.io/v2`.
-"""
+"""API discovery, in both the legacy and the aggregated (`apidiscovery.k8s.io`) format."""
 
 from __future__ import annotations
 
@@ -25,7 +22,7 @@ _STORED_AS = {
     ("events.k8s.io", "events"): "/v1",
     ("apiextensions.k8s.io", "customresourcedefinitions"): "apiextensions.k8s.io/v1beta1",
 }
-"""Group and version under which kinds are stored, where it is not the served one: clients compare the hash of it."""
+"""Storage versions that differ from the served version, for `storageVersionHash`."""
 _SUB_VERBS = ("get", "patch", "update")
 
 

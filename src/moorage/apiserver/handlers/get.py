@@ -13,11 +13,7 @@ from moorage.apiserver.resource_info import ServedType
 
 
 async def get(api: Api, request: Request, served: ServedType) -> Response:
-    """The object of the request's name.
-
-    Raises:
-        StatusError: 404; 504 for a resourceVersion ahead of the server.
-    """
+    """Return an object. Raises 404, or 504 for a resourceVersion ahead of the server."""
     negotiate(request.headers, request.query)
     version = read_version(request.query.get("resourceVersion", ""))
     if version > api.hub.revision:

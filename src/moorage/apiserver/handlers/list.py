@@ -37,7 +37,7 @@ async def list_objects(api: Api, request: Request, served: ServedType) -> Respon
 
 
 def _pinned(options: ListOptions) -> int:
-    """The revision that the answer must show exactly; 0 for the newest."""
+    """Return the exact revision requested, or 0 for the latest."""
     if options.start or options.match == "Exact":
         return options.version
     legacy = options.limit > 0 and options.version > 0 and not options.match
@@ -66,7 +66,7 @@ def _page(
 
 
 def _token_expired(start: str) -> StatusError:
-    """410: the first page is too long ago; the answer has a token that goes on at the newest revision."""
+    """410 for an expired continue token, with a new token that continues at the latest revision."""
     return StatusError(
         410,
         "Expired",

@@ -1,7 +1,6 @@
-"""GET pods/log: what the node wrote under DATA/logs/NAMESPACE/POD/CONTAINER/N.log, N counting restarts from 0.
+"""GET pods/log: serve the node's log files, DATA/logs/NAMESPACE/POD/CONTAINER/ATTEMPT.log.
 
-Lines in the files are `TIME stdout|stderr F TEXT` (the CRI form) or plain text. Follow ends when the container's last file
-stops growing and the container no longer runs.
+Lines are in the CRI format or plain text. Following ends once the container has stopped and its log is fully read.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ _PLAIN = "text/plain"
 
 @dataclass(frozen=True, slots=True)
 class LogOptions:
-    """What of a log is wanted; `since` is empty or an RFC 3339 time."""
+    """PodLogOptions. `since` is empty or an RFC 3339 time."""
 
     container: str
     follow: bool
@@ -42,11 +41,6 @@ class LogOptions:
 
 
 async def read_log(api: Api, request: Request, served: ServedType) -> Response:
-    """A container's log.
-
-    Raises:
-        StatusError: 400, 404, 422.
-    """
     key = key_of_target(served, request.target)
     entry = api.hub.get("pods", str(key))
     if entry is None:
@@ -127,7 +121,7 @@ def _generations(folder: Path) -> list[Path]:
 
 
 def _read(path: Path, options: LogOptions) -> tuple[bytes, int]:
-    """The wanted part of a file, and how far it was read."""
+    """Return the requested part of a file and the offset reached."""
     data = path.read_bytes()
     lines = data.splitlines(keepends=True)
     if options.since:
@@ -165,7 +159,7 @@ def _shown(line: bytes, options: LogOptions) -> bytes:
 
 @dataclass(slots=True)
 class _Place:
-    """How far a follower has come: file, offset, bytes still to send."""
+    """A follower's position: file, offset and unsent bytes."""
 
     path: Path
     offset: int

@@ -1,4 +1,4 @@
-"""Paths that are no resources: version, health, metrics, OpenAPI, index."""
+"""Non-resource endpoints: version, health, metrics, OpenAPI and the index."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from moorage.apiserver.openapi import openapi_v2, openapi_v3, openapi_v3_index
 from moorage.apiserver.registry import Registry
 from moorage.apiserver.request import Request, Response
 from moorage.apiserver.resource_info import ServedType
-from moorage.apiserver.storage.watch_cache import Hub, encode
+from moorage.apiserver.storage.watch_cache import WatchCache, encode
 
 MAJOR, MINOR, PATCH = "1", "36", "3"
 DISK = "/readyz/disk"
-"""Whether the disk of the data folder has room; `moorage status` asks."""
+"""Reports whether the data directory has free space, for `moorage status`."""
 _FULL = "the disk of the data folder is full: writes and pods that write there fail, new logins among them; free space on it"
 _DOCUMENTS = 8
 _SECONDS = (0.005, 0.025, 0.1, 0.5, 1.0, 5.0, 30.0)
@@ -29,14 +29,16 @@ def _v2_in_protobuf(types: Sequence[ServedType]) -> bytes:
 
 
 class Pages:
-    """Answers for the paths that the registry does not know.
+    """Serves non-resource paths.
 
     Args:
-        ready: tells why the server is not ready; empty when it is.
-        disk_full: whether the data folder, in which the pods of this machine write too, has no room. The server stays ready: it can be read.
+        ready: returns why the server is not ready, or "".
+        disk_full: whether the data directory is full. The server stays ready, because reads still work.
     """
 
-    def __init__(self, hub: Hub, registry: Registry, ready: Callable[[], str], disk_full: Callable[[], bool]) -> None:
+    def __init__(
+        self, hub: WatchCache, registry: Registry, ready: Callable[[], str], disk_full: Callable[[], bool]
+    ) -> None:
         self._hub, self._registry, self._ready, self._disk_full = hub, registry, ready, disk_full
         self._requests: Counter[tuple[str, str, int]] = Counter()
         self._seconds: Counter[tuple[str, int]] = Counter()
@@ -44,7 +46,7 @@ class Pages:
         self._documents: dict[str, tuple[int, bytes]] = {}
 
     def open(self, path: str, query: Mapping[str, str]) -> Response:
-        """Health and version: open to everybody."""
+        """Serve health and version, which need no authentication."""
         if path.startswith("/version"):
             return Response(200, encode(self._version()))
         if path == DISK:
@@ -93,7 +95,7 @@ class Pages:
     def _document(
         self, path: str, make: Callable[[Sequence[ServedType]], bytes], media: str = "application/json"
     ) -> Response | None:
-        """An OpenAPI document, kept until the served kinds change."""
+        """Return an OpenAPI document, cached until the served kinds change."""
         place = f"{path} {media}"
         kept = self._documents.get(place)
         if kept is None or kept[0] != self._registry.changes:
@@ -116,7 +118,7 @@ class Pages:
         return sorted(found)
 
     def count(self, request: Request, code: int, seconds: float) -> None:
-        """Note a finished request for the metrics."""
+        """Record a finished request in the metrics."""
         verb = request.target.verb.upper()
         self._requests[verb, request.target.resource, code] += 1
         self._spent[verb] += seconds  # type: ignore[assignment]

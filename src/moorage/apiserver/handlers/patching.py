@@ -32,11 +32,6 @@ _TOO_MANY_OPS = 10_000
 
 
 async def patch(api: Api, request: Request, served: ServedType) -> Response:
-    """Change the object of the request's name as the body says.
-
-    Raises:
-        StatusError: 400, 403, 404, 409, 413, 415, 422.
-    """
     negotiate(request.headers, request.query)
     media = request.headers.get("content-type", "").partition(";")[0].strip().lower()
     accepted = [JSON_PATCH, MERGE, *([] if served.custom else [STRATEGIC]), APPLY, "application/apply-patch+cbor"]
@@ -49,7 +44,7 @@ async def patch(api: Api, request: Request, served: ServedType) -> Response:
     if media == APPLY:
         written = await apply(api, request, served, key)
     else:
-        edit = await api.aside.run(len(request.body), lambda: patch_edit(api, request, served, media))
+        edit = await api.offload.run(len(request.body), lambda: patch_edit(api, request, served, media))
         written = await write_object(api, edit)
     return await responses.one(api, request, served, written.entry, 201 if written.created else 200)
 
@@ -80,7 +75,7 @@ def patch_edit(api: Api, request: Request, served: ServedType, media: str) -> Ed
 
 @dataclass(frozen=True, slots=True)
 class Patched:
-    """What a patch came to; `shown` is how refusals print it, `restored` whether it comes from a strategic merge."""
+    """A patched object. `shown` is its text in errors, and `restored` marks a strategic merge."""
 
     obj: Any
     shown: str
@@ -97,34 +92,34 @@ def _patched(change: Change, current: JsonObject) -> Patched:
         raise StatusError(error.code, error.reason, error.message) from error
 
 
-def checked(api: Api, request: Request, served: ServedType, made: Patched, key: Key) -> JsonObject:
-    """A patched object as if it had come in a body: kind, fields, name."""
-    obj = made.obj
+def checked(api: Api, request: Request, served: ServedType, result: Patched, key: Key) -> JsonObject:
+    """Check a patched object's kind, fields and name, like a request body."""
+    obj = result.obj
     if not isinstance(obj, dict):
         raise bad_request(f"the object provided is unrecognized (must be of type {served.resource.kind})")
     check_patched_version(served, obj)
     try:
         found = strategy.decode_object(api.registry, served, request, (obj, []))
     except StatusError as error:
-        raise _undecodable(api, served, made, error) from error
+        raise _undecodable(api, served, result, error) from error
     metadata.require_name(found["metadata"], key)
     metadata.check_name(found, key)
     return found
 
 
-def _undecodable(api: Api, served: ServedType, made: Patched, error: StatusError) -> StatusError:
-    """A patched object that cannot be decoded is 422 and names the patch, where a body is 400."""
+def _undecodable(api: Api, served: ServedType, result: Patched, error: StatusError) -> StatusError:
+    """A patch result that cannot be decoded gets 422, whereas a body would get 400."""
     _, mark, why = error.message.partition(" cannot be handled as a ")
     if error.code != 400 or not mark or (served.custom and "strict decoding error: " not in why):
         return error
     why = why.partition(": ")[2]
-    if made.restored and (wrong := first_mismatch(served.schema, served.definitions, made.obj, restored=True)):
+    if result.restored and (wrong := first_mismatch(served.schema, served.definitions, result.obj, restored=True)):
         why = wrong
     elif why.startswith("converting ("):
-        other = api.registry.of_kind(str(made.obj.get("apiVersion")), str(made.obj.get("kind")))
-        why = (other and first_mismatch(other.schema, other.definitions, made.obj)) or why
+        other = api.registry.of_kind(str(result.obj.get("apiVersion")), str(result.obj.get("kind")))
+        why = (other and first_mismatch(other.schema, other.definitions, result.obj)) or why
     nameless = ResourceType("", "", "", "")
-    return invalid(nameless, "", [invalid_value("patch", made.shown, why)])
+    return invalid(nameless, "", [invalid_value("patch", result.shown, why)])
 
 
 def _changer(request: Request, served: ServedType, media: str) -> Change:
@@ -146,10 +141,10 @@ def _whole(obj: Any) -> Patched:
 
 
 def _strategic(served: ServedType, current: JsonObject, body: JsonObject) -> Patched:
-    """A strategic merge; it works on the decoded object, whose kind no patch changes."""
-    made = strategic_merge(current, body, served.schema, served.definitions)
+    """Apply a strategic merge patch, which cannot change the kind."""
+    result = strategic_merge(current, body, served.schema, served.definitions)
     return Patched(
-        {**made, "apiVersion": current["apiVersion"], "kind": current["kind"]}, go_print(body), restored=True
+        {**result, "apiVersion": current["apiVersion"], "kind": current["kind"]}, go_print(body), restored=True
     )
 
 
@@ -164,17 +159,13 @@ def _body(request: Request, served: ServedType) -> Any:
 
 
 async def apply(api: Api, request: Request, served: ServedType, key: Key) -> Written:
-    """Server-side apply.
-
-    Raises:
-        StatusError: 409 naming the managers in conflict, and every other refusal.
-    """
-    applied = await api.aside.run(len(request.body), lambda: _configuration(request, served, key))
+    """Handle server-side apply. Raises 409 on field manager conflicts."""
+    applied = await api.offload.run(len(request.body), lambda: _configuration(request, served, key))
     force = request.flag("force")
 
     def wanted(current: JsonObject | None) -> JsonObject:
         try:
-            made = apply_object(
+            result = apply_object(
                 current,
                 applied,
                 manager=request.query["fieldManager"],
@@ -183,7 +174,7 @@ async def apply(api: Api, request: Request, served: ServedType, key: Key) -> Wri
                 now=api.now(),
                 subresource=request.target.subresource,
             )
-            return _named(served.resource, made, key, created=current is None)
+            return _named(served.resource, result, key, created=current is None)
         except ApplyConflict as error:
             raise _conflict(error) from error
         except ApplyInvalid as error:
@@ -206,20 +197,20 @@ def _configuration(request: Request, served: ServedType, key: Key) -> JsonObject
     return applied
 
 
-def _named(rt: ResourceType, made: JsonObject, key: Key, *, created: bool) -> JsonObject:
-    """The result of an apply with the name of its path; a version of an object that is not there is of no account."""
-    meta = made["metadata"]
-    metadata.check_name(made, key)
+def _named(rt: ResourceType, result: JsonObject, key: Key, *, created: bool) -> JsonObject:
+    """Check the result's name against the path. On create, any resourceVersion is ignored."""
+    meta = result["metadata"]
+    metadata.check_name(result, key)
     if created:
         meta.pop("resourceVersion", None)
         if meta.get("uid"):
             why = f"uid mismatch: the provided object specified uid {meta['uid']}, and no existing object was found"
             raise conflict(rt, key.name, why)
-    return made
+    return result
 
 
 def _check_applied(served: ServedType, applied: JsonObject, key: Key) -> None:
-    """Raises 400 when a configuration is of another kind, or for another object, than the path says."""
+    """Raise 400 if the configuration's kind or name differs from the path."""
     rt = served.resource
     version, kind = applied.get("apiVersion") or "", applied.get("kind") or ""
     if (version, kind) != (rt.api_version, rt.kind):

@@ -92,8 +92,8 @@ async def patch_scale(api: Api, request: Request, served: ServedType) -> Respons
 
     def changed(current: JsonObject) -> JsonObject:
         try:
-            made: JsonObject = json_patch(current, body) if media == JSON_PATCH else merge_patch(current, body)
-            return made
+            result: JsonObject = json_patch(current, body) if media == JSON_PATCH else merge_patch(current, body)
+            return result
         except PatchError as error:
             raise StatusError(error.code, error.reason, error.message) from error
 

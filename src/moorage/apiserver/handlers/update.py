@@ -24,14 +24,9 @@ _CREATE_ON_UPDATE = {
 
 
 async def update(api: Api, request: Request, served: ServedType) -> Response:
-    """Replace the object of the request's name by the body.
-
-    Raises:
-        StatusError: 400, 403, 404, 409, 413, 415, 422.
-    """
     negotiate(request.headers, request.query)
     check_write_options(request)
-    obj = await api.aside.run(len(request.body), lambda: _read(api, request, served))
+    obj = await api.offload.run(len(request.body), lambda: _read(api, request, served))
     key, sub = key_of_target(served, request.target), request.target.subresource
     metadata.require_name(obj["metadata"], key)
     metadata.check_name(obj, key)

@@ -1,7 +1,6 @@
-"""GET with watch: history since a revision, then changes as they become durable, never a silent gap.
+"""Watch requests: replay history from a revision, then stream durable changes without gaps.
 
-Each watcher has a queue that is bounded in number and bytes. One that cannot keep up is cut with 410 and lists again;
-it never blocks a writer. Encoded events are shared between watchers.
+Each watcher has a bounded queue. A slow one is disconnected with 410 and must relist, so it never blocks a writer.
 """
 
 from __future__ import annotations
@@ -30,12 +29,12 @@ _LIST_OPTIONS = ResourceType("meta.k8s.io", "v1", "ListOptions", "listoptions")
 _MOST_EVENTS, _MOST_BYTES = 10_000, 16 * 1024 * 1024
 _WRITE = 64 * 1024
 _BOOKMARK_EVERY, _SHORT = 60.0, 2.0
-"""Seconds between bookmarks; and of a watch that ends too soon to get one at its end."""
+"""Seconds between bookmarks, and the watch duration below which no final bookmark is sent."""
 _END_OF_INITIAL = "k8s.io/initial-events-end"
 
 
 class Watcher:
-    """The queue between the hub and one watching client."""
+    """One client's queue of changes."""
 
     def __init__(self, collection: Collection, chosen: Selection, user: str = "") -> None:
         self._collection, self._chosen, self.user = collection, chosen, user
@@ -46,14 +45,14 @@ class Watcher:
         self.ended = False
 
     def __enter__(self) -> Watcher:
-        self._collection.watchers.append(self._notice)
+        self._collection.watchers.append(self._on_change)
         return self
 
     def __exit__(self, *_: object) -> None:
-        if self._notice in self._collection.watchers:
-            self._collection.watchers.remove(self._notice)
+        if self._on_change in self._collection.watchers:
+            self._collection.watchers.remove(self._on_change)
 
-    def _notice(self, change: Change) -> None:
+    def _on_change(self, change: Change) -> None:
         namespace = self._chosen.namespace
         if namespace and not change.entry.key.startswith(f"{namespace}/"):
             return
@@ -67,11 +66,10 @@ class Watcher:
         self._wake.set()
 
     def watches(self, collection: Collection) -> bool:
-        """Whether it is told of this collection's changes."""
         return collection is self._collection
 
     def end(self) -> None:
-        """Let the client's stream end, after what has gathered."""
+        """End the stream after the queued changes."""
         self.ended = True
         self._wake.set()
 
@@ -81,9 +79,9 @@ class Watcher:
         return self.ended and not self._queue
 
     async def take(self, timeout: float) -> list[Change]:
-        """What has gathered; empty when nothing came within `timeout` seconds."""
+        """Return the queued changes, waiting up to `timeout` seconds for one."""
         if not self._queue and not self.overrun and not self.ended:
-            # a change may come in the very turn of the loop in which the time runs out: it is taken, or a bookmark would pass it
+            # A change may arrive just as the timeout fires. It must be returned, or a bookmark would skip it.
             self._wake.clear()
             with suppress(TimeoutError):
                 async with asyncio.timeout(max(0.0, timeout)):
@@ -96,8 +94,6 @@ class Watcher:
 
 @dataclass(frozen=True, slots=True)
 class WatchOptions:
-    """What a watch asks for; `initial`: None (as the version says), True or False."""
-
     since: int
     initial: bool
     announce_end: bool
@@ -169,7 +165,7 @@ class _Stream:
         self._sent = 0
 
     async def events(self, options: WatchOptions) -> AsyncGenerator[bytes, None]:
-        """Encoded events, one JSON document a line."""
+        """Yield events as JSON lines."""
         hub = self._api.hub
         with Watcher(hub.collections[self._served.storage], self._chosen, self._request.user.name) as watcher:
             self._api.watchers.add(watcher)
@@ -219,7 +215,7 @@ class _Stream:
                 return
 
     def _batches(self, changes: list[Change]) -> Iterator[bytes]:
-        """Events in writes of about 64 KiB, encoded one write at a time: a client that does not read holds one of them."""
+        """Encode events lazily in batches of about 64 KiB, so that a stalled client holds only one batch."""
         pieces: list[bytes] = []
         size = 0
         for change in changes:
@@ -234,7 +230,7 @@ class _Stream:
             yield b"".join(pieces)
 
     def _event(self, change: Change) -> bytes | None:
-        """The event as this selection sees it: an object may enter or leave what is selected."""
+        """Translate a change for this selection, which an object may enter or leave."""
         chosen = self._chosen
         if chosen.everything:
             if chosen.namespace and not change.entry.key.startswith(f"{chosen.namespace}/"):
@@ -284,7 +280,7 @@ class _Stream:
 
 
 def _last_selected(change: Change) -> Entry:
-    """The state that was selected before, with the revision of the change that ended it."""
+    """Return the last matching state, with the revision at which it stopped matching."""
     if change.type == "DELETED" or change.before is None:
         return change.entry
     obj = change.before.parse()

@@ -1,8 +1,4 @@
-"""OpenAPI documents of what is served: v3 by group and version with hashed URLs, v2 as one.
-
-Enters: served types. Leaves: documents for `kubectl explain`, client-side validation and editors. Must not keep state other than
-a cache of what follows from its arguments.
-"""
+"""OpenAPI v2 and v3 documents for `kubectl explain`, client-side validation and editors."""
 
 from __future__ import annotations
 
@@ -23,7 +19,7 @@ _INFO = {"title": "Moorage", "version": "v1"}
 
 
 def openapi_v3_index(types: Sequence[ServedType]) -> JsonObject:
-    """The documents that there are: `apis/apps/v1` to its URL, which changes when the document does."""
+    """Map each group version to its document's URL, which contains a content hash."""
     places = sorted({_place(served) for served in types})
     return {
         "paths": {
@@ -91,22 +87,22 @@ def _hash(types: tuple[ServedType, ...], place: str) -> str:
 
 
 def _v2_schema(value: Any) -> Any:
-    """A v3 schema in the words of Swagger 2.0: references without `allOf`, nothing that 2.0 does not know."""
+    """Convert a v3 schema to Swagger 2.0, unwrapping `allOf` references and dropping unsupported keywords."""
     if isinstance(value, list):
         return [_v2_schema(item) for item in value]
     if not isinstance(value, dict):
         return value
     if value.get("format") == "int-or-string":
         return {"type": "string", "format": "int-or-string"}
-    made = {name: _v2_value(name, below) for name, below in value.items() if name not in _NOT_IN_V2}
+    result = {name: _v2_value(name, below) for name, below in value.items() if name not in _NOT_IN_V2}
     parts: list[JsonObject] = value.get("allOf") or []
     if len(parts) == 1 and "$ref" in parts[0]:
-        made["$ref"] = parts[0]["$ref"]
-    if "$ref" in made:
-        made["$ref"] = made["$ref"].replace("#/components/schemas/", "#/definitions/")
+        result["$ref"] = parts[0]["$ref"]
+    if "$ref" in result:
+        result["$ref"] = result["$ref"].replace("#/components/schemas/", "#/definitions/")
     if value.get("nullable") or value.get("x-kubernetes-int-or-string"):
-        return {name: below for name, below in made.items() if name not in ("type", "items", "properties", "format")}
-    return made
+        return {name: below for name, below in result.items() if name not in ("type", "items", "properties", "format")}
+    return result
 
 
 _NOT_IN_V2 = frozenset({"allOf", "oneOf", "anyOf", "not", "nullable", "default", "x-kubernetes-validations"})
@@ -119,11 +115,11 @@ def _v2_value(name: str, below: Any) -> Any:
 
 
 def _v2_item(item: JsonObject) -> JsonObject:
-    made: JsonObject = {"parameters": [_v2_parameter(one) for one in item["parameters"]]}
+    result: JsonObject = {"parameters": [_v2_parameter(one) for one in item["parameters"]]}
     for method, operation in item.items():
         if method != "parameters":
-            made[method] = _v2_operation(operation)
-    return made
+            result[method] = _v2_operation(operation)
+    return result
 
 
 def _v2_parameter(parameter: JsonObject) -> JsonObject:
@@ -131,17 +127,19 @@ def _v2_parameter(parameter: JsonObject) -> JsonObject:
 
 
 def _v2_operation(operation: JsonObject) -> JsonObject:
-    made = {name: value for name, value in operation.items() if name not in ("requestBody", "responses", "parameters")}
+    result = {
+        name: value for name, value in operation.items() if name not in ("requestBody", "responses", "parameters")
+    }
     content = (operation.get("requestBody") or {}).get("content") or {}
     body = (
         [{"name": "body", "in": "body", "schema": _v2_schema(next(iter(content.values()))["schema"])}]
         if content
         else []
     )
-    made["parameters"] = body + [_v2_parameter(one) for one in operation["parameters"]]
-    made["consumes"], made["produces"] = list(content) or ["*/*"], ["application/json", "application/yaml"]
-    made["responses"] = {code: _v2_response(response) for code, response in operation["responses"].items()}
-    return made
+    result["parameters"] = body + [_v2_parameter(one) for one in operation["parameters"]]
+    result["consumes"], result["produces"] = list(content) or ["*/*"], ["application/json", "application/yaml"]
+    result["responses"] = {code: _v2_response(response) for code, response in operation["responses"].items()}
+    return result
 
 
 def _v2_response(response: JsonObject) -> JsonObject:

@@ -1,7 +1,4 @@
-"""Schemas as OpenAPI components: which name a kind's schema has, and what a document needs of others.
-
-Enters: served types. Leaves: components by name. Must not know paths.
-"""
+"""Build the schema components of an OpenAPI document."""
 
 from __future__ import annotations
 
@@ -28,7 +25,7 @@ def gvk(served: ServedType) -> JsonObject:
 
 
 def component_name(served: ServedType) -> str:
-    """The name of a kind's schema: a built-in's own, for others the group backwards with version and kind."""
+    """Return a kind's schema name. For custom kinds it is the reversed group, the version and the kind."""
     wanted = gvk(served)
     if not served.custom:
         for name, schema in served.definitions.items():
@@ -53,25 +50,25 @@ def components(
     types: Sequence[ServedType], shared: Mapping[str, JsonObject], extra: Iterable[str]
 ) -> dict[str, JsonObject]:
     """All components that these kinds need, the shared ones named in `extra` included."""
-    made: dict[str, JsonObject] = {}
+    result: dict[str, JsonObject] = {}
     for served in types:
         if served.custom or component_name(served) not in shared:
-            made[component_name(served)] = _custom(served)
-            made[list_name(served)] = _list(served)
+            result[component_name(served)] = _custom(served)
+            result[list_name(served)] = _list(served)
         else:
-            made[component_name(served)] = shared[component_name(served)]
-            made[list_name(served)] = shared.get(list_name(served)) or _list(served)
-    _add_referenced(made, shared, extra)
-    return dict(sorted(made.items()))
+            result[component_name(served)] = shared[component_name(served)]
+            result[list_name(served)] = shared.get(list_name(served)) or _list(served)
+    _add_referenced(result, shared, extra)
+    return dict(sorted(result.items()))
 
 
-def _add_referenced(made: dict[str, JsonObject], shared: Mapping[str, JsonObject], extra: Iterable[str]) -> None:
-    waiting = [*extra, *(name for schema in made.values() for name in references(schema))]
+def _add_referenced(result: dict[str, JsonObject], shared: Mapping[str, JsonObject], extra: Iterable[str]) -> None:
+    waiting = [*extra, *(name for schema in result.values() for name in references(schema))]
     while waiting:
         name = waiting.pop()
-        if name not in made:
-            made[name] = shared.get(name) or {"type": "object"}
-            waiting += references(made[name])
+        if name not in result:
+            result[name] = shared.get(name) or {"type": "object"}
+            waiting += references(result[name])
 
 
 def references(value: Any) -> Iterator[str]:
@@ -93,7 +90,7 @@ def _head(metadata: str) -> JsonObject:
 
 
 def _custom(served: ServedType) -> JsonObject:
-    """A CRD's schema as clients see it: metadata typed, the kind named."""
+    """Build a CRD's published schema, with typed metadata and its group, version and kind."""
     schema = _shown(served.schema)
     own = {
         name: value
@@ -110,10 +107,10 @@ def _shown(value: Any) -> Any:
         return [_shown(item) for item in value]
     if not isinstance(value, dict):
         return value
-    made = {name: _shown(below) for name, below in value.items()}
-    if made.get("x-kubernetes-int-or-string") is True and "anyOf" not in made:
-        made["anyOf"] = [{"type": "integer"}, {"type": "string"}]
-    return made
+    result = {name: _shown(below) for name, below in value.items()}
+    if result.get("x-kubernetes-int-or-string") is True and "anyOf" not in result:
+        result["anyOf"] = [{"type": "integer"}, {"type": "string"}]
+    return result
 
 
 def _list(served: ServedType) -> JsonObject:

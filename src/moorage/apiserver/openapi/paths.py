@@ -1,7 +1,4 @@
-"""The paths of a kind, with the parameters that clients look for before they use them.
-
-Enters: a served type. Leaves: OpenAPI v3 path items. Must not know schemas beyond their names.
-"""
+"""Build a kind's OpenAPI v3 paths, with the parameters that clients use to detect features."""
 
 from __future__ import annotations
 
@@ -98,17 +95,17 @@ _PARAMETERS = {
 
 
 def _item(served: ServedType, shown: str, verbs: dict[str, str], parameters: list[JsonObject]) -> JsonObject:
-    made: JsonObject = {}
+    result: JsonObject = {}
     for method, verb in verbs.items():
         if verb in served.verbs:
-            made[method] = _operation(served, shown, verb)
-    return {**made, "parameters": parameters}
+            result[method] = _operation(served, shown, verb)
+    return {**result, "parameters": parameters}
 
 
 def _operation(served: ServedType, shown: str, verb: str) -> JsonObject:
     rt = served.resource
     kind = gvk(served) if shown != SCALE else {"group": "autoscaling", "version": "v1", "kind": "Scale"}
-    made: JsonObject = {
+    result: JsonObject = {
         "tags": [f"{(rt.group.removesuffix('.k8s.io') or 'core').replace('.', '_')}_{rt.version}"],
         "description": f"{verb} {rt.kind}",
         "operationId": f"{verb}{rt.group.title().replace('.', '')}{rt.version.title()}{rt.kind}",
@@ -118,8 +115,8 @@ def _operation(served: ServedType, shown: str, verb: str) -> JsonObject:
         "x-kubernetes-group-version-kind": kind,
     }
     if body := _body(served, shown, verb):
-        made["requestBody"] = body
-    return made
+        result["requestBody"] = body
+    return result
 
 
 def _body(served: ServedType, shown: str, verb: str) -> JsonObject:
@@ -140,5 +137,5 @@ def _responses(served: ServedType, shown: str, verb: str) -> JsonObject:
     content = {media: {"schema": reference(answer)} for media in _MEDIA}
     codes = {"create": ("200", "201", "202"), "update": ("200", "201"), "delete": ("200", "202")}.get(verb, ("200",))
     texts = {"200": "OK", "201": "Created", "202": "Accepted"}
-    made: JsonObject = {code: {"description": texts[code], "content": content} for code in codes}
-    return {**made, "401": {"description": "Unauthorized"}}
+    result: JsonObject = {code: {"description": texts[code], "content": content} for code in codes}
+    return {**result, "401": {"description": "Unauthorized"}}

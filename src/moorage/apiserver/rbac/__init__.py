@@ -1,7 +1,4 @@
-"""RBAC, pure: who may do what, who may grant what, and the roles that are always there.
-
-Enters: role and binding objects, request attributes. Leaves: decisions and sentences. Must not read a store, nor know HTTP.
-"""
+"""RBAC decisions, escalation prevention and the default roles, without I/O."""
 
 from __future__ import annotations
 

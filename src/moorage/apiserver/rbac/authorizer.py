@@ -1,8 +1,4 @@
-"""Who may do what: roles and bindings turned into answers.
-
-Enters: role and binding objects. Leaves: decisions, rules for reviews, and refusals of grants that exceed the giver.
-Must not read a store: it is made anew, from all objects, when one of them changes.
-"""
+"""Evaluate RBAC roles and bindings, and prevent privilege escalation."""
 
 from __future__ import annotations
 
@@ -18,7 +14,7 @@ _ACCOUNT = "system:serviceaccount:"
 
 
 class RoleNotFound(LookupError):
-    """A binding refers to a role that is not there; the argument is the role's name."""
+    """A binding refers to a missing role. The argument is its name."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +27,7 @@ class Decision:
 
 @dataclass(frozen=True, slots=True)
 class _Grant:
-    """One subject's share in one binding."""
+    """One subject of one binding."""
 
     binding: JsonObject
     subject: JsonObject
@@ -47,7 +43,7 @@ class _Grant:
 
 
 def aggregate(role: JsonObject, cluster_roles: Iterable[JsonObject]) -> list[JsonObject]:
-    """The rules that an aggregated ClusterRole gathers from the others, each once; its own rules if it gathers none."""
+    """Return an aggregated ClusterRole's rules without duplicates, or an ordinary role's own rules."""
     return _gathered(role, list(cluster_roles), frozenset())
 
 
@@ -55,13 +51,13 @@ def _gathered(role: JsonObject, others: list[JsonObject], seen: frozenset[str]) 
     rule, name = role.get("aggregationRule"), role["metadata"]["name"]
     if rule is None:
         return list(role.get("rules") or ())
-    made: list[JsonObject] = []
+    result: list[JsonObject] = []
     selectors = [from_wire(selector) for selector in rule.get("clusterRoleSelectors") or ()]
     for other in sorted(others, key=lambda item: str(item["metadata"]["name"])):
         named = other["metadata"]["name"]
         if named != name and named not in seen and any(s.matches(other["metadata"].get("labels")) for s in selectors):
-            made += [item for item in _gathered(other, others, seen | {name}) if item not in made]
-    return made
+            result += [item for item in _gathered(other, others, seen | {name}) if item not in result]
+    return result
 
 
 class Authorizer:
@@ -90,11 +86,10 @@ class Authorizer:
         self._grants.setdefault((inside, kind, name), []).append(_Grant(binding, subject))
 
     def allowed(self, wanted: Attributes) -> bool:
-        """Whether the user may."""
         return self.decide(wanted).allowed
 
     def decide(self, wanted: Attributes) -> Decision:
-        """Whether the user may, and by which binding."""
+        """Decide a request, and name the binding that allows it."""
         if MASTERS in wanted.groups:
             return Decision(True)
         for grant in self._grants_of(wanted):
@@ -114,12 +109,10 @@ class Authorizer:
         return resources, paths
 
     def check_escalation(self, giver: Attributes, obj: JsonObject, old: JsonObject | None) -> str:
-        """Why the giver may not write a role or binding; empty when it may. `giver` is the write's own request.
+        """Return why the request `giver` may not write this role or binding, or "".
 
-        Nobody grants what he does not hold, unless he has the verb `escalate` on the role, or `bind` on the role bound.
-
-        Raises:
-            RoleNotFound: a binding of somebody without `bind` refers to a role that is not there.
+        Users can grant only permissions that they hold, unless they have `escalate` or `bind` on the role. Raises
+        RoleNotFound if a user without `bind` binds a missing role.
         """
         if MASTERS in giver.groups:
             return ""

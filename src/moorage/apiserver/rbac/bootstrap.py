@@ -1,8 +1,4 @@
-"""The roles and bindings that are always there.
-
-Enters: nothing. Leaves: manifests. Rules of groups that are long gone or not served at all (extensions, resource.k8s.io) are left out.
-Source: rules of kube-apiserver 1.36.3; kubernetes.io, "Default roles and role bindings".
-"""
+"""The default ClusterRoles and bindings of kube-apiserver 1.36, without `extensions` and `resource.k8s.io`."""
 
 from __future__ import annotations
 
@@ -91,21 +87,21 @@ def _meta(name: str, labels: JsonObject | None = None) -> JsonObject:
 
 def _role(name: str, rules: list[JsonObject] | None, *, into: str = "", gathers: str = "") -> JsonObject:
     labels = {f"{RBAC}/aggregate-to-{into}": "true"} if into else None
-    made: JsonObject = {
+    result: JsonObject = {
         "apiVersion": f"{RBAC}/v1",
         "kind": "ClusterRole",
         "metadata": _meta(name, labels),
         "rules": rules,
     }
     if gathers:
-        made["aggregationRule"] = {
+        result["aggregationRule"] = {
             "clusterRoleSelectors": [{"matchLabels": {f"{RBAC}/aggregate-to-{gathers}": "true"}}]
         }
-    return made
+    return result
 
 
 def cluster_roles() -> list[JsonObject]:
-    """The ClusterRoles; `admin`, `edit` and `view` gather theirs from labelled ones."""
+    """Build the default ClusterRoles. `admin`, `edit` and `view` are aggregated."""
     everything = [{"verbs": ["*"], "apiGroups": ["*"], "resources": ["*"]}, {"verbs": ["*"], "nonResourceURLs": ["*"]}]
     monitoring = [*_paths(_MONITORING), *_resources((("", "nodes/metrics", "get"),))]
     return [

@@ -1,8 +1,4 @@
-"""PolicyRules: what one allows, what of it another lacks, and how it reads.
-
-Enters: rules as they stand in roles. Leaves: answers. Must not know roles, bindings or users.
-Source: kubernetes.io, "Using RBAC Authorization"; escalation messages recorded from kube-apiserver 1.36.3.
-"""
+"""Match RBAC PolicyRules against requests, and against each other for escalation checks."""
 
 from __future__ import annotations
 
@@ -16,16 +12,16 @@ EVERYTHING: list[JsonObject] = [
     {"verbs": ["*"], "apiGroups": ["*"], "resources": ["*"]},
     {"verbs": ["*"], "nonResourceURLs": ["*"]},
 ]
-"""The rules of somebody who may do everything."""
 
 
 @dataclass(frozen=True, slots=True)
 class Attributes:
-    """A request, as far as authorization looks at it. With a `path` it is about no resource.
+    """The attributes of a request to authorize.
 
     Attributes:
-        groups: of the user; `system:authenticated` among them.
-        resource: plural name, without subresource.
+        groups: the user's groups, including `system:authenticated`.
+        resource: the plural name, without subresource.
+        path: set for non-resource requests.
     """
 
     user: str
@@ -74,7 +70,7 @@ def _path_covers(known: str, path: str) -> bool:
 
 
 @dataclass(frozen=True, slots=True)
-class Grain:
+class Permission:
     """The smallest part of a rule: one resource (perhaps one name of it) or one path, with its verbs."""
 
     group: str = ""
@@ -100,41 +96,45 @@ def quoted_list(values: Iterable[str]) -> str:
     return "[" + " ".join(f'"{value}"' for value in values) + "]"
 
 
-def grains(rules: Iterable[JsonObject]) -> Iterator[Grain]:
+def permissions(rules: Iterable[JsonObject]) -> Iterator[Permission]:
     """All single grants of some rules, one verb each."""
     for rule in rules:
         for verb in rule.get("verbs") or ():
             for group in rule.get("apiGroups") or ():
                 for resource in rule.get("resources") or ():
                     for name in rule.get("resourceNames") or ("",):
-                        yield Grain(group, resource, name, verbs=(verb,))
+                        yield Permission(group, resource, name, verbs=(verb,))
             for path in rule.get("nonResourceURLs") or ():
-                yield Grain(path=path, verbs=(verb,))
+                yield Permission(path=path, verbs=(verb,))
 
 
 def missing(held: Iterable[JsonObject], asked: Iterable[JsonObject]) -> list[str]:
-    """What of `asked` the holder of `held` does not have, as sorted lines; empty when all is held."""
+    """Return the permissions in `asked` that `held` does not cover, as sorted lines."""
     mine = list(held)
-    lacking = [grain for grain in grains(asked) if not any(_covers(rule, grain) for rule in mine)]
+    lacking = [permission for permission in permissions(asked) if not any(_covers(rule, permission) for rule in mine)]
     return sorted(map(str, _joined(lacking)))
 
 
-def _covers(rule: JsonObject, grain: Grain) -> bool:
-    if not _has(rule.get("verbs"), grain.verbs[0]):
+def _covers(rule: JsonObject, permission: Permission) -> bool:
+    if not _has(rule.get("verbs"), permission.verbs[0]):
         return False
-    if grain.path:
-        return any(_path_covers(known, grain.path) for known in rule.get("nonResourceURLs") or ())
+    if permission.path:
+        return any(_path_covers(known, permission.path) for known in rule.get("nonResourceURLs") or ())
     names: tuple[Any, ...] = tuple(rule.get("resourceNames") or ())
-    listed = _has(rule.get("apiGroups"), grain.group) and _resource_listed(rule.get("resources") or (), grain.resource)
-    return listed and (not names or grain.name in names)
+    listed = _has(rule.get("apiGroups"), permission.group) and _resource_listed(
+        rule.get("resources") or (), permission.resource
+    )
+    return listed and (not names or permission.name in names)
 
 
-def _joined(lacking: Iterable[Grain]) -> list[Grain]:
-    """Grants of whole resources with their verbs together; those of names and paths stay single."""
-    made: dict[Any, Grain] = {}
-    for grain in lacking:
-        key: Any = (grain.group, grain.resource) if not grain.name and not grain.path else grain
-        known = made.get(key)
-        fresh = () if known is None else tuple(verb for verb in grain.verbs if verb not in known.verbs)
-        made[key] = grain if known is None else replace(known, verbs=known.verbs + fresh)
-    return list(made.values())
+def _joined(lacking: Iterable[Permission]) -> list[Permission]:
+    """Combine the verbs of each resource. Permissions on names and paths stay separate."""
+    result: dict[Any, Permission] = {}
+    for permission in lacking:
+        key: Any = (
+            (permission.group, permission.resource) if not permission.name and not permission.path else permission
+        )
+        known = result.get(key)
+        fresh = () if known is None else tuple(verb for verb in permission.verbs if verb not in known.verbs)
+        result[key] = permission if known is None else replace(known, verbs=known.verbs + fresh)
+    return list(result.values())

@@ -1,7 +1,4 @@
-"""Room that is kept for the day on which the disk is full: a file that is given up, so that deleting and compacting still work.
-
-Enters: a path. Leaves: nothing but that file. It must not know the store.
-"""
+"""Reserve disk space in a file that is released when the disk fills, so that deletion and compaction still work."""
 
 from __future__ import annotations
 
@@ -9,22 +6,18 @@ import os
 from pathlib import Path
 
 SIZE = 4 * 1024 * 1024
-"""Bytes that are kept."""
 
 
 class Reserve:
-    """The file at `path`."""
-
     def __init__(self, path: Path, size: int = SIZE) -> None:
         self._path, self._size = path, size
 
     @property
     def kept(self) -> bool:
-        """Whether the room is there."""
         return self._path.exists()
 
     def keep(self) -> bool:
-        """Take the room, unless there is none; whether it is there now."""
+        """Try to reserve the space, and return whether it is reserved."""
         if self.kept:
             return True
         handle = os.open(self._path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
@@ -38,5 +31,5 @@ class Reserve:
         return True
 
     def give(self) -> None:
-        """Give the room up."""
+        """Release the space."""
         self._path.unlink(missing_ok=True)

@@ -1,8 +1,6 @@
-"""The store: one SQLite file, an append-only log of revisions and a table that points to the current ones.
+"""The SQLite store: an append-only log of revisions, and a table of the current ones. Values are opaque bytes.
 
-Enters: records with revisions already given, in order. Leaves: their durability, the current rows at start, and history.
-One writer thread commits whatever has gathered (group commit, WAL, synchronous=FULL), so an acknowledged record
-survives `kill -9` and a power cut. It knows nothing of Kubernetes objects; values are bytes.
+One writer thread uses group commit with WAL and synchronous=FULL, so acknowledged records survive a power failure.
 """
 
 from __future__ import annotations
@@ -30,13 +28,13 @@ _HEADER_SIZE = 100
 _RESTORE = "Restore the data directory from a backup, or move the whole directory aside to start with no objects"
 _BATCH = 1024
 _SLOW = 0.003
-"""Seconds of a commit from which it is worth gathering more for it. On a quicker disk the next requests are better worked on meanwhile."""
+"""The commit time in seconds above which it pays to wait for a larger batch."""
 _PATIENCE = 8
-"""So many commits' time a record waits at most for others."""
+"""The longest wait for a batch to fill, in commit times."""
 _GAP = 1.0
-"""Commits' time without another record after which no more are waited for: who is not waited for waits a commit, too."""
+"""The idle time, in commit times, after which a batch is flushed. A record that misses it waits one commit anyway."""
 _ROWS = (64, 16, 4, 1)
-"""Sizes of statements: few, so that SQLite's compiled ones are found again."""
+"""Rows per INSERT. Few distinct sizes keep SQLite's statement cache effective."""
 _SCHEMA = """
 CREATE TABLE IF NOT EXISTS log (
   rev INTEGER PRIMARY KEY, storage TEXT NOT NULL, key TEXT NOT NULL, prev INTEGER NOT NULL,
@@ -194,10 +192,10 @@ class Store:
         return connection
 
     def append(self, record: Record) -> None:
-        """Queue a record; `committed` tells when it is durable. Revisions must rise from call to call.
+        """Queue a record. Revisions must increase, and `committed` reports when the record is durable.
 
-        What comes in one turn of the event loop is handed over together: fewer commits, and the writer wakes once. Where commits are slow,
-        writers that were acknowledged together write together again.
+        Records from one event loop iteration share a commit. On slow disks, a batch also waits for the previous one's
+        writers.
         """
         self._gathered.append(record)
         loop = asyncio.get_running_loop()
@@ -209,7 +207,9 @@ class Store:
             loop.call_soon(self._hand_over)
 
     def _consider(self, loop: asyncio.AbstractEventLoop) -> None:
-        """Hand over when as many are there as wrote a moment ago, else look again; the end of a commit that is under way looks, too."""
+        """Flush once the batch is as large as the last one, or else set a timer. A running commit checks when it
+        finishes.
+        """
         if self._handed:
             return
         many = len(self._gathered)
@@ -221,7 +221,9 @@ class Store:
             self._timer = loop.call_at(self._due, self._look)
 
     def _look(self) -> None:
-        """Hand over when nobody has come since the last look. A look that is late says nothing: this process slept, and what came is unread."""
+        """Flush if no record has arrived since the timer was set. A late timer does not count, as requests may be
+        unread.
+        """
         self._timer = None
         loop = asyncio.get_running_loop()
         was_asleep = loop.time() - self._due > self._quickest / 2
@@ -241,7 +243,7 @@ class Store:
             self._queue.put(batch)
 
     def _finished(self, batch: list[Record], refused: WriteRefused | None) -> None:
-        """A commit has ended: whoever is told now, and whoever waits already, is likely to make up the next one."""
+        """Report a finished commit. Its writers and those already waiting predict the size of the next batch."""
         loop = asyncio.get_running_loop()
         self._handed -= len(batch)
         self._expected = len(batch) + len(self._gathered)
@@ -251,11 +253,7 @@ class Store:
         self._committed(batch, refused)
 
     async def compact(self, revision: int) -> None:
-        """Drop what was replaced or deleted up to `revision`; what later records replaced is kept.
-
-        Raises:
-            WriteRefused: the disk refused.
-        """
+        """Drop history up to `revision`, but keep the predecessors of later records. Raises WriteRefused."""
         if revision > self.compacted:
             await self._run(lambda connection: _compact(connection, revision))
             self.compacted = max(self.compacted, revision)
@@ -352,7 +350,7 @@ class Store:
         loop.call_soon_threadsafe(self._finished, batch, refused)
 
     def close(self) -> None:
-        """Write what is queued, stop the writer, close the file."""
+        """Flush queued records, stop the writer and close the file."""
         if self._thread is not None:
             self._hand_over()
             self._queue.put(None)
@@ -396,7 +394,7 @@ def _store(connection: sqlite3.Connection, batch: list[Record]) -> None:
 
 
 def _insert(connection: sqlite3.Connection, statement: str, rows: Sequence[tuple[object, ...]]) -> None:
-    """Insert rows, many in one statement: each statement that runs passes the interpreter's lock to and fro."""
+    """Insert many rows per statement, because each statement releases and reacquires the GIL."""
     start = 0
     for size in _ROWS:
         while len(rows) - start >= size:
@@ -426,9 +424,9 @@ def _compact(connection: sqlite3.Connection, revision: int) -> None:
 
 
 def _shrink(connection: sqlite3.Connection) -> None:
-    """Give a large file that is mostly free pages back to the disk, when the disk has the room to do so."""
+    """Vacuum a large file that is mostly free pages, if there is enough disk space."""
     pages, free, size = (connection.execute(f"PRAGMA {name}").fetchone()[0] for name in _PAGES)
     if free * 2 > pages and pages * size > _WORTH_SHRINKING:
-        with suppress(sqlite3.Error):  # it stays as large as it was
+        with suppress(sqlite3.Error):  # the file just keeps its size
             connection.execute("VACUUM")
             connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")

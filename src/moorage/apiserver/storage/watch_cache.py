@@ -1,7 +1,6 @@
-"""Current objects in memory, optimistic writes through the store, and the fan-out of changes.
+"""The in-memory cache in front of the store, with optimistic writes and watch fan-out.
 
-Enters: whole objects with the revision that the writer saw. Leaves: entries (bytes as served), lists at any kept
-revision, and changes to watchers and listeners, only after they are durable, in revision order. It must not know kinds.
+Watchers and listeners see changes in revision order, and only after they are durable.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from moorage.apiserver.storage.store import Past, Record, Store, WriteRefused
 from moorage.core.meta import JsonObject
 
 LARGEST = 1536 * 1024
-"""Bytes of a stored object at most."""
+"""The maximum size of a stored object in bytes."""
 EventType = Literal["ADDED", "MODIFIED", "DELETED"]
 _encoder = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False)
 
@@ -36,13 +35,13 @@ def encode(value: object) -> bytes:
 
 
 class Entry:
-    """One object at one revision: the bytes as served, and what selectors ask for."""
+    """One revision of an object, as serialized JSON."""
 
     __slots__ = ("_labels", "key", "raw", "read", "rev")
 
     def __init__(self, key: str, rev: int, raw: bytes) -> None:
         self.key, self.rev, self.raw = key, rev, raw
-        self.read: tuple[object, bytes] | None = None  # the bytes as another schema or group shows them, and for whom
+        self.read: tuple[object, bytes] | None = None  # cached conversion: (served type, bytes)
         self._labels: dict[str, str] | None = None
 
     def parse(self) -> JsonObject:
@@ -112,8 +111,8 @@ class Collection:
         return [self.entries[key] for key in self.order[start:end]]
 
 
-class Hub:
-    """The server's world: what is current, what is being written, who watches."""
+class WatchCache:
+    """Holds the current objects, pending writes and watchers."""
 
     def __init__(self, path: Path) -> None:
         self.store = Store(path, self._committed)
@@ -139,10 +138,10 @@ class Hub:
         self.collections.default_factory = self._forgotten
 
     def _forgotten(self) -> Collection:
-        """A collection of which nothing is left: what was deleted before the start is still history to its watchers."""
-        made = Collection()
-        made.last = self.revision
-        return made
+        """Create an empty collection whose watches still read history, which may hold deletions from before the start."""
+        result = Collection()
+        result.last = self.revision
+        return result
 
     def close(self) -> None:
         """Finish queued writes and close the store."""
@@ -153,7 +152,7 @@ class Hub:
         return self.collections[storage].entries.get(key)
 
     async def settled(self, storage: str, key: str) -> Entry | None:
-        """The current object once no write of it is under way: what a writer must look at."""
+        """Wait for pending writes to an object, then return it. Writers must read through this."""
         while (waiting := self._pending.get((storage, key))) is not None:
             turn = asyncio.get_running_loop().create_future()
             waiting.append(turn)
@@ -161,11 +160,9 @@ class Hub:
         return self.get(storage, key)
 
     async def write(self, storage: str, key: str, obj: JsonObject, seen: int, *, delete: bool = False) -> Entry:
-        """Store `obj` over revision `seen` (0: it must not exist); its resourceVersion is set.
+        """Store `obj` and set its resourceVersion. `seen` is the expected revision, or 0 to create.
 
-        Raises:
-            Stale: somebody else wrote it meanwhile.
-            StatusError: the disk refused (507, 503).
+        Raises Stale after a concurrent write, and StatusError (503, 507) on disk errors.
         """
         before = await self.settled(storage, key)
         if (before.rev if before else 0) != seen:
@@ -178,7 +175,7 @@ class Hub:
         self._given = revision
         record = Record(revision, storage, key, seen, delete, value)
         done: asyncio.Future[Entry | None] = asyncio.get_running_loop().create_future()
-        self._pending[storage, key] = [done]  # the writer; those who wait for their turn follow
+        self._pending[storage, key] = [done]  # later waiters are appended
         self.store.append(record)
         entry = await done
         assert entry is not None
@@ -191,7 +188,7 @@ class Hub:
             if refused is not None and not done.cancelled():
                 done.set_exception(storage_refused(refused.full, str(refused)))
             for turn in (done, *waiting):
-                if not turn.done():  # neither refused, nor given up by a client that went away
+                if not turn.done():  # unless it failed or its client disconnected
                     turn.set_result(entry)
 
     def _apply(self, record: Record) -> Entry:
@@ -209,11 +206,7 @@ class Hub:
         return entry
 
     async def changes(self, storage: str, since: int, until: int) -> list[Change]:
-        """Durable changes with since < revision <= until, oldest first.
-
-        Raises:
-            StatusError: 410, `since` lies before what is kept.
-        """
+        """Return the changes with since < revision <= until, oldest first. Raises 410 if they were compacted."""
         self.check_kept(since)
         if self.collections[storage].last <= since:
             return []
@@ -222,16 +215,12 @@ class Hub:
         return found
 
     def check_kept(self, since: int) -> None:
-        """Raises 410 when `since` lies before what is kept."""
+        """Raise 410 if `since` was compacted."""
         if since < self.store.compacted:
             raise StatusError(410, "Expired", f"too old resource version: {since} ({self.store.compacted + 1})")
 
     async def at(self, storage: str, namespace: str, revision: int) -> list[Entry]:
-        """The entries of a namespace (or all) as they stood at `revision`, in key order.
-
-        Raises:
-            StatusError: 410, the revision is no longer kept.
-        """
+        """Return a namespace's entries, or all, as of `revision`. Raises 410 if it was compacted."""
         until = self.revision
         now = {entry.key: entry for entry in self.collections[storage].select(namespace)}
         changed: set[str] = set()

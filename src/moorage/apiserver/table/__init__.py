@@ -1,7 +1,4 @@
-"""Tables: what `kubectl get` prints, made by the server.
-
-Enters: objects of one kind and the time. Leaves: a meta.k8s.io/v1 Table. Must not read a clock or a store.
-"""
+"""Build the meta.k8s.io/v1 Tables that `kubectl get` prints."""
 
 from __future__ import annotations
 
@@ -74,16 +71,20 @@ def _plain(column: JsonObject) -> JsonObject:
 
 
 def _row(served: ServedType, obj: JsonObject, now: datetime, include: str) -> JsonObject:
-    made: JsonObject = {"cells": _custom(served, obj, now) if served.custom else _builtin(served, obj, now)}
+    result: JsonObject = {"cells": _custom(served, obj, now) if served.custom else _builtin(served, obj, now)}
     if served.resource.kind == "Pod" and (conditions := list(podcells.row_conditions(obj))):
-        made["conditions"] = conditions
+        result["conditions"] = conditions
     if include == "Object":
-        made["object"] = obj
+        result["object"] = obj
     elif include == "Metadata":
-        made["object"] = {"kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1", "metadata": obj["metadata"]}
+        result["object"] = {
+            "kind": "PartialObjectMetadata",
+            "apiVersion": "meta.k8s.io/v1",
+            "metadata": obj["metadata"],
+        }
     else:
-        made["object"] = None
-    return made
+        result["object"] = None
+    return result
 
 
 def _builtin(served: ServedType, obj: JsonObject, now: datetime) -> list[Any]:

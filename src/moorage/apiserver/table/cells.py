@@ -1,8 +1,4 @@
-"""The cells of built-in kinds, as kubectl users know them.
-
-Enters: an object and the time. Leaves: cells in the order of records/kubernetes/tables.json, without name and age where those are
-filled in alike for all kinds. Must not look at the clock.
-"""
+"""Table cells of built-in kinds, in the column order of `data/tables.json`."""
 
 from __future__ import annotations
 
@@ -30,7 +26,7 @@ def parse_time(text: str) -> datetime | None:
 
 
 def since(text: str | None, now: datetime, missing: str = _UNKNOWN) -> str:
-    """The age of a time, or a word where there is none."""
+    """Format the age of a timestamp, or return `missing`."""
     found = parse_time(text) if text else None
     if found is None:
         return missing
@@ -39,17 +35,14 @@ def since(text: str | None, now: datetime, missing: str = _UNKNOWN) -> str:
 
 
 def age(obj: JsonObject, now: datetime) -> str:
-    """The age of an object."""
     return since(obj["metadata"].get("creationTimestamp"), now)
 
 
 def selector_text(selector: JsonObject | None) -> str:
-    """A selector as one word."""
     return text_of(selector) or _NONE
 
 
 def labels_text(labels: JsonObject | None) -> str:
-    """Labels as one word."""
     return ",".join(f"{name}={value}" for name, value in sorted((labels or {}).items())) or _NONE
 
 
@@ -241,7 +234,7 @@ def dated(obj: JsonObject, now: datetime) -> Cells:
 
 
 def plain(obj: JsonObject, now: datetime) -> Cells:
-    """Name and age: every kind that has nothing else to say."""
+    """The default cells: name and age."""
     return [_name(obj), age(obj, now)]
 
 
@@ -284,4 +277,4 @@ CELLS: dict[tuple[str, str], Callable[[JsonObject, datetime], Cells]] = {
     ("admissionregistration.k8s.io", "ValidatingWebhookConfiguration"): webhooks,
     ("admissionregistration.k8s.io", "MutatingWebhookConfiguration"): webhooks,
 }
-"""Cell makers by group and kind; kinds not named here are `plain`."""
+"""Cell functions by group and kind. Other kinds use `plain`."""

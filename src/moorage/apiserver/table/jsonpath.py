@@ -1,7 +1,6 @@
-"""The JSONPath that printer columns, selectable fields and scale paths use.
+"""The JSONPath subset used by printer columns, without functions or recursive descent.
 
-Enters: an expression such as `.status.conditions[?(@.type=="Ready")].status` and an object. Leaves: the values found.
-Must not evaluate anything else: no functions, no recursion. Source: kubernetes.io, "JSONPath Support".
+Example: `.status.conditions[?(@.type=="Ready")].status`.
 """
 
 from __future__ import annotations
@@ -21,11 +20,7 @@ _TOKEN = re.compile(
 
 
 def find(expression: str, obj: Any) -> list[Any]:
-    """The values at a path, in order; none when a part of it is not there.
-
-    Raises:
-        ValueError: the expression is not understood.
-    """
+    """Return the matching values. Raises ValueError for an unsupported expression."""
     values: list[Any] = [obj]
     for step in steps(expression):
         values = [found for value in values for found in step(value)]
@@ -37,15 +32,15 @@ def steps(expression: str) -> tuple[Step, ...]:
     """The compiled expression; braces around it are allowed."""
     text = expression.strip().removeprefix("{").removesuffix("}")
     text = text if text.startswith((".", "[")) else f".{text}"
-    made, position = [], 0
+    result, position = [], 0
     for match in _TOKEN.finditer(text):
         if match.start() != position:
             break
         position = match.end()
-        made.append(_step(match))
+        result.append(_step(match))
     if position != len(text):
         raise ValueError(f"unrecognized JSONPath {expression!r}")
-    return tuple(made)
+    return tuple(result)
 
 
 def _step(match: re.Match[str]) -> Step:

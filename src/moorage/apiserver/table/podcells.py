@@ -1,7 +1,4 @@
-"""What `kubectl get pods` says of a pod: ready containers, one word of status, restarts.
-
-Enters: a pod. Leaves: cells. Must not look at the clock: the time is given. Source: kubectl's reference; recorded tables.
-"""
+"""Compute the READY, STATUS and RESTARTS columns of `kubectl get pods`."""
 
 from __future__ import annotations
 
@@ -14,8 +11,6 @@ from moorage.core.meta import JsonObject
 
 @dataclass
 class PodSummary:
-    """A pod in the words of its table row."""
-
     ready: int = 0
     total: int = 0
     restarts: int = 0
@@ -29,7 +24,6 @@ class PodSummary:
 
 
 def summarize(pod: JsonObject) -> PodSummary:
-    """The summary of a pod."""
     spec, status = pod.get("spec") or {}, pod.get("status") or {}
     sidecars = {item.get("name") for item in spec.get("initContainers") or () if item.get("restartPolicy") == "Always"}
     found = PodSummary(total=len(spec.get("containers") or ()) + len(sidecars))
@@ -52,7 +46,7 @@ def _condition(status: JsonObject, kind: str) -> JsonObject:
 
 
 def _initializing(found: PodSummary, spec: JsonObject, status: JsonObject, sidecars: set[Any]) -> bool:
-    """Whether an init container still holds the pod; then `reason` says which and how."""
+    """Whether an init container is still pending. If so, `found.reason` is set to its state."""
     count = len(spec.get("initContainers") or ())
     for index, item in enumerate(status.get("initContainerStatuses") or ()):
         found._count(item)
@@ -102,7 +96,7 @@ def _ending(ended: JsonObject) -> str:
 
 
 def readiness_gates(pod: JsonObject) -> str:
-    """Gates that hold, of all gates."""
+    """Format the readiness gates as passed/total."""
     gates = [item.get("conditionType") for item in (pod.get("spec") or {}).get("readinessGates") or ()]
     if not gates:
         return "<none>"

@@ -1,8 +1,4 @@
-"""Whether a configuration fits its type well enough to be merged: declared fields, and the JSON types of their values.
-
-Enters: the applied configuration and its type. Leaves: complaints in conflict notation. Must not check bounds, enums or formats:
-that is validation, and comes after the merge.
-"""
+"""Check an applied configuration for undeclared fields and wrong JSON types. Full validation follows the merge."""
 
 from __future__ import annotations
 
@@ -22,17 +18,16 @@ _GO = {
 }
 
 
-def misfits(node: TypeNode, value: Any, path: Path = ()) -> Iterator[str]:
-    """Complaints about an applied configuration, as a failed apply prints them."""
+def type_errors(node: TypeNode, value: Any, path: Path = ()) -> Iterator[str]:
     if value is None:
         return
     match node.shape:
         case "map":
-            yield from _map_misfits(node, value, path)
+            yield from _map_errors(node, value, path)
         case "list":
-            yield from _list_misfits(node, value, path)
+            yield from _list_errors(node, value, path)
         case "scalar":
-            yield from _scalar_misfits(node, value, path)
+            yield from _scalar_errors(node, value, path)
 
 
 def _shown(value: Any) -> str:
@@ -44,7 +39,7 @@ def _shown(value: Any) -> str:
     )
 
 
-def _map_misfits(node: TypeNode, value: Any, path: Path) -> Iterator[str]:
+def _map_errors(node: TypeNode, value: Any, path: Path) -> Iterator[str]:
     if not isinstance(value, dict):
         yield f"{path_text(path)}: expected map, got {_shown(value)}"
         return
@@ -53,10 +48,10 @@ def _map_misfits(node: TypeNode, value: Any, path: Path) -> Iterator[str]:
         if node.closed and name not in node.fields:
             yield f"{path_text(here)}: field not declared in schema"
         else:
-            yield from misfits(node.child(name), below, here)
+            yield from type_errors(node.child(name), below, here)
 
 
-def _list_misfits(node: TypeNode, value: Any, path: Path) -> Iterator[str]:
+def _list_errors(node: TypeNode, value: Any, path: Path) -> Iterator[str]:
     if not isinstance(value, list):
         yield f"{path_text(path)}: expected list, got {_shown(value)}"
         return
@@ -68,10 +63,10 @@ def _list_misfits(node: TypeNode, value: Any, path: Path) -> Iterator[str]:
             return
     for number, item in enumerate(value):
         element = f"i:{number}" if node.atomic else item_element(node, item, path)
-        yield from misfits(node.item, item, (*path, element))
+        yield from type_errors(node.item, item, (*path, element))
 
 
-def _scalar_misfits(node: TypeNode, value: Any, path: Path) -> Iterator[str]:
+def _scalar_errors(node: TypeNode, value: Any, path: Path) -> Iterator[str]:
     wanted = node.schema.get("type", "")
     expected = _PYTHON.get(wanted)
     if node.schema.get("x-kubernetes-int-or-string") or expected is None:
@@ -80,6 +75,6 @@ def _scalar_misfits(node: TypeNode, value: Any, path: Path) -> Iterator[str]:
         yield f"{path_text(path)}: expected {_GO[wanted]}, got {_shown(value)}"
 
 
-def misfit_text(complaints: list[str]) -> str:
-    """One sentence or a list of them."""
-    return complaints[0] if len(complaints) == 1 else "errors:\n" + "\n".join(f"  {text}" for text in complaints)
+def join_errors(errors: list[str]) -> str:
+    """Join errors into one message."""
+    return errors[0] if len(errors) == 1 else "errors:\n" + "\n".join(f"  {text}" for text in errors)
