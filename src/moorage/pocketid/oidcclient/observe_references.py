@@ -12,6 +12,7 @@ from typing import Final
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.core.secret_data import decode_value
+from moorage.kube.errors import NotFound as NoObject
 from moorage.kube.resources import CONFIG_MAPS, SECRETS
 from moorage.pocketid.lifecycle.client_factory import InstanceInfo, ServerCache
 from moorage.pocketid.rest.client import Access, Group, NotFound, PocketID, PocketIDError, nfc
@@ -253,7 +254,7 @@ async def _content(ctx: ReconcileContext, namespace: str, source: tuple[str, str
     kind, name, key = source
     try:
         obj = await ctx.client.get(SECRETS if kind == "Secret" else CONFIG_MAPS, Key(namespace, name))
-    except NotFound:
+    except NoObject:
         return None
     plain = (obj.get("data") or {}).get(key) if kind == "ConfigMap" else None
     if plain is not None:
