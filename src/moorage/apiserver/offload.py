@@ -20,7 +20,7 @@ _THREADS: Final = 2
 _WAITING: Final = 64
 _SWITCH: Final = 0.001
 """The GIL switch interval during offloaded work. A small request waits for the GIL several times."""
-Result = TypeVar("Answer")
+Result = TypeVar("Result")
 
 
 class Offloader:
