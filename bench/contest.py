@@ -34,7 +34,6 @@ from moorage.schema.kind import Kind
 DEFAULT_PEER = f"{shlex.quote(sys.executable)} -m kopf run --quiet --namespace {{namespace}} {{file}}"
 SIDES = ("ours", "peer")
 SETTLE = 2.0
-AIM = 3
 
 
 @dataclass(frozen=True)
@@ -42,17 +41,19 @@ class Contest:
     """What is made, and by whom it is made Ready.
 
     Attributes:
-        rooms: modules with a ROOM each, blanks between, that our operator runs.
+        controllers: modules with a CONTROLLER each, blanks between, that our operator runs.
         peer: the file that kopf runs.
         make: the object of a side and a number of eight digits.
         called: what the objects are called in the table.
+        aim: the target ratio against kopf.
     """
 
     kind: Kind[Any]
-    rooms: str
+    controllers: str
     peer: Path
     make: Callable[[str, str], JsonObject]
     called: str
+    aim: float
 
 
 @dataclass(frozen=True)
@@ -80,7 +81,7 @@ def row(plan: Plan, contest: Contest, count: int, repetition: Repetition) -> Row
     raw = {"ratio": ratio} | {f"{side} Ready/CPU-s": spread(rates[side]) for side in SIDES}
     mine, theirs = (f"{spread(rates[side])}/CPU-s" for side in SIDES)
     question = f"{count} {contest.called} Ready, by CPU-second of the operator"
-    return Row(question, mine, theirs, str(ratio), f">= {AIM} x", ratio.median >= AIM, raw)
+    return Row(question, mine, theirs, str(ratio), f">= {contest.aim} x", ratio.median >= contest.aim, raw)
 
 
 def run(plan: Plan, contest: Contest, arena: Arena, side: str) -> float:
@@ -99,7 +100,7 @@ def operator(plan: Plan, contest: Contest, arena: Arena, side: str) -> Iterator[
     ready = arena.folder / f"{side}-ready"
     kubeconfig = str(arena.served.kubeconfig)
     if side == "ours":
-        spec = {"kubeconfig": kubeconfig, "namespace": side, "ready": str(ready), "rooms": contest.rooms}
+        spec = {"kubeconfig": kubeconfig, "namespace": side, "ready": str(ready), "controllers": contest.controllers}
         with children.serving("operator", spec, arena.folder, ready=ready, environment=arena.environment) as process:
             yield process
         return

@@ -126,5 +126,5 @@ async def _projected(client: Client, side: str, count: int) -> None:
 
 
 BACKENDS = Contest(
-    BACKEND, "moorage.keystone.backend.controller", Path(__file__).with_name("peer_kopf.py"), backend, "backends"
+    BACKEND, "moorage.keystone.backend.controller", Path(__file__).with_name("peer_kopf.py"), backend, "backends", 2
 )

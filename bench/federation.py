@@ -6,7 +6,7 @@ sides send the same headers, the session's cookies among them, one connection a 
 one fixed answer in Keystone's place (`bench/behind.py`): there nothing is measured but httpd. No setting of the OIDC module brings that ratio near the aim:
 of 620 µs of CPU a request (220 at the open path) our header lines are 40 and `Require claim` is 40, a session kept in the cache instead of the cookie
 costs 40 more, and stripped cookies change nothing (measured one by one, November 2026). Bearer tokens have no cache to warm: each asks the
-provider (decisions, Keystone 21), so their rate is told as well.
+provider, so their rate is told as well.
 """
 
 from __future__ import annotations

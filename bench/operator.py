@@ -1,6 +1,6 @@
-"""Our operator as a program, started as `moorage run` starts it, with the rooms of one question only.
+"""Our operator as a program, started as `moorage run` starts it, with the controllers of one question only.
 
-Enters: {kubeconfig, namespace, ready, rooms}: `rooms` are modules with a ROOM each. Leaves: converged objects. `ready` appears when it works.
+Enters: {kubeconfig, namespace, ready, controllers}: `controllers` are modules with a CONTROLLER each. Leaves: converged objects. `ready` appears when it works.
 Services have loopback addresses here, so names of Services are resolved as in one-machine mode.
 """
 
@@ -28,8 +28,8 @@ async def _run(spec: dict[str, Any]) -> None:
     stop, loop = asyncio.Event(), asyncio.get_running_loop()
     loop.add_signal_handler(signal.SIGTERM, stop.set)
     async with Client(load_kubeconfig(spec["kubeconfig"])) as client:
-        rooms = tuple(import_module(name).ROOM for name in spec["rooms"].split())
-        operator = Operator(rooms, client, Options(namespace=spec["namespace"], local=True))
+        controllers = tuple(import_module(name).CONTROLLER for name in spec["controllers"].split())
+        operator = Operator(controllers, client, Options(namespace=spec["namespace"], local=True))
         running = asyncio.create_task(operator.run(stop))
         await operator.working.wait()
         told(Path(spec["ready"]), {})

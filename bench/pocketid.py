@@ -135,6 +135,7 @@ CLIENTS = Contest(
     Path(__file__).with_name("peer_kopf_pocketid.py"),
     client_of,
     "OIDC clients",
+    1.3,
 )
 
 

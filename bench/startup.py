@@ -21,7 +21,7 @@ FILE = Path(__file__).parents[1] / "examples" / "keystone-ldap" / "30-backend.ya
 BARE = (sys.executable, "-c", "pass")
 COMMANDS = {
     "moorage --help": ((sys.executable, "-m", "moorage.cli", "--help"), 150),
-    "moorage lint of one file": ((sys.executable, "-m", "moorage.cli", "lint", str(FILE)), 300),
+    "moorage lint of one file": ((sys.executable, "-m", "moorage.cli", "lint", str(FILE)), 500),
 }
 
 

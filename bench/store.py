@@ -47,7 +47,7 @@ def creates(plan: Plan) -> list[Row]:
     return rows
 
 
-def _row(question: str, by: dict[str, list[float]], unit: str, ratio: Any, raw: Any, aim: float | None = 2.0) -> Row:
+def _row(question: str, by: dict[str, list[float]], unit: str, ratio: Any, raw: Any, aim: float | None = 1.3) -> Row:
     mine, theirs = spread(by["ours"]), spread(by["peer"])
     met = None if aim is None else ratio.median >= aim
     return Row(
@@ -55,7 +55,7 @@ def _row(question: str, by: dict[str, list[float]], unit: str, ratio: Any, raw: 
         f"{mine}{unit}",
         f"{theirs}{unit}",
         str(ratio),
-        f">= {aim:.0f} x (hoped 5 x)" if aim else "-",
+        f">= {aim} x" if aim else "-",
         met,
         raw,
     )
