@@ -1,1 +1,4 @@
-"""Ratios and counts against peers, one file a question: `python -m bench [question ...]`. No test: nothing fails on a slow machine."""
+"""Benchmarks, one per module: `python -m bench [question ...]`.
+
+They report ratios against peers and counts. They are not tests, so nothing fails on a slow machine.
+"""

@@ -1,4 +1,4 @@
-"""`python -m bench [question ...]`: measures, prints one table, writes docs/benchmarks.md when all questions were asked."""
+"""`python -m bench [question ...]`: run benchmarks and print a table. A full run also writes docs/benchmarks.md."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ QUESTIONS = {
     "federation": "protected requests through the sidecar, against open ones",
     "delegation": "redemptions against trusts and application credentials; validation; 100,000 grants",
 }
-"""Question -> what it asks; each is a module of this package with a function `measure`."""
+"""Benchmark name -> summary. Each is a module of this package with a `measure` function."""
 DOCUMENT = Path(__file__).parents[1] / "docs" / "benchmarks.md"
 DELEGATION_DOCUMENT = DOCUMENT.with_name("benchmarks-delegation.md")
 
 
 def main() -> None:
-    """Ask the questions in order."""
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that what was started is stopped
+    """Run the selected benchmarks in order."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # so that child processes are stopped
     given = _arguments()
     plan = Plan(
         Path(), given.seconds, given.repetitions, given.scale, given.peer_url, given.peer_token, given.peer_command
@@ -48,7 +48,7 @@ def main() -> None:
     for name in given.questions or QUESTIONS:
         try:
             rows[name] = _asked(name, plan, given.scratch)
-        except Exception:  # noqa: BLE001  the other questions are answered all the same
+        except Exception:  # noqa: BLE001  the other benchmarks still run
             traceback.print_exc()
             failed.append(name)
     sys.stdout.write(f"\n{plain([row for found in rows.values() for row in found])}\n")
@@ -95,7 +95,7 @@ def _arguments() -> argparse.Namespace:
 
 
 def document(rows: list[Row], asked: Iterable[str]) -> str:
-    """docs/benchmarks.md."""
+    """Render docs/benchmarks.md."""
     facts = "\n".join(f"- {line}" for line in machine.facts(Path(tempfile.gettempdir())))
     command = " ".join(["python -m bench", *sys.argv[1:]])
     return f"""# Benchmarks
@@ -116,7 +116,7 @@ Ratios and counts, not promises. Both sides ran on the same machine in the same 
 
 
 def _explained(name: str) -> str:
-    """A question in the words of its module."""
+    """Describe a benchmark's method using its module docstring."""
     text = " ".join((import_module(f"bench.{name}").__doc__ or "").split())
     return f"- [`bench/{name}.py`](../bench/{name}.py) {text}"
 

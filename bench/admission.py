@@ -1,8 +1,8 @@
-"""Reviews per second over TLS at 32 connections, with 200 siblings in the reflector.
+"""Admission reviews per second over TLS, with 32 connections and 200 sibling backends in the cache.
 
-The webhook server is an operator with its admission server and no controllers, in a process of its own, against an embedded API
-server in another. Compared with a recorded figure: the peer's Go webhook did 980 reviews/s on two such cores (it lists siblings from
-the API server for each review), p99 not recorded.
+The webhook server is an operator with no controllers. It and the embedded API server run in separate processes. The
+baseline is a recorded figure: the peer's Go webhook, which lists siblings from the API server for each review, handled
+980 reviews/s on two such cores. Its p99 was not recorded.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ SIDE = SIDES[0]
 
 
 def measure(plan: Plan) -> list[Row]:
-    """Validating reviews, and defaulting ones beside them."""
+    """Measure validating and defaulting reviews."""
     folder, port = plan.folder, free_port()
     authority = Authority()
     certificate, key = authority.issue(folder, "server")
@@ -112,7 +112,7 @@ def _load(target: Target, mode: str, seconds: float) -> dict[str, Any]:
 
 
 async def _siblings(served: Served) -> None:
-    """The kinds, and 200 backends in one namespace."""
+    """Create the CRDs and 200 backends in one namespace."""
     async with Client(load_kubeconfig(str(served.kubeconfig))) as client:
         await installed(client, KEYSTONE, BACKEND)
         await asyncio.to_thread(make_namespace, served, SIDE)

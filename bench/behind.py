@@ -1,6 +1,6 @@
-"""What stands in Keystone's place behind the sidecar: one answer for every request, so that both sides of a comparison cost the same there. A program.
+"""A subprocess that replaces Keystone behind the sidecar with a fixed response, so every request costs the same.
 
-Enters: {socket, ready}. Leaves: `200 OK` on a Unix socket, one connection a request, as uWSGI answers the sidecar.
+Takes {socket, ready}. Serves `200 OK` on a Unix socket with one connection per request, as uWSGI does.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ ANSWER = b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 
 
 
 class Answering(asyncio.Protocol):
-    """Answers when the head of a request is complete, and closes."""
+    """Responds once the request headers are complete, then closes the connection."""
 
     def __init__(self) -> None:
         self._head = b""

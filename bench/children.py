@@ -1,7 +1,4 @@
-"""Programs of the bench in processes of their own, stopped by their own pids.
-
-Enters: a module of this package and a specification as JSON. Leaves: a running process, or the JSON that it printed.
-"""
+"""Run modules of this package as subprocesses that take and print JSON, and stop them by PID."""
 
 from __future__ import annotations
 
@@ -40,7 +37,7 @@ def serving(
 
 
 def ask(module: str, spec: Mapping[str, Any]) -> Any:
-    """Run a program to its end; what it printed."""
+    """Run a program to completion and return its output."""
     done = subprocess.run(argv(module, spec), env=ENVIRONMENT, capture_output=True, text=True, check=False)
     if done.returncode != 0:
         raise RuntimeError(f"bench.{module} ended with {done.returncode}\n{done.stderr[-3000:]}")
@@ -55,13 +52,13 @@ def begin(module: str, spec: Mapping[str, Any]) -> subprocess.Popen[str]:
 
 
 def outcome(child: subprocess.Popen[str]) -> Any:
-    """What a program of `begin` printed at its end."""
+    """Return the final output of a program started with `begin`."""
     text, _ = child.communicate()
     return json.loads(text)
 
 
 def told(path: Path, value: Any) -> None:
-    """Write a file that is either absent or whole."""
+    """Write a file atomically."""
     half = path.with_suffix(".half")
     half.write_text(json.dumps(value))
     half.rename(path)

@@ -1,7 +1,7 @@
-"""Two operators of one kind against the same servers, in turn: ours, and a kopf operator that does the same.
+"""Compare Moorage with an equivalent kopf operator by running them in turn against the same servers.
 
-Enters: a Contest, and an Arena that is furnished. Leaves: objects Ready for each CPU-second of the operator's own process. Objects are made
-while the operator runs; its CPU time counts from before the first one is made until two seconds after the last is Ready.
+The result is Ready objects per CPU-second of the operator process. Objects are created while the operator runs. CPU
+time counts from before the first is created until two seconds after the last is Ready.
 """
 
 from __future__ import annotations
@@ -38,13 +38,13 @@ SETTLE = 2.0
 
 @dataclass(frozen=True)
 class Contest:
-    """What is made, and by whom it is made Ready.
+    """The objects to create and the operators that reconcile them.
 
     Attributes:
-        controllers: modules with a CONTROLLER each, blanks between, that our operator runs.
+        controllers: space-separated modules for Moorage to run, each with a CONTROLLER.
         peer: the file that kopf runs.
-        make: the object of a side and a number of eight digits.
-        called: what the objects are called in the table.
+        make: builds an object from a side's name and an eight-digit number.
+        called: the name of the objects in the table.
         aim: the target ratio against kopf.
     """
 
@@ -58,7 +58,7 @@ class Contest:
 
 @dataclass(frozen=True)
 class Arena:
-    """One repetition: the API server, how many objects, a folder, what both operators find in their environment."""
+    """The setup of one repetition: API server, object count, directory and the operators' environment."""
 
     served: Served
     count: int
@@ -67,11 +67,11 @@ class Arena:
 
 
 Repetition = Callable[[Plan, Path, int, tuple[str, ...]], dict[str, float]]
-"""Furnishes an arena in a folder and lets the sides run in that order; Ready for each CPU-second by side."""
+"""Sets up an arena in a directory, runs the sides in the given order and returns each one's Ready per CPU-second."""
 
 
 def row(plan: Plan, contest: Contest, count: int, repetition: Repetition) -> Row:
-    """The answer: the median of the pairs."""
+    """Report the median of the paired runs."""
     rates: dict[str, list[float]] = {side: [] for side in SIDES}
     for round_ in range(max(2, plan.repetitions - 2)):
         found = repetition(plan, plan.folder / f"round-{round_}", count, SIDES if round_ % 2 else SIDES[::-1])
@@ -85,7 +85,7 @@ def row(plan: Plan, contest: Contest, count: int, repetition: Repetition) -> Row
 
 
 def run(plan: Plan, contest: Contest, arena: Arena, side: str) -> float:
-    """One side's turn."""
+    """Measure one side."""
     with operator(plan, contest, arena, side) as process:
         idle(process.pid)
         before = cpu_seconds(process.pid)
@@ -96,7 +96,7 @@ def run(plan: Plan, contest: Contest, arena: Arena, side: str) -> float:
 
 @contextmanager
 def operator(plan: Plan, contest: Contest, arena: Arena, side: str) -> Iterator[Process]:
-    """The operator of a side while the block runs."""
+    """Run one side's operator for the duration of the block."""
     ready = arena.folder / f"{side}-ready"
     kubeconfig = str(arena.served.kubeconfig)
     if side == "ours":
@@ -117,7 +117,7 @@ def operator(plan: Plan, contest: Contest, arena: Arena, side: str) -> Iterator[
 
 
 def idle(pid: int) -> None:
-    """Wait until the process uses next to nothing for a second."""
+    """Wait until the process uses almost no CPU for a second."""
     while True:
         before = cpu_seconds(pid)
         time.sleep(1.0)
@@ -126,7 +126,7 @@ def idle(pid: int) -> None:
 
 
 async def converge(contest: Contest, arena: Arena, side: str) -> None:
-    """Make the objects and wait until all are Ready."""
+    """Create the objects and wait until all are Ready."""
     waiting = {contest.make(side, f"{number:08d}")["metadata"]["name"] for number in range(arena.count)}
     rt = contest.kind.resource
     async with Client(load_kubeconfig(str(arena.served.kubeconfig))) as client:
@@ -156,7 +156,7 @@ def _is_ready(obj: JsonObject) -> bool:
 
 
 async def installed(client: Client, *kinds: Kind[Any]) -> None:
-    """The kinds, once they are served."""
+    """Install the CRDs and wait until they are served."""
     for kind in kinds:
         await client.create(CRDS, kind.crd())
     async with asyncio.timeout(30):

@@ -1,10 +1,11 @@
-"""Ready backends for each CPU-second of the operator's own process, against a kopf operator that makes the same writes.
+"""Ready backends per CPU-second of the operator process, compared with a kopf operator that makes the same writes.
 
-Each repetition has a fresh embedded API server and a fresh counting Keystone in processes of their own; both operators work on
-them in turn, the order changes from repetition to repetition. Backends are made while the operator runs; its CPU time counts
-from before the first one is made until two seconds after the last is Ready (Events are written meanwhile; waiting for idleness would
-count our later looks at directories that refuse, which the peer never makes). The part of the kind Keystone (projection, rollout) is
-there from the beginning, so one pass makes a backend Ready.
+Each repetition starts a fresh embedded API server and a request-counting stub Keystone in separate processes. The two
+operators use them in turn, and the order alternates between repetitions. Backends are created while the operator runs.
+CPU time counts from before the first is created until two seconds after the last is Ready, which lets Events be
+written. Waiting until the operator is idle would also count Moorage's later probes of LDAP servers that refuse
+connections, which the peer never makes. The Keystone controller's work (projection and rollout) is prepared in advance,
+so one reconcile makes a backend Ready.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ from moorage.kube.resources import DEPLOYMENTS, NAMESPACES, SECRETS, SERVICES
 
 
 def measure(plan: Plan) -> list[Row]:
-    """One question, two sides."""
+    """Compare the two operators."""
     return [contest.row(plan, BACKENDS, plan.count(2000), _repetition)]
 
 
@@ -47,7 +48,7 @@ def _repetition(plan: Plan, folder: Path, count: int, order: tuple[str, ...]) ->
         return {side: contest.run(plan, BACKENDS, arena, side) for side in order}
 
 
-# --- the world that the operators find
+# --- initial state
 
 
 def backend(side: str, number: str) -> JsonObject:
@@ -77,7 +78,7 @@ async def _furnish(arena: Arena, addresses: dict[str, str]) -> None:
 
 
 async def _keystone(client: Client, side: str, address: str) -> None:
-    """What the kind Keystone has made already; its API is up."""
+    """The state that the Keystone controller would have produced, with its API up."""
     meta = {"name": "keystone", "namespace": side}
     ports = [{"port": 5000}]
     await client.create(SERVICES, {"metadata": meta, "spec": {"clusterIP": address, "ports": ports}})

@@ -1,6 +1,6 @@
-"""64 writers at the store's own door, without HTTP and TLS. A program.
+"""A subprocess that runs 64 writers directly against the store, without HTTP or TLS.
 
-Enters: {folder, sync_ms, writers, seconds}. Leaves: JSON {done, commits, per_sync}.
+Takes {folder, sync_ms, writers, seconds} and prints JSON {done, commits, per_sync}.
 """
 
 from __future__ import annotations

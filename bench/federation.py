@@ -1,12 +1,17 @@
-"""Requests at a protected path with a warm session, against the same work of Keystone at an open path of the same sidecar.
+"""Requests to a protected path with a warm session, compared with the same Keystone work on an open path.
 
-The sidecar is Apache with both modules on the rendered files. At the protected path the module finds the session and Keystone makes a token of its claims;
-the open path, added here, hands the same claims to the same Keystone without any module. So the ratio is what protection costs people. Both
-sides send the same headers, the session's cookies among them, one connection a request; a session is warm after its first request. The same is told with
-one fixed answer in Keystone's place (`bench/behind.py`): there nothing is measured but httpd. No setting of the OIDC module brings that ratio near the aim:
-of 620 µs of CPU a request (220 at the open path) our header lines are 40 and `Require claim` is 40, a session kept in the cache instead of the cookie
-costs 40 more, and stripped cookies change nothing (measured one by one, November 2026). Bearer tokens have no cache to warm: each asks the
-provider, so their rate is told as well.
+Both paths are served by one sidecar: Apache with the OIDC and SAML modules and the rendered configuration. On the
+protected path, the module looks up the session and Keystone issues a token from its claims. The open path, added for
+this benchmark, passes the same claims to the same Keystone without either module, so the ratio is the cost of
+protection to users. Both sides send the same headers, including session cookies, with one connection per request. A
+session is warm after its first request.
+
+The comparison is repeated with a fixed response in place of Keystone (`bench/behind.py`), which measures httpd alone.
+No setting of the OIDC module brings that ratio near the target. A request takes 620 µs of CPU (220 µs on the open
+path). Measured one at a time, Moorage's header directives account for 40 µs and `Require claim` for 40 µs, keeping the
+session in the cache instead of the cookie adds 40 µs, and stripping cookies changes nothing.
+
+Bearer tokens are not cached and each one needs a request to the provider, so their rate is also reported.
 """
 
 from __future__ import annotations
@@ -43,7 +48,7 @@ KINDS = {ACME: "OIDC", CORP: "SAML"}
 
 @dataclass(frozen=True)
 class Stand:
-    """The sidecar, the public address, and who may be asked for logins."""
+    """The sidecar, its public address and the means to log in."""
 
     site: Site
     proxy: Sidecar
@@ -64,7 +69,7 @@ class Stand:
 
 @dataclass(frozen=True)
 class Side:
-    """A question, and where its two sides are asked."""
+    """A comparison and the paths of its two sides."""
 
     question: str
     path: str
@@ -74,7 +79,7 @@ class Side:
 
 
 def measure(plan: Plan) -> list[Row]:
-    """Sessions of both modules with Keystone behind; then httpd alone, and bearer tokens."""
+    """Measure sessions of both modules with Keystone, then httpd alone, then bearer tokens."""
     found = []
     with _with_keystone(plan) as stand:
         for name, kind in KINDS.items():
@@ -92,7 +97,7 @@ def measure(plan: Plan) -> list[Row]:
 
 
 def _cookies(site: Site, name: str) -> dict[str, str]:
-    """Those of somebody who has just signed in, after one more request."""
+    """Return the cookies of a user who has just signed in and made one more request."""
 
     async def signed_in() -> str:
         person = site.visitor()
@@ -142,12 +147,12 @@ def _run(stand: Stand, request: str, seconds: float) -> dict[str, float]:
 
 
 def _open(name: str) -> str:
-    """A path where nobody is asked who they are."""
+    """A path that requires no authentication."""
     return f"/bench/{name}"
 
 
 def _claims(idp: FakeIdp) -> bytes:
-    """The open paths: what each module would say of its person, said by httpd itself, to the address that the protected path leads to."""
+    """Configure open paths on which httpd itself sends each module's claims to the protected path's upstream."""
     lines: list[str] = []
     for name, prefix, remote in (
         (ACME, "OIDC", ("ISS", idp.issuer(ACME))),
@@ -165,7 +170,7 @@ def _claims(idp: FakeIdp) -> bytes:
 
 @contextlib.contextmanager
 def _with_keystone(plan: Plan) -> Iterator[Stand]:
-    """Provider, gateway for the logins, sidecar, a real Keystone."""
+    """Start the provider, the login gateway, the sidecar and a real Keystone."""
     folder, authority, port = plan.folder / "whole", Authority(), free_port(GATEWAY)
     folder.mkdir()
     base = f"https://{GATEWAY}:{port}"
@@ -180,7 +185,7 @@ def _with_keystone(plan: Plan) -> Iterator[Stand]:
 
 @contextlib.contextmanager
 def _alone(plan: Plan) -> Iterator[Stand]:
-    """Provider, gateway for the logins, sidecar, and what stands in Keystone's place."""
+    """Start the provider, the login gateway, the sidecar and the fixed-response server."""
     folder, authority, port = plan.folder / "alone", Authority(), free_port(GATEWAY)
     base = f"https://{GATEWAY}:{port}"
     (folder / "run").mkdir(parents=True)

@@ -1,7 +1,7 @@
-"""A counting Keystone: the stub of the tests on the addresses of Services. A program.
+"""A subprocess that serves the tests' stub Keystone on Service addresses and counts requests.
 
-Enters: {addresses, port, ready}. Leaves: Identity API v3 on every address until it is stopped. On SIGUSR1 it writes requests by
-method, logins apart, to `ready` with the suffix `.stats`, and counts from nought again.
+Takes {addresses, port, ready}. On SIGUSR1 it writes request counts by method, with logins counted separately, to
+`ready` with the suffix `.stats`, and resets them.
 """
 
 from __future__ import annotations

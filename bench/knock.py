@@ -1,6 +1,7 @@
-"""A load generator that opens a connection for each request, as the sidecar wants it (KeepAlive Off): closed loop, no TLS. A program.
+"""A closed-loop load generator without TLS. It connects once per request because the sidecar sets KeepAlive Off.
 
-Enters: {host, port, request, at_once, seconds}. Leaves: JSON {done, bad, seconds, example}. Only answers with status 200 or 201 count.
+Takes {host, port, request, at_once, seconds} and prints JSON {done, bad, seconds, example}. Only responses with status
+200 or 201 count.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ import uvloop
 
 
 class Knock(asyncio.Protocol):
-    """One request; `answer` is what came until the other side closed."""
+    """One request. `answer` holds the bytes received before the server closed the connection."""
 
     def __init__(self, request: bytes) -> None:
         self._request, self._head = request, b""

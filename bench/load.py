@@ -1,7 +1,8 @@
-"""The load generator: keep-alive HTTP/1.1 over TLS, closed loop, one request in flight a connection. A program.
+"""A closed-loop load generator: keep-alive HTTP/1.1 over TLS, with one request in flight per connection.
 
-Enters: {target, path, body, connections, and seconds or count}; `@@@@@@@@` in the body becomes eight digits, another for each
-request. Leaves: JSON {done, bad, seconds, cpu, p50, p99, example}; latencies in milliseconds. It decodes no body.
+Takes {target, path, body, connections, and seconds or count}. `@@@@@@@@` in the body is replaced by eight digits unique
+to each request. Prints JSON {done, bad, seconds, cpu, p50, p99, example}, with latencies in milliseconds. Response
+bodies are not decoded.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ PLACE = b"@@@@@@@@"
 
 
 class Work:
-    """What is left to send, and what came back."""
+    """The remaining requests and the results so far."""
 
     def __init__(self, spec: dict[str, Any], target: Target) -> None:
         body = spec["body"].encode()
@@ -44,7 +45,7 @@ class Work:
         return number.join(self._parts)
 
     def answered(self, head: bytes, began: float) -> None:
-        """Note one answer."""
+        """Record one response."""
         self.last = time.perf_counter()
         if head[9:12] in (b"200", b"201"):
             self.latencies.append(self.last - began)
@@ -54,7 +55,7 @@ class Work:
 
 
 class Connection(asyncio.Protocol):
-    """Sends, waits for the whole answer, sends again."""
+    """Sends the next request once the previous response is complete."""
 
     def __init__(self, work: Work) -> None:
         self._work, self._buffer, self._began = work, b"", 0.0

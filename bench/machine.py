@@ -1,7 +1,4 @@
-"""Facts about this machine and about processes, from /proc and package metadata.
-
-Enters: process ids, paths. Leaves: numbers and sentences.
-"""
+"""Read facts about this machine and its processes from /proc and package metadata."""
 
 from __future__ import annotations
 
@@ -31,7 +28,7 @@ def rss_mib(pid: int) -> float:
 
 
 def facts(folder: Path) -> list[str]:
-    """What a reader needs to judge the figures; `folder` tells which disk was written to."""
+    """Describe the machine for the report. `folder` identifies the disk that was written to."""
     model = next(
         (line.split(":", 1)[1].strip() for line in _lines("/proc/cpuinfo") if line.startswith("model name")), "?"
     )

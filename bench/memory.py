@@ -1,4 +1,4 @@
-"""Resident memory: `moorage up` as it stands idle, and with 20,000 objects beside kube-apiserver with as many."""
+"""Resident memory of `moorage up` when idle, and with 20,000 objects compared with kube-apiserver holding as many."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ IDLE_MIB = 150
 
 
 def measure(plan: Plan) -> list[Row]:
-    """Two questions; memory is stable, so each is asked once."""
+    """Measure each figure once, because memory use is stable."""
     count = plan.count(20_000)
     with up(plan.folder / "up") as mine:
         idle = _settled(mine)
@@ -59,7 +59,7 @@ def _mib(value: float) -> str:
 
 @contextmanager
 def up(folder: Path) -> Iterator[Served]:
-    """`moorage up` with everything that belongs to it."""
+    """Measure `moorage up` including its child processes."""
     folder.mkdir(parents=True)
     kubeconfig = folder / "data" / "kubeconfig"
     argv = [sys.executable, "-m", "moorage.cli", "up", "--data", str(folder / "data")]

@@ -1,7 +1,7 @@
-"""Our operator as a program, started as `moorage run` starts it, with the controllers of one question only.
+"""A subprocess that starts the operator as `moorage run` does, with only the controllers of one benchmark.
 
-Enters: {kubeconfig, namespace, ready, controllers}: `controllers` are modules with a CONTROLLER each. Leaves: converged objects. `ready` appears when it works.
-Services have loopback addresses here, so names of Services are resolved as in one-machine mode.
+Takes {kubeconfig, namespace, ready, controllers}, where `controllers` lists modules that each have a CONTROLLER. Writes
+`ready` once running. Services have loopback addresses here, so their names resolve as in one-machine mode.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
-"""The peer: a small kopf operator that makes the same writes as ours and reads nothing that it need not read.
+"""The baseline: a small kopf operator that makes the same writes as Moorage and no unnecessary reads.
 
-Finalizer (kopf's own, because there is a deletion handler), domain by HTTP, one status patch with the same conditions, one Event.
-It trusts a token that it gets once, asks no question before it creates, and probes no directory: less work than ours does.
+It adds kopf's finalizer (by having a deletion handler), creates the domain over HTTP, patches the status once with the
+same conditions and emits one Event. It does less work than Moorage: it gets one token, checks nothing before creating
+and probes no directory.
 
     BENCH_KEYSTONE=http://ADDRESS:5000/v3 kopf run --namespace NAMESPACE bench/peer_kopf.py
 """
@@ -32,14 +33,14 @@ shared: dict[str, Any] = {}
 
 @kopf.on.startup()
 async def start(settings: kopf.OperatorSettings, **_: Any) -> None:
-    """Settings that spare kopf what ours does not do either: no annotations about progress, no log lines as Events."""
+    """Turn off work that Moorage does not do either: progress annotations and log lines posted as Events."""
     settings.persistence.finalizer = "moorage.internal/bench-peer"
     settings.persistence.progress_storage = kopf.AnnotationsProgressStorage()
     settings.posting.loggers = False
     settings.queueing.worker_limit, settings.queueing.idle_timeout = (
         64,
         0.2,
-    )  # without a limit it asks for 2,000 things at once
+    )  # without a limit it sends 2,000 requests at once
     settings.posting.worker_limit, settings.posting.idle_timeout = 16, 0.2
     logging.getLogger("kopf.objects").setLevel(logging.WARNING)
     session = shared["session"] = aiohttp.ClientSession(os.environ["BENCH_KEYSTONE"].rstrip("/") + "/")
@@ -56,7 +57,7 @@ async def stop(**_: Any) -> None:
 
 @kopf.on.create(GROUP, VERSION, PLURAL)
 async def create(spec: Any, meta: Any, body: Any, patch: kopf.Patch, **_: Any) -> None:
-    """Make the domain, then say so in the status."""
+    """Create the domain and report it in the status."""
     domain = {"name": spec["domain"]["name"], "enabled": True, "explicit_domain_id": meta["uid"].replace("-", "")}
     headers = {"X-Auth-Token": shared["token"]}
     async with shared["session"].post("domains", json={"domain": domain}, headers=headers) as answer:

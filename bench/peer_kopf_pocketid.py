@@ -1,8 +1,8 @@
-"""The peer: a small kopf operator that makes the same calls as ours and reads nothing that it need not read.
+"""The baseline: a small kopf operator that makes the same calls as Moorage and no unnecessary reads.
 
-Finalizer (kopf's own, because there is a deletion handler), client and secret by HTTP and a read back, the credentials Secret, one status patch
-with the same fields, two Events. It trusts that no client of the name exists and asks for no
-list: less work than ours does.
+It adds kopf's finalizer (by having a deletion handler), creates the client and its secret over HTTP, reads the client
+back, writes the credentials Secret, patches the status once with the same fields and emits two Events. It does less
+work than Moorage: it assumes that the name is free and lists nothing.
 
     BENCH_POCKETID=http://... BENCH_API_KEY=... kopf run --namespace NAMESPACE bench/peer_kopf_pocketid.py
 """
@@ -28,7 +28,7 @@ shared: dict[str, Any] = {}
 
 @kopf.on.startup()
 async def start(settings: kopf.OperatorSettings, **_: Any) -> None:
-    """Settings that spare kopf what ours does not do either: no annotations about progress, no log lines as Events."""
+    """Turn off work that Moorage does not do either: progress annotations and log lines posted as Events."""
     settings.persistence.finalizer = "moorage.internal/bench-peer"
     settings.persistence.progress_storage = kopf.AnnotationsProgressStorage()
     settings.posting.loggers = False
@@ -42,7 +42,7 @@ async def start(settings: kopf.OperatorSettings, **_: Any) -> None:
 
 
 def _kubernetes(path: Path) -> aiohttp.ClientSession:
-    """A session for Secrets: kopf itself has none to lend."""
+    """Open a session for writing Secrets, because kopf does not expose its own."""
     config: dict[str, Any] = yaml.safe_load(path.read_text())
     cluster, user = config["clusters"][0]["cluster"], config["users"][0]["user"]
     authority = base64.b64decode(cluster["certificate-authority-data"]).decode()
@@ -63,7 +63,7 @@ async def stop(**_: Any) -> None:
 
 @kopf.on.create(GROUP, VERSION, PLURAL)
 async def create(spec: Any, meta: Any, body: Any, patch: kopf.Patch, **_: Any) -> None:
-    """Make the client and its secret, keep them in a Secret, then say so in the status."""
+    """Create the client and its secret, store them in a Secret and update the status."""
     wanted = {
         "name": meta["name"],
         "callbackURLs": list(spec["callbackUrls"]),

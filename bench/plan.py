@@ -1,4 +1,4 @@
-"""How much to measure, and against whom. Frozen; every question gets the same one."""
+"""Immutable settings shared by all benchmarks of a run."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ from pathlib import Path
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """One call of the bench.
+    """The settings of one run.
 
     Attributes:
-        folder: scratch space on the disk that is measured.
-        seconds: how long one run under load lasts.
-        repetitions: runs of each side, in turn.
-        scale: factor on the numbers of objects; 1 is what the contract names.
-        peer_url, peer_token: a kube-apiserver that runs already; empty: one is started.
-        peer_command: how the kopf operator is started; {namespace} and {file} are filled in.
+        folder: scratch space on the disk being measured.
+        seconds: duration of one run under load.
+        repetitions: runs of each side, alternating.
+        scale: multiplier for object counts; 1 is full size.
+        peer_url, peer_token: an existing kube-apiserver. If empty, one is started.
+        peer_command: the command that starts the kopf operator; {namespace} and {file} are filled in.
     """
 
     folder: Path
@@ -28,5 +28,5 @@ class Plan:
     peer_command: str = ""
 
     def count(self, whole: int) -> int:
-        """So many objects instead of `whole`."""
+        """Scale the object count `whole`."""
         return max(10, int(whole * self.scale))

@@ -1,10 +1,13 @@
-"""OIDC clients at a fake Pocket-ID: Ready for each CPU-second of the operator against a kopf operator that makes the same calls, and what
-clients that are Ready cost in a minute.
+"""Ready OIDC clients per CPU-second of the operator, and the cost per minute of clients that are already Ready.
 
-The fake (tests/fakes/pocketid) and the API server are processes of their own. Logos are off: they would be a call and a download for each
-client on both sides. Each client is one POST, its first secret another, a read back; in Kubernetes the finalizer, the Secret, one status,
-two Events. The minute of the steady state begins 75 s after the last client is Ready, so that it holds the resync of all of them (every 120 s, and
-they were made together): CPU of the operator, requests that the fake's journal has, revisions that the API server's store gained.
+The baseline is a kopf operator that makes the same calls. A fake Pocket-ID (tests/fakes/pocketid) and the API server
+run in separate processes. Logos are disabled because they would add a call and a download per client on both sides.
+Each client takes one POST to create it, another for its first secret and one read. In Kubernetes it takes a finalizer,
+a Secret, one status write and two Events.
+
+The steady-state minute starts 75 s after the last client is Ready, so that it includes every client's resync (they were
+created together and resync every 120 s). It reports the operator's CPU time, the requests logged by the fake and the
+revisions added to the API server's store.
 """
 
 from __future__ import annotations
@@ -44,13 +47,13 @@ PAGE = 100
 
 
 def measure(plan: Plan) -> list[Row]:
-    """The contest, and the steady minute."""
+    """Run the comparison, then measure the steady-state minute."""
     return [contest.row(plan, CLIENTS, plan.count(1000), _repetition), *_steady(plan, plan.count(STEADY))]
 
 
 def _repetition(plan: Plan, folder: Path, count: int, order: tuple[str, ...]) -> dict[str, float]:
     found = {}
-    for side in order:  # a fake for each: what the one made must not stand in the other's list
+    for side in order:  # one fake per side, so neither lists the other's clients
         with _arena(folder / side, count, side) as arena:
             found[side] = contest.run(plan, CLIENTS, arena, side)
     return found
@@ -84,12 +87,12 @@ def _steady(plan: Plan, count: int) -> list[Row]:
     ]  # fmt: skip
 
 
-# --- the world that the operators find
+# --- initial state
 
 
 @contextmanager
 def _arena(folder: Path, count: int, side: str) -> Iterator[Arena]:
-    """An API server with the kinds and an instance, and a fake with nothing in it."""
+    """Start an empty fake, and an API server with the CRDs and an instance."""
     port = free_port()
     folder.mkdir(parents=True)
     ready = folder / "fake-ready"
@@ -119,7 +122,7 @@ async def _furnish(arena: Arena, side: str) -> None:
 
 
 def client_of(side: str, number: str) -> JsonObject:
-    """A client with nothing but what it must have."""
+    """A client with only the required fields."""
     name = f"{side}-{number}"
     return {
         "apiVersion": CLIENT.resource.api_version,

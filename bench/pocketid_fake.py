@@ -1,4 +1,4 @@
-"""The fake Pocket-ID as a program. Enters: {port, ready}. Leaves: a served fake on loopback until it is stopped."""
+"""A subprocess that serves the fake Pocket-ID on loopback. Takes {port, ready}."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""CPU time of the sidecar's files for 50 OIDC backends of one Keystone, as a pass of its controller makes them: in this process, warm."""
+"""CPU time to render the sidecar's files for a Keystone with 50 OIDC backends, as its controller does in a reconcile.
+
+Measured in-process after a warm-up run.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +17,7 @@ AIM = 50
 
 
 def measure(plan: Plan) -> list[Row]:
-    """The first run reads modules and is not counted."""
+    """The first run imports modules and is not counted."""
     project_all(ITEMS, GROUND)
     cpu = spread([_timed() for _ in range(3 * plan.repetitions)], "ms")
     question = f"files of {len(ITEMS)} OIDC backends rendered, median CPU"

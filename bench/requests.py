@@ -1,4 +1,4 @@
-"""How many requests a backend costs until it is Ready, and in a steady pass: counted, against a stub Keystone."""
+"""Requests per backend until it is Ready, and in a steady-state reconcile, counted against a stub Keystone."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ CHILDREN = 0
 
 
 def measure(plan: Plan) -> list[Row]:
-    """Two questions: the first passes, and the pass after them."""
+    """Count requests during convergence and in the steady state."""
     return asyncio.run(_measure(plan))
 
 
@@ -38,7 +38,7 @@ async def _measure(plan: Plan) -> list[Row]:
 
 
 async def _converged(made: Scene, world: ReconcileContext, names: list[str]) -> Counter[str]:
-    """Every request to the API server that is no watch and no list of the cache, until all are Ready."""
+    """Count API server requests until all backends are Ready, excluding the cache's lists and watches."""
     walk = Reconciler(CONTROLLER, world)
     made.client.calls.clear()
     for name in names:
@@ -73,7 +73,7 @@ def _attach(first: Mapping[str, int], names: list[str]) -> Row:
 
 
 async def _steady(made: Scene, world: ReconcileContext, names: list[str]) -> list[Row]:
-    """A process that just started: its first pass over all, then the steady pass that is counted."""
+    """Reconcile every backend as a newly started process would, then count the requests of a second reconcile."""
     walk = Reconciler(CONTROLLER, world)
     for name in names:
         await walk(Key(NAMESPACE, name))

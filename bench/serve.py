@@ -1,8 +1,8 @@
-"""The embedded API server as a program, started as `moorage up` starts it (uvloop), without controllers and node.
+"""A subprocess that starts the embedded API server as `moorage up` does (uvloop), without controllers or a node.
 
-Enters: {data, kubeconfig, ready, sync_ms, cidr}. Leaves: a served API; `ready` then holds how long the start took. On SIGUSR1 it
-writes {commits, revision} to `ready` with the suffix `.stats`. `sync_ms` makes every commit of the store so much slower, before
-it is acknowledged: the store's own code is unchanged, the bench wraps the function that commits.
+Takes {data, kubeconfig, ready, sync_ms, cidr} and writes the startup time to `ready`. On SIGUSR1 it writes {commits,
+revision} to `ready` with the suffix `.stats`. `sync_ms` delays each commit before it is acknowledged. The benchmark
+wraps the commit function for this, and the store's code is unchanged.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from moorage.apiserver.storage import store
 
 
 def slow_sync(milliseconds: float) -> None:
-    """Every commit takes so much longer, as on a disk whose sync does."""
+    """Delay every commit to simulate a disk with slow syncs."""
     quick = store._store
 
     def commit(connection: sqlite3.Connection, batch: list[store.Record]) -> None:

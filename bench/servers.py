@@ -1,7 +1,4 @@
-"""The two API servers that are compared: ours, and kube-apiserver with an etcd that syncs to disk.
-
-Enters: a folder. Leaves: a Served for the time of a `with`.
-"""
+"""Context managers for the API servers being compared: Moorage's, and kube-apiserver with an etcd that syncs to disk."""
 
 from __future__ import annotations
 
@@ -42,7 +39,7 @@ class Served:
         return sum(cpu_seconds(process.pid) for process in self.processes)
 
     def stats(self) -> dict[str, Any]:
-        """Commits and revision of ours."""
+        """Return the embedded server's commit count and revision."""
         path = self.ready.with_suffix(".stats")
         path.unlink(missing_ok=True)
         os.kill(self.processes[0].pid, signal.SIGUSR1)
@@ -81,7 +78,7 @@ def peer(plan: Plan, folder: Path) -> Iterator[Served]:
 
 
 def make_namespace(served: Served, name: str = NAMESPACE) -> None:
-    """A namespace to write to; it may be there already."""
+    """Ensure that the namespace to write to exists."""
     body = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
     spec = {
         "target": served.target.wire(),
@@ -96,7 +93,7 @@ def make_namespace(served: Served, name: str = NAMESPACE) -> None:
 
 
 def config_maps(served: Served, prefix: str, **amount: Any) -> dict[str, Any]:
-    """What the load generator is told: ConfigMaps of 1 KB."""
+    """Load generator settings for creating 1 KB ConfigMaps."""
     body = {
         "apiVersion": "v1",
         "kind": "ConfigMap",

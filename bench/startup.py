@@ -1,5 +1,7 @@
-"""Wall time of `moorage --help` and of `moorage lint` on one file, as a person meets them: whole processes, warm files; and the CPU time
-of `moorage lint` on the corpus of 44."""
+"""Wall time of `moorage --help` and of `moorage lint` on one file, and CPU time of linting the 44-file corpus.
+
+Each is measured as a user would run it: a whole process, with warm file caches.
+"""
 
 from __future__ import annotations
 
@@ -26,7 +28,7 @@ COMMANDS = {
 
 
 def measure(plan: Plan) -> list[Row]:
-    """In turn with an interpreter that does nothing, so that a reader sees what the machine adds."""
+    """Alternate with an interpreter that does nothing, to show the machine's own overhead."""
     environment = _environment(plan.folder)
     runs: dict[str, list[tuple[float, float]]] = {name: [] for name in ("bare", *COMMANDS)}
     for round_ in range(-1, 3 * plan.repetitions):  # round -1 writes bytecode and is not counted
@@ -55,7 +57,7 @@ def measure(plan: Plan) -> list[Row]:
 
 
 def _corpus_row(plan: Plan, environment: dict[str, str]) -> Row:
-    """All 44 files of the corpus in one call: three are admitted, so the command ends with 1."""
+    """Lint all 44 files of the corpus in one call. Only three are valid, so the command exits with 1."""
     folder = plan.folder / "corpus"
     folder.mkdir()
     for _, _, obj in corpus():
@@ -71,13 +73,13 @@ def _corpus_row(plan: Plan, environment: dict[str, str]) -> Row:
 
 
 def _environment(folder: Path) -> dict[str, str]:
-    """As a person has it: bytecode is written and read; here in a folder of the bench."""
+    """Enable bytecode caching, as on a user's machine, but in a scratch directory."""
     kept = {name: value for name, value in children.ENVIRONMENT.items() if name != "PYTHONDONTWRITEBYTECODE"}
     return kept | {"PYTHONPYCACHEPREFIX": str(folder / "bytecode")}
 
 
 def _timed(command: tuple[str, ...], environment: dict[str, str], ends: int = 0) -> tuple[float, float]:
-    """Wall and CPU milliseconds of one run, which ends with this code."""
+    """Return the wall and CPU milliseconds of one run, which must exit with the given code."""
     began = time.perf_counter()
     child = subprocess.Popen(command, env=environment, stdout=subprocess.DEVNULL)
     _, status, used = os.wait4(child.pid, 0)

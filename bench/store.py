@@ -1,4 +1,7 @@
-"""Durable creates of a 1 KB ConfigMap over TLS at 64 writers; writes a sync; watchers; the start with many objects."""
+"""Durable creates of a 1 KB ConfigMap over TLS with 64 writers.
+
+Also measures writes per disk sync, delivery to watchers and startup time with many objects.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +20,7 @@ WATCHERS = 100
 
 
 def measure(plan: Plan) -> list[Row]:
-    """Four questions about the store."""
+    """Run the four store benchmarks."""
     return [*creates(plan), *syncs(plan), watchers(plan), start(plan)]
 
 
@@ -71,7 +74,7 @@ def _loaded(served: Served, prefix: str, seconds: float) -> dict[str, Any]:
 
 
 def syncs(plan: Plan) -> list[Row]:
-    """Acknowledged writes for each commit, when a commit takes 4 ms more: at the store's own door, and over TLS."""
+    """Measure acknowledged writes per commit with 4 ms added to each commit, directly on the store and over TLS."""
     inner, outer = [], []
     with ours(plan.folder / "slow", sync_ms=SYNC_MS) as mine:
         for round_ in range(plan.repetitions):
@@ -133,7 +136,7 @@ def _until_watching(child: subprocess.Popen[str]) -> None:
 
 
 def start(plan: Plan) -> Row:
-    """From the call of `start` to a server that serves, with 10,000 objects in its file."""
+    """Measure the time from calling `start` until the server is ready, with 10,000 stored objects."""
     count, folder = plan.count(10_000), plan.folder / "start"
     with ours(folder) as mine:
         run = children.ask("load", config_maps(mine, "o", count=count))

@@ -1,7 +1,4 @@
-"""What a question is answered with, and how the answers are printed and written down.
-
-Enters: samples. Leaves: text. It measures nothing.
-"""
+"""Benchmark results, formatted as plain text or Markdown."""
 
 from __future__ import annotations
 
@@ -32,7 +29,7 @@ class Spread:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """One answer. `met` is None where the figure is told and nothing is aimed at."""
+    """One result. `met` is None if the figure has no target."""
 
     question: str
     ours: str
@@ -51,7 +48,7 @@ HEADER = ("question", "ours", "peer", "ratio or count", "aim", "met")
 
 
 def short(value: float) -> str:
-    """Three figures that matter."""
+    """Format a number with three significant digits."""
     if value == int(value) and abs(value) < 1e6:
         return str(int(value))
     if abs(value) >= 100:
@@ -65,7 +62,7 @@ def spread(samples: Sequence[float], unit: str = "") -> Spread:
 
 
 def paired(ours: Sequence[float], peer: Sequence[float]) -> Spread:
-    """Ratios ours/peer, repetition by repetition: what the machine's mood did to both cancels out."""
+    """Compute ours/peer for each repetition, so that machine noise affecting both cancels out."""
     return Spread(tuple(a / b for a, b in zip(ours, peer, strict=True)), "x")
 
 

@@ -1,7 +1,4 @@
-"""One API server as load generators see it: where, trusted how, as whom.
-
-Enters: a kubeconfig. Leaves: a Target that survives JSON.
-"""
+"""An API server's address, CA and credentials, read from a kubeconfig and passed to load generators as JSON."""
 
 from __future__ import annotations
 
@@ -27,7 +24,7 @@ class Target:
 
     @property
     def context(self) -> ssl.SSLContext:
-        """TLS as a client of this server speaks it, HTTP/1.1 only."""
+        """Build a client TLS context for HTTP/1.1 only."""
         if self.authority:
             context = ssl.create_default_context(cafile=self.authority)
         else:
@@ -45,7 +42,7 @@ class Target:
         return f"Host: {self.host}:{self.port}\r\n{token}User-Agent: bench\r\nAccept: application/json\r\n"
 
     def wire(self) -> dict[str, Any]:
-        """For a program's specification."""
+        """Serialize for a subprocess."""
         return asdict(self)
 
 

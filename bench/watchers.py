@@ -1,7 +1,8 @@
-"""Many watches at once, each counting. A program.
+"""A subprocess that opens many watches and counts their events.
 
-Enters: {target, path, watchers, count}. Prints `watching` when all are open. Leaves: JSON {events, wrong}: `wrong` counts objects
-seen twice and resourceVersions that do not rise. It ends when every watcher has seen `count` objects, or 60 s after the last event.
+Takes {target, path, watchers, count}. Prints `watching` once all are open, then JSON {events, wrong}. `wrong` counts
+duplicate objects and resourceVersions that do not increase. Exits when every watcher has seen `count` objects, or 60 s
+after the last event.
 """
 
 from __future__ import annotations

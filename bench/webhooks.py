@@ -1,7 +1,7 @@
-"""Our admission server as a program: an operator without controllers, its reflectors synced.
+"""A subprocess that serves the admission webhooks over TLS, as an operator without controllers.
 
-Enters: {kubeconfig, bind, certificates, siblings, ready}. Leaves: webhooks over TLS. `ready` appears when they are served and the
-reflector holds that many backends.
+Takes {kubeconfig, bind, certificates, siblings, ready}. Writes `ready` once the webhooks are served and the cache holds
+`siblings` backends.
 """
 
 from __future__ import annotations
