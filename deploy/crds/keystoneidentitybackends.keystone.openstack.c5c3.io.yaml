@@ -32,7 +32,7 @@ spec:
             type: object
           spec:
             type: object
-            description: What is wanted.
+            description: Desired state.
             properties:
               keystoneRef:
                 type: object
@@ -82,7 +82,7 @@ spec:
                     enum:
                     - Retain
                     - Delete
-                    description: 'What becomes of a managed domain when this resource is deleted: Retain leaves it, Delete
+                    description: 'What happens to a managed domain when this resource is deleted: Retain leaves it, Delete
                       disables and then deletes it. Adopted domains are always retained.'
                     default: Retain
                   description:
@@ -124,7 +124,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: 'Stays empty: the data keys of the Secret are fixed by the field that refers to it.'
+                        description: 'Must be empty: the data keys of the Secret are fixed by the field that refers to it.'
                     required:
                     - name
                   suffix:
@@ -198,7 +198,7 @@ spec:
                     - treeDN
                   readOnly:
                     type: boolean
-                    description: Forbids Keystone to create, change or delete users and groups in the directory.
+                    description: Prevents Keystone from creating, changing or deleting users and groups in the directory.
                     default: true
                   tls:
                     type: object
@@ -216,7 +216,8 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: 'Stays empty: the data keys of the Secret are fixed by the field that refers to it.'
+                            description: 'Must be empty: the data keys of the Secret are fixed by the field that refers to
+                              it.'
                         required:
                         - name
                     required:
@@ -293,9 +294,9 @@ spec:
                     - jwksURI
                   caBundleSecretRef:
                     type: object
-                    description: 'Secret with the CA bundle of the provider under the fixed data key ca.crt: the only roots
-                      that the fetch of its discovery document trusts then. The sidecar has one bundle for the OIDC backends
-                      of a Keystone: it trusts this one beside its own roots.'
+                    description: Secret with the CA bundle of the provider under the fixed data key ca.crt. Only these CAs
+                      are trusted when fetching its discovery document. The sidecar trusts them for all OIDC backends of the
+                      Keystone, in addition to its system CAs.
                     properties:
                       name:
                         type: string
@@ -305,12 +306,12 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: 'Stays empty: the data keys of the Secret are fixed by the field that refers to it.'
+                        description: 'Must be empty: the data keys of the Secret are fixed by the field that refers to it.'
                     required:
                     - name
                   clientID:
                     type: string
-                    description: Our client at the provider.
+                    description: Client ID registered at the provider.
                     minLength: 1
                     maxLength: 256
                   clientSecretRef:
@@ -325,7 +326,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: 'Stays empty: the data keys of the Secret are fixed by the field that refers to it.'
+                        description: 'Must be empty: the data keys of the Secret are fixed by the field that refers to it.'
                     required:
                     - name
                   protocolID:
@@ -366,10 +367,11 @@ spec:
                     properties:
                       enabled:
                         type: boolean
-                        description: Whether bearer tokens are introspected; one backend of a Keystone at most.
+                        description: Whether bearer tokens are introspected; at most one backend per Keystone may enable this.
                       tlsVerify:
                         type: boolean
-                        description: Whether the endpoint's certificate is verified, which is the default; false is for laboratories.
+                        description: Whether the endpoint's certificate is verified, which is the default; use false only
+                          for testing.
                     required:
                     - enabled
                   sessionType:
@@ -424,7 +426,8 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: 'Stays empty: the data keys of the Secret are fixed by the field that refers to it.'
+                            description: 'Must be empty: the data keys of the Secret are fixed by the field that refers to
+                              it.'
                         required:
                         - name
                       url:
@@ -434,8 +437,8 @@ spec:
                         pattern: ^https://
                       caBundleSecretRef:
                         type: object
-                        description: 'Secret with the CA bundle for url under the fixed data key ca.crt: the only roots that
-                          its fetch trusts then.'
+                        description: Secret with the CA bundle for url under the fixed data key ca.crt. Only these CAs are
+                          trusted when fetching it.
                         properties:
                           name:
                             type: string
@@ -445,7 +448,8 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: 'Stays empty: the data keys of the Secret are fixed by the field that refers to it.'
+                            description: 'Must be empty: the data keys of the Secret are fixed by the field that refers to
+                              it.'
                         required:
                         - name
                     x-kubernetes-validations:
@@ -457,7 +461,7 @@ spec:
                     properties:
                       certificateSecretRef:
                         type: object
-                        description: Secret with tls.crt and tls.key; without it a pair is made once and kept.
+                        description: Secret with tls.crt and tls.key; without it a pair is generated once and kept.
                         properties:
                           name:
                             type: string
@@ -467,7 +471,8 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: 'Stays empty: the data keys of the Secret are fixed by the field that refers to it.'
+                            description: 'Must be empty: the data keys of the Secret are fixed by the field that refers to
+                              it.'
                         required:
                         - name
                   protocolID:
@@ -493,7 +498,7 @@ spec:
                       maxLength: 128
                       pattern: ^[A-Za-z0-9_]+$
                     description: 'Assertion attributes passed on to Keystone as MELLON-<attribute>. Several values of one
-                      are joined with ;, where Keystone splits them again: no value may hold a ; of its own.'
+                      are joined with ;, where Keystone splits them again: a value must not itself contain ;.'
                     maxItems: 32
                     x-kubernetes-list-type: atomic
                 required:
@@ -503,13 +508,13 @@ spec:
                 type: array
                 items:
                   type: object
-                  description: One mapping rule of Keystone.
+                  description: A Keystone mapping rule.
                   properties:
                     local:
                       type: array
                       items:
                         type: object
-                        description: What a matched user maps to.
+                        description: The local identity that a matched user maps to.
                         properties:
                           user:
                             type: object
@@ -582,7 +587,7 @@ spec:
                             type: array
                             items:
                               type: object
-                              description: A project that is made for the user at login.
+                              description: A project that is created for the user at login.
                               properties:
                                 name:
                                   type: string
@@ -658,14 +663,14 @@ spec:
                             type: array
                             items:
                               type: string
-                            description: Values that are taken out.
+                            description: Values to remove.
                             maxItems: 32
                             x-kubernetes-list-type: atomic
                           whitelist:
                             type: array
                             items:
                               type: string
-                            description: Values that alone are kept.
+                            description: The only values to keep.
                             maxItems: 32
                             x-kubernetes-list-type: atomic
                         required:
@@ -677,15 +682,15 @@ spec:
                   required:
                   - local
                   - remote
-                description: 'Keystone mapping rules of a federation backend. A rule can name any user and group: whoever
-                  may write this decides who gets in.'
+                description: 'Keystone mapping rules of a federation backend. A rule can name any user and group: anyone who
+                  can edit this field controls who can log in.'
                 maxItems: 32
                 x-kubernetes-list-type: atomic
               groups:
                 type: array
                 items:
                   type: object
-                  description: A local group in this backend's domain; created when missing, never changed.
+                  description: A local group in this backend's domain. It is created if missing and never changed.
                   properties:
                     name:
                       type: string
@@ -770,14 +775,13 @@ spec:
               message: extraOptions are only supported on type LDAP
           status:
             type: object
-            description: What was observed.
+            description: Observed state.
             properties:
               conditions:
                 type: array
                 items:
                   type: object
-                  description: 'metav1.Condition as a status holds it: `conditions: tuple[StoredCondition, ...]`, a list map
-                    by type.'
+                  description: One aspect of the resource's current state.
                   properties:
                     type:
                       type: string
@@ -808,7 +812,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                     message:
                       type: string
-                      description: The details of the transition, for people; may be empty.
+                      description: A human-readable explanation. May be empty.
                       maxLength: 32768
                   required:
                   - type
@@ -816,7 +820,7 @@ spec:
                   - lastTransitionTime
                   - reason
                   - message
-                description: What is known about the resource; Ready sums it up.
+                description: The resource's current state. Ready summarizes the other conditions.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
@@ -834,8 +838,8 @@ spec:
               domainRenewals:
                 type: integer
                 format: int64
-                description: How often the domain of an LDAP backend was made anew or got its name back; each time Keystone
-                  rolls once.
+                description: How often the domain of an LDAP backend was recreated or had its name restored. Each renewal
+                  restarts the Keystone pods.
               directoryRejection:
                 type: object
                 description: Why the declared LDAP settings do not work. Preserves a hold and its backoff across operator
@@ -878,13 +882,13 @@ spec:
                 description: Secret with the service provider's SAML metadata.
               applied:
                 type: object
-                description: 'What this backend put into Keystone: names and ids.'
+                description: Names and IDs of this backend's objects in Keystone.
                 properties:
                   identityProviders:
                     type: array
                     items:
                       type: object
-                      description: An identity provider with what stands beside it.
+                      description: An identity provider with its mapping and protocols.
                       properties:
                         name:
                           type: string
@@ -911,7 +915,7 @@ spec:
                     type: array
                     items:
                       type: object
-                      description: A group that was declared.
+                      description: A group that this backend declares or previously declared.
                       properties:
                         name:
                           type: string
@@ -923,7 +927,7 @@ spec:
                           type: array
                           items:
                             type: object
-                            description: A role assignment of a group, on a project or, without one, on this backend's domain.
+                            description: A group's role assignment on a project or, if none is set, on this backend's domain.
                             properties:
                               role:
                                 type: string
@@ -958,18 +962,18 @@ spec:
                     format: date-time
                   validUntil:
                     type: string
-                    description: When it, or its last signing certificate, ends; absent when it does not say.
+                    description: When it, or its last signing certificate, expires; absent if unspecified.
                     format: date-time
                   stale:
                     type: boolean
                     description: Whether a newer fetch failed, so that the last good one is in use.
               serviceProvider:
                 type: object
-                description: Our side of SAML.
+                description: State of the SAML service provider.
                 properties:
                   certificateNotAfter:
                     type: string
-                    description: When the certificate ends.
+                    description: When the certificate expires.
                     format: date-time
                 required:
                 - certificateNotAfter

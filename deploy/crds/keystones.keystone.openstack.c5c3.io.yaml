@@ -32,7 +32,7 @@ spec:
             type: object
           spec:
             type: object
-            description: What is wanted.
+            description: Desired state of the Keystone.
             properties:
               image:
                 type: object
@@ -125,7 +125,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: Data key; the keys of this reference are fixed, so it stays empty.
+                        description: 'Must be empty: the data keys of the Secret are fixed by the field that refers to it.'
                     required:
                     - name
                   credentialsMode:
@@ -159,7 +159,8 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: Data key; the keys of this reference are fixed, so it stays empty.
+                            description: 'Must be empty: the data keys of the Secret are fixed by the field that refers to
+                              it.'
                         required:
                         - name
                       clientCertSecretRef:
@@ -174,7 +175,8 @@ spec:
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                           key:
                             type: string
-                            description: Data key; the keys of this reference are fixed, so it stays empty.
+                            description: 'Must be empty: the data keys of the Secret are fixed by the field that refers to
+                              it.'
                         required:
                         - name
                   replicas:
@@ -206,7 +208,7 @@ spec:
                   fieldPath: .credentialsMode
               cache:
                 type: object
-                description: The shared cache; without it nothing is kept from one request to the next.
+                description: The shared cache; without it nothing is cached between requests.
                 properties:
                   clusterRef:
                     type: object
@@ -231,7 +233,7 @@ spec:
                     - memcached:11211
                   backend:
                     type: string
-                    description: oslo.cache backend. dogpile.cache.memory needs no server and lives in each worker alone.
+                    description: oslo.cache backend. dogpile.cache.memory needs no server and is local to each worker.
                     minLength: 1
                     maxLength: 128
                     pattern: ^[A-Za-z0-9_.]+$
@@ -262,11 +264,11 @@ spec:
                       requests:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: What is reserved; quantities by resource name.
+                        description: Requested quantities by resource name.
                       limits:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: What is the most; quantities by resource name.
+                        description: Maximum quantities by resource name.
                   terminationGracePeriodSeconds:
                     type: integer
                     format: int64
@@ -300,7 +302,7 @@ spec:
                   fieldPath: .preStopSleepSeconds
               fernet:
                 type: object
-                description: Keys of the tokens.
+                description: Keys that encrypt tokens.
                 properties:
                   rotationSchedule:
                     type: string
@@ -311,18 +313,18 @@ spec:
                   maxActiveKeys:
                     type: integer
                     format: int32
-                    description: Keys that are kept.
+                    description: Number of keys to keep.
                     minimum: 3
                     maximum: 64
                     default: 3
                   suspend:
                     type: boolean
-                    description: No rotation while true.
+                    description: Suspends rotation.
                     default: false
                 default: {}
               credentialKeys:
                 type: object
-                description: Keys of stored credentials.
+                description: Keys that encrypt stored credentials.
                 properties:
                   rotationSchedule:
                     type: string
@@ -333,13 +335,13 @@ spec:
                   maxActiveKeys:
                     type: integer
                     format: int32
-                    description: Keys that are kept.
+                    description: Number of keys to keep.
                     minimum: 3
                     maximum: 64
                     default: 3
                   suspend:
                     type: boolean
-                    description: No rotation while true.
+                    description: Suspends rotation.
                     default: false
                 default: {}
               bootstrap:
@@ -367,7 +369,7 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       key:
                         type: string
-                        description: Data key; the keys of this reference are fixed, so it stays empty.
+                        description: 'Must be empty: the data keys of the Secret are fixed by the field that refers to it.'
                     required:
                     - name
                   region:
@@ -388,7 +390,7 @@ spec:
                 - adminPasswordSecretRef
               federation:
                 type: object
-                description: What federation backends need.
+                description: Settings shared by federated backends.
                 properties:
                   proxyImage:
                     type: object
@@ -463,13 +465,13 @@ spec:
                 - hostname
               networkPolicy:
                 type: object
-                description: A NetworkPolicy around the pods.
+                description: A NetworkPolicy for the pods.
                 properties:
                   ingress:
                     type: array
                     items:
                       type: object
-                      description: 'Who may connect: pods of these namespaces, these pods.'
+                      description: Namespaces and pods that may connect.
                       properties:
                         namespaceSelector:
                           type: object
@@ -479,7 +481,7 @@ spec:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                           description: Pods, a label selector.
-                    description: Who may reach the API.
+                    description: Peers that may connect to the API.
                     minItems: 1
                     maxItems: 64
                   additionalEgress:
@@ -498,12 +500,12 @@ spec:
                   minReplicas:
                     type: integer
                     format: int32
-                    description: Fewest pods.
+                    description: Minimum number of pods.
                     minimum: 1
                   maxReplicas:
                     type: integer
                     format: int32
-                    description: Most pods.
+                    description: Maximum number of pods.
                     minimum: 1
                   targetCPUUtilization:
                     type: integer
@@ -545,18 +547,19 @@ spec:
                     default: 1
                   httpKeepAlive:
                     type: boolean
-                    description: 'Has no effect: a connection ends with its answer, since an idle one would hold a worker.'
+                    description: 'Has no effect: each connection closes after one response, since an idle one would hold a
+                      worker.'
                     default: true
                   httpKeepAliveTimeout:
                     type: integer
                     format: int32
-                    description: 'Not supported by this release: a connection ends with its answer.'
+                    description: 'Not supported by this release: each connection closes after one response.'
                     minimum: 1
                     maximum: 3600
                   harakiri:
                     type: integer
                     format: int32
-                    description: Seconds after which a request that hangs ends with its worker; 60 where it is left out.
+                    description: Seconds after which a worker with a hanging request is killed; default 60.
                     minimum: 1
                 x-kubernetes-validations:
                 - rule: '!has(self.httpKeepAliveTimeout) || self.httpKeepAlive'
@@ -565,14 +568,14 @@ spec:
                 default: {}
               logging:
                 type: object
-                description: What Keystone logs.
+                description: Logging settings.
                 properties:
                   format:
                     type: string
                     enum:
                     - text
                     - json
-                    description: Form of a line.
+                    description: Log format.
                     default: text
                   level:
                     type: string
@@ -582,7 +585,7 @@ spec:
                     - WARNING
                     - INFO
                     - DEBUG
-                    description: Least level that is logged.
+                    description: Minimum log level.
                     default: INFO
                   debug:
                     type: boolean
@@ -607,22 +610,22 @@ spec:
                   type: object
                   additionalProperties:
                     type: string
-                description: Options of keystone.conf by section; they win over everything the operator sets.
+                description: Options of keystone.conf by section; they override everything the operator sets.
                 maxProperties: 64
               plugins:
                 type: array
                 items:
                   type: object
-                  description: A plugin of the image with its own section of keystone.conf.
+                  description: A plugin in the image that has its own configuration section.
                   properties:
                     name:
                       type: string
-                      description: Name, for people.
+                      description: Display name.
                       minLength: 1
                       maxLength: 64
                     configSection:
                       type: string
-                      description: Section of keystone.conf.
+                      description: Section of the service's configuration file.
                       minLength: 1
                       maxLength: 64
                       pattern: ^[A-Za-z0-9_.-]+$
@@ -641,7 +644,7 @@ spec:
                 type: array
                 items:
                   type: object
-                  description: A WSGI filter in api-paste.ini. Keystone 30 does not read that file.
+                  description: A WSGI filter in api-paste.ini.
                   properties:
                     name:
                       type: string
@@ -671,7 +674,7 @@ spec:
                   required:
                   - name
                   - filterFactory
-                description: WSGI filters.
+                description: WSGI filters in api-paste.ini, which stock Keystone 30 does not read.
                 maxItems: 32
               policyOverrides:
                 type: object
@@ -711,12 +714,12 @@ spec:
                     default: 0 0 1 * *
                   suspend:
                     type: boolean
-                    description: No rotation while true.
+                    description: Suspends rotation.
                     default: false
                   passwordLength:
                     type: integer
                     format: int32
-                    description: Characters of a new password.
+                    description: Length of a new password.
                     minimum: 24
                     maximum: 128
                     default: 32
@@ -732,7 +735,7 @@ spec:
                     default: 0 * * * *
                   suspend:
                     type: boolean
-                    description: No run while true.
+                    description: Suspends the CronJob.
                     default: false
                   args:
                     type: array
@@ -787,14 +790,13 @@ spec:
               message: targetClusterRef is immutable
           status:
             type: object
-            description: What is.
+            description: Observed state.
             properties:
               conditions:
                 type: array
                 items:
                   type: object
-                  description: 'metav1.Condition as a status holds it: `conditions: tuple[StoredCondition, ...]`, a list map
-                    by type.'
+                  description: One aspect of the resource's current state.
                   properties:
                     type:
                       type: string
@@ -825,7 +827,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                     message:
                       type: string
-                      description: The details of the transition, for people; may be empty.
+                      description: A human-readable explanation. May be empty.
                       maxLength: 32768
                   required:
                   - type
@@ -833,20 +835,20 @@ spec:
                   - lastTransitionTime
                   - reason
                   - message
-                description: What is known about the resource; Ready sums it up.
+                description: The resource's current state. Ready summarizes the other conditions.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type
               observedGeneration:
                 type: integer
                 format: int64
-                description: metadata.generation of the last pass.
+                description: The generation last reconciled.
               endpoint:
                 type: string
                 description: URL of the Identity API.
               installedRelease:
                 type: string
-                description: Release that serves.
+                description: Release that is currently running.
               targetRelease:
                 type: string
                 description: Release that is being rolled out.
@@ -857,7 +859,7 @@ spec:
                 type: array
                 items:
                   type: object
-                  description: An identity backend that is left out until a person mends it, or a sibling.
+                  description: An identity backend that is skipped until it or a conflicting backend is fixed.
                   properties:
                     name:
                       type: string
@@ -865,16 +867,16 @@ spec:
                     observedGeneration:
                       type: integer
                       format: int64
-                      description: Its metadata.generation that was looked at.
+                      description: The backend generation that was evaluated.
                     message:
                       type: string
-                      description: Why it is left out.
+                      description: Why the backend is skipped.
                       maxLength: 1024
                   required:
                   - name
                   - observedGeneration
                   - message
-                description: Identity backends that are left out for a fault; not those that only wait.
+                description: Identity backends that are skipped because of an error, excluding pending ones.
                 maxItems: 200
         required:
         - spec

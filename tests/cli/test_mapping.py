@@ -184,7 +184,9 @@ def test_a_declared_one_is_refused_before_it_is_tried(moorage: Run, good: Path) 
     good.write_text(yaml.safe_dump(obj))
     done = moorage("mapping", "test", good, "--claim", "preferred_username=bob")
     assert done.returncode != 0
-    assert 'spec.mappings[0].remote[3].anyOneOf[0]: Invalid value: "^([a-z]+)*$": can take for ever' in done.stderr
+    assert (
+        'spec.mappings[0].remote[3].anyOneOf[0]: Invalid value: "^([a-z]+)*$": backtracks exponentially' in done.stderr
+    )
 
 
 def test_a_folder_is_taken_as_other_commands_take_it(moorage: Run, good: Path, tmp_path: Path) -> None:

@@ -256,7 +256,7 @@ def test_a_description_holds_no_control_character(moorage: Run, text: str) -> No
         ("ldap://", "names no host"),
         ("ldap://u:geheim@h", "user information"),
         ("ldap://h:99999", "no port between"),
-        ("ldap://a ldap://b", "a blank"),
+        ("ldap://a ldap://b", "whitespace"),
         ("ldap://h/dc=x", "more than scheme"),
     ],
 )
@@ -279,7 +279,9 @@ def test_a_placeholder_of_an_authority_is_told_before_anybody_waits_for_it(moora
         "acme",
         "spec.oidc.caBundleSecretRef",
     )
-    assert told["message"].startswith("spec.oidc.caBundleSecretRef: key ca.crt of Secret acme-ca holds no certificate")
+    assert told["message"].startswith(
+        "spec.oidc.caBundleSecretRef: key ca.crt of Secret acme-ca contains no certificate"
+    )
     alone = moorage("lint", oidc / "30-backend.yaml", "-o", "json")
     assert not [item for item in json.loads(alone.stdout)["findings"] if item["rule"] == "Secret"]
 
@@ -308,4 +310,4 @@ def test_a_bundle_that_can_be_read_is_not_told(moorage: Run) -> None:
     for content, told in ((Authority("a").pem.decode(), False), ("put it here", True), ("", True)):
         given = yaml.safe_dump_all([backend, {**secret, "stringData": {"ca.crt": content}}])
         done = moorage("lint", "-", given=given)
-        assert ("key ca.crt of Secret ca holds no certificate" in done.stdout) == told, done.stdout
+        assert ("key ca.crt of Secret ca contains no certificate" in done.stdout) == told, done.stdout

@@ -1,1 +1,1 @@
-"""Public bug reports and decisions, proved on real parts."""
+"""Regression tests for public bug reports, on real components."""

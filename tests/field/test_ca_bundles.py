@@ -1,4 +1,4 @@
-"""Directories that several authorities prove, from a declared backend to a login: what the pods see is what the domains look for (F5, F6)."""
+"""Logins work for declared directories with different CAs."""
 
 from __future__ import annotations
 

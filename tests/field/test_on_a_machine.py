@@ -1,4 +1,4 @@
-"""Field reports that only running pods can settle: shell words in every field, ports of directories, one replica of SQLite."""
+"""Cases that need running pods: shell syntax in fields, directory ports and SQLite's replica limit."""
 
 from __future__ import annotations
 

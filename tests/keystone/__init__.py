@@ -1,1 +1,1 @@
-"""Tests of the Keystone rooms, and the stub that stands for Keystone where a real one would be too slow."""
+"""Tests of the Keystone controllers, with a stub Keystone where a real one is too slow."""

@@ -1,8 +1,4 @@
-"""Case folders: `given.yaml` says what goes in, `want/` holds what comes out, one file a thing.
-
-Enters: the folders of a door and file texts. Leaves: parameters, or a comparison; with `--update-cases` the `want/` folder is
-written anew, to be reviewed as a diff.
-"""
+"""Golden cases: `given.yaml` is the input and `want/` the expected output, which `--update-cases` rewrites."""
 
 from __future__ import annotations
 
@@ -34,7 +30,7 @@ def plain(path: Path) -> dict[str, Any]:
 
 
 def cases(doors: Path, load: Callable[[Path], Mapping[str, Any]] = plain) -> list[Any]:
-    """One parameter for each folder of a door, with the marks that its `case:` names."""
+    """Return one parameter per case folder of a phase, marked with its `case:` IDs."""
     found = []
     for folder in sorted(doors.iterdir()):
         ids = str(load(folder / "given.yaml").get("case", "")).replace(",", " ").split()

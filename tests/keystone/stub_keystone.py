@@ -92,7 +92,7 @@ class StubKeystone:
         self.failures.append(Failure(pattern, status, text, times))
 
     def count(self) -> Counter[str]:
-        """Requests by method; logins apart."""
+        """Requests by method, excluding logins."""
         return Counter("login" if path.endswith("/auth/tokens") else method for method, path, _ in self.requests)
 
     def writes(self) -> list[tuple[str, str, Any]]:

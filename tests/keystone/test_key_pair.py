@@ -1,4 +1,4 @@
-"""The key pair of the SAML service provider: how it is made, and what is said of one that cannot serve."""
+"""Generation and validation of the SAML key pair."""
 
 from __future__ import annotations
 
@@ -47,8 +47,11 @@ def test_a_long_name_still_makes_a_certificate() -> None:
     [
         ({CERTIFICATE: b""}, "tls.crt is missing or empty"),
         ({KEY: b""}, "tls.key is missing or empty"),
-        ({CERTIFICATE: b"no certificate"}, "tls.crt is no PEM certificate"),
-        ({KEY: b"-----BEGIN RSA PRIVATE KEY-----\nAAAA\n-----END RSA PRIVATE KEY-----\n"}, "tls.key is no unencrypted"),
+        ({CERTIFICATE: b"no certificate"}, "tls.crt is not a PEM certificate"),
+        (
+            {KEY: b"-----BEGIN RSA PRIVATE KEY-----\nAAAA\n-----END RSA PRIVATE KEY-----\n"},
+            "tls.key is not an unencrypted",
+        ),
     ],
 )
 def test_a_pair_that_cannot_serve_is_named_without_a_value(pair: Pair, change: dict[str, bytes], why: str) -> None:
@@ -68,7 +71,7 @@ def test_a_key_of_another_certificate_is_refused(pair: Pair) -> None:
 def test_a_key_that_mellon_cannot_use_is_refused(pair: Pair) -> None:
     key = ec.generate_private_key(ec.SECP256R1())
     pem = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption())
-    assert read_pair({**data(pair), KEY: pem}) == "tls.key is no RSA key"
+    assert read_pair({**data(pair), KEY: pem}) == "tls.key is not an RSA key"
 
 
 def test_a_key_is_never_printed(pair: Pair) -> None:

@@ -1,4 +1,4 @@
-"""Every word that a case shows is a word that the reference lists."""
+"""The reference lists every reason that appears in a golden case."""
 
 from __future__ import annotations
 

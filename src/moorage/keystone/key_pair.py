@@ -70,13 +70,13 @@ def _pair(certificate: bytes, key: bytes) -> Pair | str:
     try:
         found = x509.load_pem_x509_certificates(certificate)[0]
     except ValueError:
-        return f"{CERTIFICATE} is no PEM certificate"
+        return f"{CERTIFICATE} is not a PEM certificate"
     try:
         private = load_pem_private_key(key, None)
     except (ValueError, TypeError):
-        return f"{KEY} is no unencrypted PEM private key"
+        return f"{KEY} is not an unencrypted PEM private key"
     if not isinstance(private, rsa.RSAPrivateKey):
-        return f"{KEY} is no RSA key"
+        return f"{KEY} is not an RSA key"
     if _public(private.public_key()) != _public(found.public_key()):
         return f"{KEY} does not belong to {CERTIFICATE}"
     return Pair(certificate, key)

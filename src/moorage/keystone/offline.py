@@ -163,7 +163,7 @@ def _document(
         return source
     content = references.documents.get(source.url)
     if content is None:
-        why = f"the operator would fetch {source.url}: give it by --document {source.url}=FILE"
+        why = f"the operator would fetch {source.url}: provide it with --document {source.url}=FILE"
         return Fault("MetadataUnavailable", why)
     return source.read(content, references.now)
 

@@ -22,7 +22,7 @@ from moorage.core.meta import JsonObject, Key
 
 from .key_pair import CERTIFICATE, KEY
 
-PASSPHRASE: Final = "made-by-the-operator"  # noqa: S105 - of nobody
+PASSPHRASE: Final = "made-by-the-operator"  # noqa: S105 - a placeholder
 TEXT: Final = "made by the operator\n"
 _OFFSETS: Final = ((b"moorage render: p", 152), (b"moorage render: q", 54))
 """The distance from each label's hash to the next prime."""

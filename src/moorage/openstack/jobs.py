@@ -91,15 +91,15 @@ def next_step(
     if live is None:
         return Create(JOB, desired)
     if not controlled_by(live, meta["ownerReferences"][0]["uid"]):
-        return Stalled(reasons.failed, f'Job "{name}" exists and is not ours; delete or rename it')
+        return Stalled(reasons.failed, f'Job "{name}" exists and is not owned by this resource; delete or rename it')
     state = job_state(live)
     if state == "ending":
-        return Waiting(reasons.running, f'Job "{name}" of before is ending', after=reasons.poll)
+        return Waiting(reasons.running, f'Job "{name}" from the previous run is terminating', after=reasons.poll)
     if input_hash(live) != input_hash(desired):
         return Remove(JOB, live, "Foreground")
     if state == "running":
         detail = f"; {pod_failure}" if pod_failure else ""
-        return Waiting(reasons.running, f'Job "{name}" runs{detail}', after=reasons.poll)
+        return Waiting(reasons.running, f'Job "{name}" is running{detail}', after=reasons.poll)
     if state == "complete":
         return None
     since = failed_since(live)
@@ -107,4 +107,4 @@ def next_step(
     if delay <= 0:
         return Remove(JOB, live, "Foreground")
     detail = f": {pod_failure}" if pod_failure else f"; see `kubectl logs -n {meta['namespace']} job/{name}`"
-    return Waiting(reasons.failed, f'Job "{name}" failed{detail}. It is tried again within a minute', after=delay)
+    return Waiting(reasons.failed, f'Job "{name}" failed{detail}. It will be retried within a minute', after=delay)

@@ -55,7 +55,7 @@ def _rules_of(name: str, config_map: JsonObject | None) -> dict[str, str]:
     except yaml.YAMLError:
         rules = None
     if not isinstance(rules, dict) or not all(isinstance(k, str) and isinstance(v, str) for k, v in rules.items()):
-        raise ConfigFault(f'ConfigMap "{name}": "{POLICY_FILE}" is no YAML mapping of rule names to rules')
+        raise ConfigFault(f'ConfigMap "{name}": "{POLICY_FILE}" is not a YAML mapping of rule names to rules')
     return rules
 
 

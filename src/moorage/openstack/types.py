@@ -25,7 +25,7 @@ class SecretRef(Model):
 
     name: str = field(doc="Name of the Secret.", min_length=1, max_length=253, pattern=DNS_SUBDOMAIN)
     key: str | None = field(
-        None, doc="Stays empty: the data keys of the Secret are fixed by the field that refers to it."
+        None, doc="Must be empty: the data keys of the Secret are fixed by the field that refers to it."
     )
 
 
@@ -133,7 +133,7 @@ class Cache(Model):
     )
     backend: str = field(
         DEFAULT_CACHE,
-        doc=f"oslo.cache backend. {MEMORY_CACHE} needs no server and lives in each worker alone.",
+        doc=f"oslo.cache backend. {MEMORY_CACHE} needs no server and is local to each worker.",
         min_length=1,
         max_length=128,
         pattern=r"^[A-Za-z0-9_.]+$",
@@ -151,8 +151,8 @@ class Cache(Model):
 class Resources(Model):
     """Compute resources of the API container."""
 
-    requests: dict[str, Any] | None = field(None, doc="What is reserved; quantities by resource name.")
-    limits: dict[str, Any] | None = field(None, doc="What is the most; quantities by resource name.")
+    requests: dict[str, Any] | None = field(None, doc="Requested quantities by resource name.")
+    limits: dict[str, Any] | None = field(None, doc="Maximum quantities by resource name.")
 
 
 class Deployment(Model):
@@ -204,18 +204,18 @@ class Uwsgi(Model):
     processes: int = field(2, doc="Worker processes of a pod.", minimum=1, maximum=256, format="int32")
     threads: int = field(1, doc="Threads of a worker.", minimum=1, maximum=256, format="int32")
     http_keep_alive: bool = field(
-        True, doc="Has no effect: a connection ends with its answer, since an idle one would hold a worker."
+        True, doc="Has no effect: each connection closes after one response, since an idle one would hold a worker."
     )
     http_keep_alive_timeout: int | None = field(
         None,
-        doc="Not supported by this release: a connection ends with its answer.",
+        doc="Not supported by this release: each connection closes after one response.",
         minimum=1,
         maximum=3600,
         format="int32",
     )
     harakiri: int | None = field(
         None,
-        doc="Seconds after which a request that hangs ends with its worker; 60 where it is left out.",
+        doc="Seconds after which a worker with a hanging request is killed; default 60.",
         minimum=1,
         format="int32",
     )
@@ -231,8 +231,8 @@ class Uwsgi(Model):
 class Logging(Model):
     """Logging to standard error."""
 
-    format: Literal["text", "json"] = field("text", doc="Form of a line.")
-    level: Level = field("INFO", doc="Least level that is logged.")
+    format: Literal["text", "json"] = field("text", doc="Log format.")
+    level: Level = field("INFO", doc="Minimum log level.")
     debug: bool = field(False, doc="oslo.log debug mode; shows more of each request.")
     per_logger_levels: dict[str, Level] | None = field(None, doc="Levels by logger name.", max_properties=64)
 
@@ -240,9 +240,9 @@ class Logging(Model):
 class Plugin(Model):
     """A plugin in the image that has its own configuration section."""
 
-    name: str = field(doc="Name, for people.", min_length=1, max_length=64)
+    name: str = field(doc="Display name.", min_length=1, max_length=64)
     config_section: str = field(
-        doc="Section of keystone.conf.", min_length=1, max_length=64, pattern=r"^[A-Za-z0-9_.-]+$"
+        doc="Section of the service's configuration file.", min_length=1, max_length=64, pattern=r"^[A-Za-z0-9_.-]+$"
     )
     config: dict[str, str] | None = field(None, doc="Options of that section.", max_properties=64)
 
@@ -304,7 +304,7 @@ class Peer(Model):
 class NetworkPolicy(Model):
     """A NetworkPolicy for all pods of the service."""
 
-    ingress: tuple[Peer, ...] = field(doc="Who may reach the API.", min_items=1, max_items=64)
+    ingress: tuple[Peer, ...] = field(doc="Peers that may connect to the API.", min_items=1, max_items=64)
     additional_egress: tuple[dict[str, Any], ...] | None = field(
         None, doc="More networking.k8s.io/v1 egress rules.", max_items=64
     )
@@ -313,8 +313,8 @@ class NetworkPolicy(Model):
 class Autoscaling(Model):
     """A HorizontalPodAutoscaler. Not supported by this release."""
 
-    min_replicas: int | None = field(None, doc="Fewest pods.", minimum=1, format="int32")
-    max_replicas: int = field(doc="Most pods.", minimum=1, format="int32")
+    min_replicas: int | None = field(None, doc="Minimum number of pods.", minimum=1, format="int32")
+    max_replicas: int = field(doc="Maximum number of pods.", minimum=1, format="int32")
     target_cpu_utilization: int | None = field(
         None, doc="Percent of the requested CPU.", alias="targetCPUUtilization", minimum=1, maximum=100, format="int32"
     )

@@ -100,7 +100,7 @@ def check_middleware(middleware: Sequence[Middleware]) -> Iterator[FieldError]:
 def check_cache(cache: Cache | None) -> Iterator[FieldError]:
     for i, server in enumerate((cache.servers if cache else None) or ()):
         if _has_control_characters(server) or not server or "," in server:
-            yield invalid(f"spec.cache.servers[{i}]", server, "must be host:port, without line ends and commas")
+            yield invalid(f"spec.cache.servers[{i}]", server, "must be host:port, without line breaks or commas")
 
 
 def check_harakiri(path: str, server: Uwsgi, settings: Deployment) -> Iterator[FieldError]:

@@ -1,7 +1,4 @@
-"""A Keystone on a database server, and clients that never stop to log in.
-
-Enters: a served database, a directory. Leaves: manifests, and counts of what logins answered. It must not know what a test expects.
-"""
+"""Manifests for a Keystone on a database server, and clients that log in continuously."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Keystone on a real PostgreSQL: from a wrong password to Ready, and a login."""
+"""Keystone on a real PostgreSQL, from a wrong password to a login."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def database(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Postgres]:
 async def test_a_wrong_password_is_named_and_the_right_one_leads_to_a_login(
     up: Machine, database: Postgres, opened: Cloud
 ) -> None:
-    """Before the schema is made, too, the status holds the server's own words; nothing but the Secret has to be mended."""
+    """The status shows the server's error even before migration, and fixing the Secret is enough."""
     right = database.password
     documents = on_server(database, up.directory, 1)
     database.set_password("another")

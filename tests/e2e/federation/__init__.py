@@ -1,1 +1,1 @@
-"""Federated logins end to end: OpenID Connect and SAML, what attackers try, what breaks and heals."""
+"""End-to-end tests of OIDC and SAML logins, forged requests and recovery."""

@@ -1,4 +1,4 @@
-"""One stand for all files that a worker runs: it is up in ten seconds, and each test leaves it as it found it."""
+"""One shared deployment per worker. Each test must restore its state."""
 
 from __future__ import annotations
 

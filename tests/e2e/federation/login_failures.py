@@ -1,7 +1,4 @@
-"""What people meet who cannot log in: each trouble of docs/guides/cannot-log-in.md brought about on a stand, and put right again.
-
-Enters: a stand. Leaves: status and text as the person sees them. A row of the page is a promise about exactly one of these.
-"""
+"""Reproduce and undo each failure in docs/guides/cannot-log-in.md, returning what the user sees."""
 
 from __future__ import annotations
 
@@ -111,7 +108,7 @@ async def no_rule(site: Stand) -> Met:
 
 
 async def out_of_range(site: Stand) -> Met:
-    """The placeholder of the seed's own example."""
+    """An out-of-range placeholder."""
     asked = [{"type": "HTTP_OIDC_ISS", "any_one_of": [site.idp.issuer(ACME)]}, {"type": "HTTP_OIDC_PREFERRED_USERNAME"}]
     return await _with_rules(site, [{"user": {"name": "{1}"}}], asked)
 

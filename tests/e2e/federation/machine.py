@@ -1,7 +1,4 @@
-"""`moorage up` with a fake provider beside it and a TLS gateway before its Keystone.
-
-Enters: a folder. Leaves: a running `Federated` for the time of a `with`, nothing attached yet. Everything that a person would do is done through the API.
-"""
+"""Run `moorage up` with a fake provider and a TLS gateway, initially without backends."""
 
 from __future__ import annotations
 

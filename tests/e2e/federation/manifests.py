@@ -1,7 +1,4 @@
-"""examples/keystone-oidc and examples/keystone-saml, adapted to providers and addresses of a test.
-
-Enters: issuers, documents, authorities. Leaves: manifests. It must not invent fields: what people copy is what is tested.
-"""
+"""Adapt the OIDC and SAML examples to test addresses without adding fields, so that the examples are tested."""
 
 from __future__ import annotations
 

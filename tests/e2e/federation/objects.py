@@ -1,7 +1,4 @@
-"""Keystone's federation objects, made by hand through its API: for stands without an operator.
-
-Enters: an administrator's session. Leaves: domains, groups with roles, identity providers. Only what a login needs.
-"""
+"""Create the federation objects that a login needs, for tests without an operator."""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
-"""A Keystone of two replicas with a directory, an OpenID Connect and a SAML provider, which leave it one after the other.
+"""Detach LDAP, OIDC and SAML backends from a two-replica Keystone in a given order.
 
-Enters: a folder, an order. Leaves: a running machine for the time of a `with`, or what was noticed while they left. The orders are walked in two
-files: a roll of two real replicas takes its time, and two workers walk at once.
+Rollouts are slow, so the orders are split across two test files that can run in parallel.
 """
 
 from __future__ import annotations

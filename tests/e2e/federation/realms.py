@@ -1,7 +1,4 @@
-"""The three providers of a stand as realms of a real Keycloak, and what an administrator of Keycloak does for the service provider.
-
-Enters: a public address, a served Keycloak. Leaves: realms to import, manifests, a `Real` site.
-"""
+"""Set up the three test providers as realms of a real Keycloak."""
 
 from __future__ import annotations
 
@@ -51,7 +48,7 @@ async def backends(provider: Keycloak) -> dict[str, list[JsonObject]]:
 
 
 async def register(provider: Keycloak, found: ServiceProvider, **encryption: str) -> None:
-    """Register the service provider anew, as an administrator of Keycloak would."""
+    """Register the service provider again."""
     for item in await provider.manage("GET", f"/{CORP}/clients"):
         if item["clientId"] == found.entity_id:
             await provider.manage("DELETE", f"/{CORP}/clients/{item['id']}")

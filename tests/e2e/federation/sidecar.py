@@ -1,8 +1,4 @@
-"""The Apache sidecar alone, from rendered files, in a bubblewrap sandbox as a pod would have it: no node, no API server.
-
-Enters: files by their absolute path in the pod, Keystone's socket. Leaves: a served sidecar for the time of a `with`. It changes no file: what is
-tested is what was rendered.
-"""
+"""Run the Apache sidecar from unmodified rendered files in a bubblewrap sandbox."""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
-"""A cloud with federated sign-in as people and attackers meet it: addresses, logins, bearer tokens. Who runs it does not matter here.
+"""A client's view of a federated Keystone.
 
-Enters: the public address, the provider, an administrator. Leaves: pages, tokens, what Keystone says of them. The names of the three providers are
-those of every stand: `acme` (OIDC, realm acme, takes bearer tokens), `beta` (OIDC, realm beta), `corp` (SAML, realm corp).
+The providers are `acme` (OIDC with bearer tokens), `beta` (OIDC) and `corp` (SAML), each in a realm of that name.
 """
 
 from __future__ import annotations

@@ -1,8 +1,4 @@
-"""A federated Keystone put together by hand: what the product renders, without the operator, the API server and the node.
-
-Enters: a folder. Leaves: a served `Stand` for the time of a `with`: the fake provider, Keystone on a Unix socket, Apache from the rendered files, a TLS
-gateway. Keystone's objects are made through its API. Attacks are tried here: a stand is up in seconds.
-"""
+"""Run Keystone, the rendered sidecar, a fake provider and a TLS gateway without the operator, for fast startup."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What an attacker does to the sidecar itself: foreign targets, floods. It refuses, and goes on serving."""
+"""The sidecar refuses foreign targets and survives request floods."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""docs/guides/cannot-log-in.md is true: each trouble is brought about on real servers, and what people and logs show is what its row says."""
+"""Each row of docs/guides/cannot-log-in.md matches the responses and logs of real servers."""
 
 from __future__ import annotations
 

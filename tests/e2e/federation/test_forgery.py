@@ -1,4 +1,4 @@
-"""What an attacker forges to be somebody else: claims in headers, tokens, assertions, paths. Each is refused, or changes nothing."""
+"""Forged claims, tokens, assertions and paths are refused or have no effect."""
 
 from __future__ import annotations
 
@@ -258,7 +258,7 @@ REFUSED = [fault for fault in SamlFault if fault.name not in ("NONE", "UNSOLICIT
 
 @pytest.mark.parametrize("fault", REFUSED, ids=lambda fault: fault.name.lower())
 async def test_an_assertion_that_is_not_as_it_must_be_is_refused(site: Stand, fault: SamlFault) -> None:
-    """Unsigned, signed by a stranger, wrapped, too old, too early, for somebody else, encrypted in a way that the module cannot read."""
+    """Unsigned, wrongly signed, wrapped, expired, premature, misdirected and undecryptable assertions."""
     site.idp.realm(CORP).fault = fault
     person = site.visitor()
     page = await site.sign_in(person, CORP)

@@ -1,4 +1,4 @@
-"""People of a real Keycloak sign in: two OpenID Connect realms and a SAML realm, by Chromium, by a plain client and by bearer tokens."""
+"""OIDC and SAML logins through a real Keycloak, with Chromium, a plain client and bearer tokens."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class Stand(Real):
     parts: Parts = None  # type: ignore[assignment]
 
     async def register(self, **encryption: str) -> None:
-        """Tell Keycloak of the service provider anew."""
+        """Register the service provider again."""
         await register(self.provider, self.parts.service_provider, **encryption)
 
 

@@ -1,4 +1,4 @@
-"""People sign in: by a browser at an OpenID Connect and at a SAML provider, by a bearer token, and out again."""
+"""Browser logins with OIDC and SAML, bearer tokens and logout."""
 
 from __future__ import annotations
 
@@ -87,7 +87,7 @@ async def test_an_assertion_that_is_encrypted_by_mgf1p_is_read(site: Stand) -> N
 
 
 async def test_a_provider_signs_with_a_new_key_and_logins_go_on(site: Stand) -> None:
-    """OIDC: an unknown key id makes the module read the key set again; nothing is started anew."""
+    """An unknown OIDC key ID reloads the key set without a restart."""
     site.idp.realm(ACME).rotate()
     assert await site.token_of(ACME)
     assert (await site.bearer(site.idp.token(ACME, "alice", "cli"))).status == 201

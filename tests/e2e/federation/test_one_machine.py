@@ -1,6 +1,6 @@
-"""One machine: an OpenID Connect provider, a second one, a SAML provider and a directory on one Keystone; attached, used, hurt, detached.
+"""The lifecycle of four backends in one-machine mode.
 
-One story on one machine, in the order of the file: each test leaves the four attached, the last one takes them away.
+The tests run in file order. Each leaves the backends attached, and the last detaches them.
 """
 
 from __future__ import annotations
@@ -90,7 +90,7 @@ MOMENTS: list[tuple[str, Callable[[JsonObject], bool]]] = [
 async def test_a_provider_is_attached_although_everything_is_killed_on_the_way(
     machine: Federated, arguments: Arguments, site: Site
 ) -> None:
-    """First Keystone, then, at each moment of the walk, the operator between two writes: the next life goes on where the last one ended."""
+    """Kill Keystone, then the operator between writes. Each restart resumes the work."""
     async with client(machine) as on:
         await on.apply(manifests.backends(machine.idp)[ACME])
         for pid in _processes(machine, "uwsgi"):
@@ -154,7 +154,7 @@ async def test_the_provider_signs_with_a_new_key_and_nothing_is_started_anew(on:
     async with asyncio.timeout(60):
         while site.idp.asked("GET", DISCOVERY) == fetched:  # noqa: ASYNC110  a journal tells nobody
             await asyncio.sleep(TICK)
-    await on.ask_again(BETA, "")  # one more pass, with what was fetched
+    await on.ask_again(BETA, "")  # reconcile again with the fetched document
     await on.until(BACKEND, BETA, holds("Ready"))
     assert await on.revision() == before
 
@@ -180,7 +180,7 @@ async def test_while_a_provider_is_down_its_people_stay_out_and_passwords_go_on(
 
 
 async def test_a_sidecar_that_is_killed_comes_back(machine: Federated, on: Cloud, site: Site) -> None:
-    """The container is started anew in its pod; Keystone itself is not."""
+    """Only the sidecar container restarts."""
     pods = (await on.client.list(resources.PODS, on.namespace, labels="app.kubernetes.io/component=api")).items
     for item in [item for item in pods if item["metadata"].get("deletionTimestamp")]:
         await on.gone(resources.PODS, item["metadata"]["name"])

@@ -1,4 +1,4 @@
-"""Two and three replicas of Keystone on MariaDB: SAML logins end whichever replica is asked, a response is good once, nobody notices attach and detach."""
+"""With several replicas on MariaDB, SAML logins complete, replays fail and rollouts lose no requests."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from moorage.kube import resources
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
 REPLICAS = 2
-"""While providers come and go; each of their rollouts starts every replica anew."""
+"""Each attach and detach restarts every replica."""
 MOST = 3
 """While people sign in."""
 API = "app.kubernetes.io/component=api"

@@ -1,4 +1,4 @@
-"""What a stranger makes the sidecar do without any login, on the whole stand: fetch for them, register for them, wait for them. It does none of it."""
+"""Anonymous requests cannot make the deployed sidecar fetch, register or wait."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ async def test_nothing_in_a_form_makes_the_sidecar_ask_a_stranger_s_provider(sit
 
 @pytest.mark.case("S6")
 async def test_nobody_registers_a_client_through_the_sidecar(site: Stand, lure: FakeIdp) -> None:
-    """Neither at a stranger's provider nor at ours: an issuer without a client document of its own is none."""
+    """An issuer without its own client document is never registered."""
     for issuer in (lure.issuer(EVIL), f"{site.idp.issuer(ACME)}/", site.idp.issuer(ACME).upper(), site.idp.url):
         for safe in ("", ":/"):
             query = f"iss={quote(issuer, safe=safe)}&target_link_uri={quote(site.base, safe='')}/v3&x_csrf=abc"

@@ -1,7 +1,6 @@
-"""A person's browser without scripts: cookies, redirects, forms. Chromium does the same with scripts in tests/real/chromium.py.
+"""A scriptless browser with cookies, redirects and forms.
 
-Enters: addresses, an authority to trust. Leaves: pages with the way that led to them. Forms that a page would post by itself are posted when
-`carry_on` is asked to; nothing is posted to a dashboard.
+`carry_on` submits auto-posting forms, except to a dashboard.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""What goes on while something else happens: people who log in all the time, an attacker who never stops trying.
-
-Enters: a question to ask again and again. Leaves: what was answered that should not have been. It asks at a fixed pace, whatever the answers are.
-"""
+"""Repeat a request at a fixed rate in the background and collect unexpected responses."""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
-"""One request over TLS, the path exactly as it is given, the connection ended with the answer.
+"""Send one TLS request with a verbatim path.
 
-Enters: method, URL, headers, body. Leaves: status, headers, body. In a thread, so that its socket is closed when it returns: an event loop leaves TLS
-connections behind that the other side ends first.
+It runs in a thread, because an event loop may leave the socket open after the peer closes it.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Metadata of identity providers for tests: an EntityDescriptor with chosen parts, and a discovery document.
-
-Enters: what shall differ. Leaves: bytes. The certificates are made once; nobody has their keys.
-"""
+"""Build SAML and OIDC metadata for tests. The certificates' private keys are discarded."""
 
 from __future__ import annotations
 

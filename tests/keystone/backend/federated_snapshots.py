@@ -1,7 +1,6 @@
-"""Snapshots of federated backends from the few lines that a case gives; what it leaves out is a backend that people log in through.
+"""Build a federated backend's state from a case, defaulting to a working backend.
 
-A case says `type: OIDC` (or SAML), `spec` (fields that replace the declared ones), `applied` (the record of the status), and `objects`: what
-Keystone holds, each part replacing the default of that name.
+A case sets `type`, and may override `spec`, `applied` (the status record) and `objects` (the contents of Keystone).
 """
 
 from __future__ import annotations

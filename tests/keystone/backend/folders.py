@@ -1,4 +1,4 @@
-"""The case folders of KeystoneIdentityBackend; the machinery is `tests.keystone.folders`."""
+"""Golden cases of KeystoneIdentityBackend. See `tests.keystone.folders`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ ROOT = CASES / "keystone-backend"
 
 
 def cases(door: str) -> list[Any]:
-    """One parameter for each folder of a door."""
+    """Return one parameter per case folder of a phase."""
     return shared.cases(ROOT / door)
 
 

@@ -1,7 +1,6 @@
-"""A namespace on the embedded API server with a Keystone that the stub answers for, and the service room's part by hand.
+"""Run the backend controller alone, on the embedded API server with a stub Keystone.
 
-Enters: a folder. Leaves: a Scene. What the kind Keystone would do (project, roll out) is done here with plain writes, so
-that these tests see the backend's controller alone.
+Plain writes simulate the Keystone controller's projection and rollout.
 """
 
 from __future__ import annotations
@@ -83,7 +82,7 @@ class Scene:
         except AlreadyExists:
             await self.client.patch(SECRETS, Key(NAMESPACE, name), {"data": encoded})
 
-    # --- the service room's part
+    # --- the simulated Keystone controller
 
     async def api(self, *, up: bool) -> None:
         """Say that the Keystone's API answers, or does not."""
@@ -104,7 +103,7 @@ class Scene:
         await self.client.patch(DEPLOYMENTS, KEYSTONE_KEY, patch)
 
     async def _materials(self, backend: Any) -> RenderInputs:
-        """What both rooms make the files from."""
+        """Return the render inputs."""
         secrets = {}
         for name in secret_names(backend):
             with contextlib.suppress(NotFound):

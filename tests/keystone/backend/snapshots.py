@@ -1,4 +1,4 @@
-"""Snapshots from the few lines that a case gives; what it leaves out is a backend that is Ready."""
+"""Build a backend's state from a case, defaulting to a Ready backend."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Admission of KeystoneIdentityBackend, as the API server runs it: defaults, schema, CEL, then the webhook's rules."""
+"""Backend admission in the API server's order: defaults, schema, CEL, then the webhook."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def admit(
 
 @pytest.mark.parametrize("folder", folders.cases("admission"))
 def test_a_case_is_admitted_or_refused_as_written(folder: Path, update_cases: bool) -> None:
-    """Each row of the corpus of 44, and of what the decisions add, gets its verdict with its asserted words."""
+    """Each case gets its expected verdict and message."""
     case = folders.given(folder)
     old = complete(case["old"]) if "old" in case else None
     siblings = tuple(complete(item) for item in case.get("siblings", ()))
@@ -73,7 +73,7 @@ def test_the_corpus_is_whole() -> None:
 
 
 def test_the_denylist_is_the_seeds() -> None:
-    """The options that typed fields render, and the operator's own, as seed 000 lists them; beyond it only what a typed field renders."""
+    """The denylist contains the operator's options and those rendered from typed fields."""
     typed = """url suffix user password tls_cacertfile use_pool pool_size user_tree_dn user_filter user_objectclass
         user_id_attribute user_name_attribute user_mail_attribute group_tree_dn group_filter group_objectclass
         group_id_attribute group_name_attribute group_member_attribute driver domain_config_dir"""
@@ -176,7 +176,7 @@ def test_removing_the_finalizer_of_an_invalid_object_is_never_refused() -> None:
 
 
 def test_a_derived_metadata_url_follows_what_it_was_derived_from() -> None:
-    """A changed issuer derives anew, endpoints take its place; a URL of the user's own, and one of a new resource, stay."""
+    """A derived URL follows the issuer and yields to endpoints. An explicit URL is kept."""
     derived = "https://idp.example.org/realms/{}/.well-known/openid-configuration".format
 
     def url(issuer: str, url: str, old_url: str, **more: Any) -> str | None:
@@ -223,5 +223,5 @@ def test_a_thousand_refused_expressions_are_told_in_a_few_sentences() -> None:
     assert layer == "webhook"
     assert len(errors) == 20
     assert warnings == [
-        f"spec.mappings: {4 * 14 * 32 - 20} more expressions were not looked at: mend those that are refused first"
+        f"spec.mappings: {4 * 14 * 32 - 20} more expressions were not checked: fix the rejected ones first"
     ]

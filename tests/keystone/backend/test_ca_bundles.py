@@ -1,4 +1,4 @@
-"""CA bundles of OIDC providers: what OpenSSL cannot read never comes into the one file of the sidecar."""
+"""Unreadable certificates never reach a shared CA file."""
 
 from __future__ import annotations
 
@@ -89,7 +89,7 @@ UNSOUND = {
     "month 99": FOUND[:MONTH] + b"99" + FOUND[MONTH + 2 :],
     "a negative serial": FOUND[:SERIAL] + bytes([FOUND[SERIAL] | 0x80]) + FOUND[SERIAL + 1 :],
 }
-"""GnuTLS refuses a file for one of these (tried on the Keystone image's); OpenSSL passes over most of them."""
+"""GnuTLS rejects a whole file for any of these, while OpenSSL ignores most."""
 
 
 @pytest.mark.parametrize("what", UNSOUND)

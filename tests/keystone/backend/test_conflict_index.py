@@ -1,4 +1,4 @@
-"""Which siblings admission looks at: an index brings together those that a rule may speak of, and no rule misses another."""
+"""The admission index finds every backend that can conflict."""
 
 from __future__ import annotations
 

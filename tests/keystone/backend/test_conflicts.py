@@ -1,4 +1,4 @@
-"""Two backends of one claim, admission passed by: the one that comes first is served, the other one is told, and both can be deleted."""
+"""If conflicting backends bypass admission, one is served, the other reports it, and both can be deleted."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ async def here(tmp_path: Path) -> AsyncIterator[Scene]:
 
 
 async def look(here: Scene, key: Key = SECOND) -> tuple[JsonObject | None, list[Event]]:
-    """A pass of a process that just started over one backend: its object afterwards, and what was told."""
+    """Reconcile once in a fresh process and return the object and its events."""
     told: list[Event] = []
     async with here.world() as world:
         await fresh(here, world)
@@ -54,7 +54,7 @@ async def test_a_newcomer_with_the_issuer_of_a_sibling_is_told_whose_it_is(here:
     obj, told = await look(here)
     assert conditions(obj)["ConfigProjected"] == "False/WaitingForProjection"
     assert said(obj, "ConfigProjected") == (
-        "backend corp-ldap comes first and is served: spec.oidc.issuer is the remote id of backend corp-ldap already (scheme and trailing slash do"
+        "backend corp-ldap takes priority and is served: spec.oidc.issuer is the remote id of backend corp-ldap already (scheme and trailing slash do"
         " not count). Change this backend, or delete one of them"
     )
     assert said(obj, "ConfigProjected") in [event.message for event in told if event.reason == "IdentityBackendSkipped"]
@@ -79,7 +79,7 @@ async def test_a_directory_that_was_served_in_anothers_place_does_not_hold_its_d
     meta = {"name": "second", "namespace": NAMESPACE}
     await here.client.create(BACKENDS, {**{k: body[k] for k in ("apiVersion", "kind")}, "metadata": meta, "spec": spec})
     obj, told = await look(here)
-    assert "backend corp-ldap comes first and is served: spec.domain.name" in said(obj, "ConfigProjected")
+    assert "backend corp-ldap takes priority and is served: spec.domain.name" in said(obj, "ConfigProjected")
     assert "IdentityBackendSkipped" in [event.reason for event in told]
     await here.client.delete(BACKENDS, SECOND)
     obj, _ = await look(here)

@@ -1,4 +1,4 @@
-"""What a backend does next, and what its status says, for each snapshot that matters."""
+"""The next step and the status of a backend in each state."""
 
 from __future__ import annotations
 

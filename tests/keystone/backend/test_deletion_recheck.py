@@ -1,4 +1,4 @@
-"""A domain's fate changes while a backend is at work on it: Retain in the last moment, a successor, a domain that is made anew."""
+"""Late changes to a domain: a switch to Retain, a successor, or recreation."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ async def here(tmp_path: Path) -> AsyncIterator[Scene]:
 
 @pytest.mark.parametrize("edit", [RETAIN, {"metadata": {"finalizers": None}}], ids=["Retain", "let go by hand"])
 async def test_an_edit_while_the_domain_is_being_disabled_saves_it(here: Scene, edit: JsonObject) -> None:
-    """The pass began under policy Delete."""
+    """The reconcile started under policy Delete."""
     await deleted(here, deletionPolicy="Delete")
     await here.attach()
     async with here.world() as world:
@@ -43,7 +43,7 @@ async def test_an_edit_while_the_domain_is_being_disabled_saves_it(here: Scene, 
 
 
 async def test_retain_after_a_disabling_that_no_status_knows_says_so(here: Scene) -> None:
-    """As after a crash; the domain is not enabled again (case B11)."""
+    """As after a crash, the domain is not re-enabled."""
     await deleted(here, deletionPolicy="Delete")
     await settle(here)
     await here.attach()
@@ -56,7 +56,7 @@ async def test_retain_after_a_disabling_that_no_status_knows_says_so(here: Scene
 
 
 async def test_a_domain_that_a_successor_adopts_is_left_to_it(here: Scene) -> None:
-    """Whatever the policy of who made it; a warning names the heir."""
+    """The deletion policy is overridden, and a warning names the successor."""
     await deleted(here, deletionPolicy="Delete")
     await here.backend("second", mode="Adopt")
     await look(here)

@@ -1,4 +1,4 @@
-"""Every crash point of a federated backend: killed after any write, to Kubernetes or to Keystone, the next start ends in the same state."""
+"""A federated backend converges after a crash at any write to Kubernetes or Keystone."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ async def deleted(here: Scene) -> None:
 
 
 async def _until_done(here: Scene, world: ReconcileContext) -> None:
-    """Both rooms, one after the other, until neither has anything to do."""
+    """Alternate the controllers until both are idle."""
     await fresh(here, world)
     await passes(CONTROLLER, world, KEY)
     obj = await here.stored()

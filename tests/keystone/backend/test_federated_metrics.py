@@ -1,4 +1,4 @@
-"""What the metrics of the backend room say, and that they go with the backend."""
+"""Backend metrics and their removal."""
 
 from __future__ import annotations
 

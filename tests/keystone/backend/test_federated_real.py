@@ -1,4 +1,4 @@
-"""The backend's controller at a real Keystone 30: what the stub made believable, Keystone itself does."""
+"""The backend controller against a real Keystone 30."""
 
 from __future__ import annotations
 

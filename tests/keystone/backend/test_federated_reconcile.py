@@ -1,4 +1,4 @@
-"""The walk of a federated backend on the embedded API server, with the stub as Keystone: closed, opened, edited, renamed, detached."""
+"""The lifecycle of a federated backend on the embedded API server, with a stub Keystone."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ async def attached(here: Scene, **spec: Any) -> JsonObject:
 
 
 async def rolled(here: Scene, told: list[Event] | None = None) -> None:
-    """The other room projects what is declared, and every replica runs it."""
+    """Simulate a completed rollout of the declared configuration."""
     await here.attach(KEY.name)
     await settle(here, told)
 
@@ -158,7 +158,7 @@ async def test_an_attach_asks_little_of_keystone(here: Scene) -> None:
 
 @pytest.mark.case("P1", "K1")
 async def test_a_steady_pass_asks_at_most_eight_times_and_writes_nothing(here: Scene) -> None:
-    """One request for each kind of object, one for each group or scope; a burst of passes asks once."""
+    """One request per object kind and per group or scope, shared by a burst of reconciles."""
     groups = five(here)
     await attached(here, groups=groups)
     async with here.world() as world:
@@ -295,7 +295,7 @@ async def test_ten_edits_of_rules_delete_nothing(here: Scene) -> None:
 
 @pytest.mark.case("B34")
 async def test_empty_lists_are_neither_sent_nor_repaired(here: Scene) -> None:
-    """What says nothing does not differ: no write in any later pass. Names stay text, order stays."""
+    """Members without effect cause no writes. Strings and order are preserved."""
     rules = [
         {
             "remote": [
@@ -554,7 +554,7 @@ async def test_bad_days_open_and_close_nothing(here: Scene, trouble: str) -> Non
 
 @pytest.mark.case("P3")
 async def test_a_refused_write_is_told_and_tried_again(here: Scene) -> None:
-    """Keystone fails in the middle of an attach: the condition that it belongs to says so, the next pass goes on."""
+    """The matching condition reports the failure, and the next reconcile continues."""
     here.stub.fail("PUT /v3/OS-FEDERATION/mappings", 500, "client-secret echoed", times=1)
     await here.oidc()
     async with here.world() as world:
@@ -664,7 +664,7 @@ async def test_an_identity_provider_of_another_domain_cannot_be_adopted(here: Sc
 
 @pytest.mark.case("C3", "K3")
 async def test_a_backend_restored_without_status_knows_its_objects(here: Scene) -> None:
-    """The identity provider's description proves it; the record is written anew and nothing else."""
+    """The provider's description proves ownership, so only the record is rewritten."""
     before = await attached(here)
     await here.client.patch(BACKENDS, KEY, {"status": None}, subresource="status")
     await settle(here)
@@ -713,7 +713,7 @@ async def test_an_issuer_that_keystone_finds_too_long_is_told_in_plain_words(her
 
 
 async def test_rules_that_keystone_refuses_are_no_passing_trouble(here: Scene) -> None:
-    """MappingsReady turns False although it was True: what is declared is not what runs. Nothing is closed; mended rules heal it."""
+    """MappingsReady turns False until the rules are fixed. Logins stay enabled."""
     await attached(here)
     here.stub.fail("PATCH /v3/OS-FEDERATION/mappings", 400, "Additional properties are not allowed", times=1)
     await here.edit(mappings=[{**RULES[0], "local": [{"user": {"name": "{0}", "email": "a"}}]}])
@@ -824,7 +824,7 @@ async def test_a_failing_teardown_keeps_the_finalizer_and_says_the_way_out_when_
         await walk(KEY)
         stored = await here.stored()
         assert conditions(stored)["Ready"] == "False/FederationTeardownFailed"
-        assert message(stored, "Ready").endswith("It is tried again")
+        assert message(stored, "Ready").endswith("It will be retried")
         world.clock = lambda: datetime.now(UTC) + timedelta(minutes=5)
         await walk(KEY)
         assert "Remove finalizer" in message(await here.stored(), "Ready")

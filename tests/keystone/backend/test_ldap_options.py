@@ -1,4 +1,4 @@
-"""What the options of a directory may hold, asked of Keystone's own LDAP driver: one that it cannot read ends the logins of every domain."""
+"""Compare the accepted option values with Keystone's own LDAP driver."""
 
 from __future__ import annotations
 
@@ -58,5 +58,5 @@ def test_a_dn_is_what_the_ldap_library_takes_for_one(keystone: RuleProcessor, va
 
 
 def test_an_option_that_nobody_knows_harms_nobody(keystone: RuleProcessor) -> None:
-    """Keystone passes over it, whatever it holds: admission warns and no more."""
+    """Keystone ignores the option, so admission only warns."""
     assert keystone.load_faults([file("frobnicate", "\u2603")]) == [None]

@@ -1,6 +1,6 @@
-"""What the users of a directory leave behind in a real Keystone 30 when their domain goes: the guide says it, and here it is so.
+"""Verify on Keystone 30 which data of LDAP users survives the deletion of their domain.
 
-Moorage takes the configuration away first and deletes the domain last; this is that order, by hand.
+Like the operator, the tests remove the configuration first and the domain last.
 """
 
 from __future__ import annotations

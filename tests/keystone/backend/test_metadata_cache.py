@@ -1,4 +1,4 @@
-"""Metadata documents of providers: declared ones at once, fetched ones beside the passes, kept fresh by a clock that the tests turn."""
+"""Declared and fetched provider metadata, and its refresh under a fake clock."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ class Scene:
     def lookup(
         self, backend: KeystoneIdentityBackend, last_good: bytes | None = None, **secrets: Any
     ) -> Document | Fault | None:
-        """One pass."""
+        """Simulate one reconcile."""
         return lookup(self.world, backend, secrets, last_good)
 
     async def settle(self) -> None:
@@ -90,7 +90,7 @@ class Scene:
     async def pass_(
         self, backend: KeystoneIdentityBackend, last_good: bytes | None = None, **secrets: Any
     ) -> Document | Fault | None:
-        """A pass, the fetch that it begins, and the pass after it."""
+        """Reconcile, wait for the fetch, and reconcile again."""
         self.lookup(backend, last_good, **secrets)
         await self.settle()
         return self.lookup(backend, last_good, **secrets)
@@ -245,7 +245,7 @@ async def test_a_url_that_can_never_work_is_refused_by_its_field(
 
 
 async def test_a_pass_never_waits_and_both_rooms_are_woken_when_the_document_is_there(here: Scene) -> None:
-    """The first pass says that it is not fetched yet."""
+    """The first reconcile reports a pending fetch."""
     assert fault(here.lookup(oidc())) == Fault("MetadataUnavailable", f"{URL} has not been fetched yet", pending=True)
     assert here.woken == []
     await here.settle()
@@ -257,7 +257,7 @@ async def test_a_pass_never_waits_and_both_rooms_are_woken_when_the_document_is_
 
 @pytest.mark.case("B30")
 async def test_a_document_is_fetched_again_after_its_lifetime_and_equal_content_wakes_nobody(here: Scene) -> None:
-    """Between two fetches a pass asks for nothing, and is called again when the next one is due."""
+    """Between fetches, a reconcile sends no request and is requeued for the next one."""
     first = document(await here.pass_(oidc()))
     here.later(TTL - timedelta(seconds=1))
     assert document(await here.pass_(oidc())) == first
@@ -325,7 +325,7 @@ async def test_an_answer_that_is_refused_keeps_the_last_good_document(here: Scen
 
 @pytest.mark.case("B13", "C7")
 async def test_a_first_answer_that_is_refused_is_a_fault_and_is_tried_again(here: Scene) -> None:
-    """It heals when the provider is mended."""
+    """It recovers once the provider is fixed."""
     here.http.answers = [discovered(f"{ISSUER}/")]
     assert fault(await here.pass_(oidc())).reason == "MetadataMismatch"
     here.http.answers = [FAILS]
@@ -517,7 +517,7 @@ async def test_backends_of_one_age_are_not_fetched_at_one_moment() -> None:
 
 
 def test_each_process_has_one_memory_for_both_rooms() -> None:
-    """Keyed by its sessions, which all rooms share."""
+    """The cache is keyed by the sessions that all controllers share."""
     one, other = Sessions(), Sessions()
     assert cache_of(one) is cache_of(one)
     assert cache_of(one) is not cache_of(other)

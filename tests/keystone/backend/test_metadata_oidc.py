@@ -1,4 +1,4 @@
-"""Discovery documents: which are accepted, what of them reaches the sidecar, what is said of the others."""
+"""Validation and normalization of OIDC discovery documents."""
 
 from __future__ import annotations
 
@@ -158,16 +158,16 @@ def test_a_document_that_came_by_https_sends_nobody_to_plain_http(name: str) -> 
         (b"[]", "not a JSON object"),
         (b'"text"', "not a JSON object"),
         (b"null", "not a JSON object"),
-        (b'{"issuer": "a", "issuer": "b"}', "names a member twice"),
-        (b'{"a": {"b": 1, "b": 1}}', "names a member twice"),
-        (b'{"a": NaN}', "a number that JSON does not know"),
-        (b'{"a": -Infinity}', "a number that JSON does not know"),
+        (b'{"issuer": "a", "issuer": "b"}', "has a duplicate member"),
+        (b'{"a": {"b": 1, "b": 1}}', "has a duplicate member"),
+        (b'{"a": NaN}', "a number that is not valid JSON"),
+        (b'{"a": -Infinity}', "a number that is not valid JSON"),
         (b'{"a": 1e999}', "too large"),
         (b'{"a": 9223372036854775808}', "too large"),
         (b'{"a": ' + b"9" * 5000 + b"}", "not JSON"),
-        (b'{"a": "\\u0000"}', "not Unicode"),
-        (b'{"a": "\\ud800"}', "not Unicode"),
-        (b'{"\\udfff": 1}', "not Unicode"),
+        (b'{"a": "\\u0000"}', "invalid Unicode"),
+        (b'{"a": "\\ud800"}', "invalid Unicode"),
+        (b'{"\\udfff": 1}', "invalid Unicode"),
         (b"\xff", "not UTF-8"),
         (b"[" * 100000, "nested too deeply"),
         (b"[" * 40 + b"]" * 40, "nested too deeply"),

@@ -1,4 +1,4 @@
-"""Metadata of SAML identity providers: which is accepted, in which bytes, and what is said of the rest."""
+"""Validation and normalization of SAML metadata."""
 
 from __future__ import annotations
 
@@ -143,9 +143,9 @@ def test_the_entity_id_must_be_equal_exactly(found: str, says: str) -> None:
         ("<EntityDescriptor/>", "must be one EntityDescriptor"),
         (f'<EntityDescriptor xmlns="{MD}x" entityID="{ENTITY}"/>', "must be one EntityDescriptor"),
         (f'<a xmlns="{MD}"/>', "must be one EntityDescriptor"),
-        (descriptor(f"<md:Extensions>{descriptor()}</md:Extensions>{provider()}"), "another descriptor inside"),
-        (descriptor(f'<x xmlns="urn:x"><md:EntitiesDescriptor/></x>{provider()}'), "another descriptor inside"),
-        (descriptor(""), "IDPSSODescriptor of SAML 2.0, it holds none"),
+        (descriptor(f"<md:Extensions>{descriptor()}</md:Extensions>{provider()}"), "a nested descriptor"),
+        (descriptor(f'<x xmlns="urn:x"><md:EntitiesDescriptor/></x>{provider()}'), "a nested descriptor"),
+        (descriptor(""), "SAML 2.0 IDPSSODescriptor, but has none"),
         (descriptor(provider() + provider()), "it holds 2"),
         (descriptor(provider(protocol="urn:oasis:names:tc:SAML:1.1:protocol")), "it holds none"),
         (descriptor(provider(key_descriptor(certificate()))), "no SingleSignOnService"),
@@ -193,7 +193,7 @@ def test_other_roles_beside_the_identity_provider_do_no_harm() -> None:
 )
 def test_a_signing_certificate_that_can_be_read_is_required(keys: str) -> None:
     """Without it every login would be refused, or none."""
-    assert "no signing certificate" in refused(descriptor(provider(keys, sign_on())))
+    assert "no readable signing certificate" in refused(descriptor(provider(keys, sign_on())))
 
 
 def test_one_readable_certificate_is_enough_and_a_key_without_use_signs() -> None:

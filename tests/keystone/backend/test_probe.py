@@ -1,4 +1,4 @@
-"""The probe of the directory against a real slapd, and what is kept of it between passes."""
+"""The LDAP probe against a real slapd, and its cache."""
 
 from __future__ import annotations
 
@@ -220,7 +220,7 @@ WHERE = Target(("ldap://x",), False, True, None, "cn=svc", SecretText("a"), "ou=
 
 @pytest.mark.case("K20", "P1")
 async def test_a_good_answer_is_kept_for_minutes_and_a_bad_one_for_less() -> None:
-    """A steady pass asks nothing; a broken directory is asked again soon."""
+    """A fresh result is reused, and a failure is retried sooner."""
     stage = Stage(GOOD, BAD, GOOD)
     probes = Probes(stage)
     for minutes, wanted, asked in ((0, GOOD, 1), (1, GOOD, 1), (2, BAD, 2), (2, BAD, 2), (3, GOOD, 3)):
@@ -250,7 +250,7 @@ async def test_changed_settings_are_asked_at_once() -> None:
 
 @pytest.mark.case("K20")
 async def test_a_slow_directory_never_holds_a_pass(monkeypatch: pytest.MonkeyPatch) -> None:
-    """The pass goes on with what is known; the answer is read by the next one, and only one probe runs meanwhile."""
+    """The reconcile does not wait. The next one reads the result, and only one probe runs."""
     monkeypatch.setattr(directory, "WAIT_SECONDS", 0.01)
     release, asked = threading.Event(), 0
 
@@ -271,14 +271,14 @@ async def test_a_slow_directory_never_holds_a_pass(monkeypatch: pytest.MonkeyPat
 
 
 async def test_a_fault_of_the_library_is_no_fact_about_the_directory() -> None:
-    """Informational means: whatever goes wrong, the pass goes on."""
+    """A probe error never fails the reconcile."""
 
     def broken(_target: Target) -> Found:
         raise RuntimeError("bug")
 
     found = await Probes(broken).lookup(KEY, WHERE, lambda: NOON)
     assert (found.status, found.reason) == ("Unknown", "ProbeNotPossible")
-    assert found.message == "the probe itself broke, the log of moorage says how"
+    assert found.message == "the probe failed unexpectedly; see the operator's log"
 
 
 def test_a_target_without_address_is_not_probed() -> None:

@@ -1,4 +1,4 @@
-"""What DirectoryReachable says of a directory that does not serve: plain words, held against OpenSSL, ldap3 and a real slapd."""
+"""DirectoryReachable messages for real OpenSSL, ldap3 and slapd failures."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ from .test_probe import WHERE, target
 
 PYTHON = re.compile(r"Error|_ssl|\[SSL|\('|Errno|cadata|wrapping")
 """What only a programmer would understand."""
-NO_DIRECTORY = "does not answer as a directory; is it ldaps://?"
-NO_TLS = "does not answer with TLS; is it ldap://?"
-NO_CERTIFICATE = "key ca.crt of Secret corp-ca holds no certificate: "
+NO_DIRECTORY = "does not respond with LDAP; is it ldaps://?"
+NO_TLS = "does not respond with TLS; is it ldap://?"
+NO_CERTIFICATE = "key ca.crt of Secret corp-ca contains no certificate: "
 
 
 @pytest.fixture(scope="module")
@@ -99,9 +99,7 @@ def test_a_certificate_of_other_names_is_said_to_be_one(tmp_path: Path) -> None:
     context.load_cert_chain(*authority.issue(tmp_path, "other", ("elsewhere.example",)))
     with answering(b"", context) as port:
         found = probe(replace(WHERE, urls=(f"ldaps://127.0.0.1:{port}",), ca=authority.pem))
-    assert said(found) == (
-        "its certificate is made for other names than 127.0.0.1: use a name that the certificate bears"
-    )
+    assert said(found) == ("its certificate is not valid for 127.0.0.1: use a host name from the certificate")
 
 
 @pytest.mark.e2e
@@ -116,8 +114,8 @@ def test_an_unknown_authority_is_named_with_the_secret_that_lacks_it(served: Dir
     """Or, where none is declared, with the field that declares one."""
     url = served.url if start_tls else served.tls_url
     asked = target(served, urls=(url,), start_tls=start_tls, ca_secret="corp-ca", ca=Authority().pem)
-    assert said(probe(asked)) == ("its certificate is signed by an authority that is not in Secret corp-ca, key ca.crt")
-    assert said(probe(replace(asked, ca=None))).endswith("name it in spec.ldap.tls.caBundleSecretRef")
+    assert said(probe(asked)) == ("its certificate is signed by a CA that is not in Secret corp-ca, key ca.crt")
+    assert said(probe(replace(asked, ca=None))).endswith("provide it in spec.ldap.tls.caBundleSecretRef")
 
 
 @pytest.mark.e2e
@@ -149,6 +147,6 @@ def test_a_password_is_blotted_out_of_what_others_say_only() -> None:
 
 @pytest.mark.e2e
 def test_settings_that_the_directory_does_not_take_are_named(served: Directory) -> None:
-    assert said(probe(target(served, base="nonsense"))).startswith("base DN nonsense is no DN: ")
+    assert said(probe(target(served, base="nonsense"))).startswith("base DN nonsense is not a DN: ")
     assert said(probe(target(served, query="(((broken"))).endswith("see spec.ldap.users.filter: (((broken")
     assert said(probe(target(served, user="no dn"))) == "answers invalidDNSyntax invalid DN"

@@ -1,4 +1,4 @@
-"""The sidecar's image is taken away while people log in: closed, told in words, opened again; and a login of the operator that is refused (F11)."""
+"""Removing the sidecar image disables a provider until it is restored. Also covers a rejected operator login."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ async def declare(here: Scene, federation: JsonObject | None) -> None:
 
 
 async def one_pass(here: Scene) -> list[Event]:
-    """One pass of a process that just started, failed or not."""
+    """Reconcile once in a fresh process, tolerating failure."""
     told: list[Event] = []
     async with here.world() as world:
         await fresh(here, world)
@@ -67,7 +67,7 @@ async def test_a_refused_login_of_the_operator_is_named_where_it_keeps_a_provide
     stored = await here.stored()
     assert here.stub.federated.providers["acme"]["enabled"] is True
     assert (
-        "the identity provider is still open, because Keystone cannot be asked: login at Keystone: Keystone answered 401"
+        "the identity provider is still enabled, because Keystone cannot be queried: login at Keystone: Keystone answered 401"
         in message(stored, "ConfigProjected")
     )
     assert conditions(stored)["Ready"] == "False/NotAllReady"

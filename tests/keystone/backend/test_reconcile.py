@@ -1,4 +1,4 @@
-"""The walk of a backend on the embedded API server, with the stub as Keystone: attach, keep, rotate, detach, and bad days."""
+"""The lifecycle of an LDAP backend on the embedded API server, with a stub Keystone."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ async def attached(here: Scene, **fields: Any) -> JsonObject:
 
 
 async def test_a_backend_becomes_ready_step_by_step(here: Scene) -> None:
-    """Finalizer, domain, projection, rollout: each condition turns True when its part of the world is so."""
+    """The conditions turn True in order: domain, projection, rollout."""
     made = await here.backend(description="Corporate directory")
     assert await settle(here) == Waiting("WaitingForProjection", "keystone.corp.conf is not mounted yet", after=15.0)
     stored = await here.stored()
@@ -125,7 +125,7 @@ async def test_drift_of_the_domain_is_repaired_and_nothing_else_is_written(here:
 
 
 async def test_a_server_that_ignores_a_repair_is_not_asked_for_ever(here: Scene) -> None:
-    """A PATCH that changes nothing ends the pass; the queue slows down."""
+    """An ineffective PATCH fails the reconcile, so the queue backs off."""
     stored = await attached(here, description="ours")
     here.stub.domains[stored["status"]["domainID"]]["description"] = "theirs"
     ignored = '{"domain": {"id": "x", "name": "corp", "enabled": true, "description": "theirs"}}'
@@ -134,7 +134,7 @@ async def test_a_server_that_ignores_a_repair_is_not_asked_for_ever(here: Scene)
     async with here.world() as world:
         outcome = await Reconciler(CONTROLLER, world)(KEY)
     assert isinstance(outcome, Failed)
-    assert "did not take over description" in outcome.message
+    assert "did not apply description" in outcome.message
     assert here.stub.count()["PATCH"] == 1
 
 
@@ -233,7 +233,7 @@ async def deleted(here: Scene, **fields: Any) -> None:
 
 @pytest.mark.case("B11", "C18")
 async def test_deletion_waits_for_the_rollout_then_disables_then_deletes(here: Scene) -> None:
-    """The order of the seed, with the status saying at each step what it waits for."""
+    """The status reports what each deletion step waits for."""
     await deleted(here, deletionPolicy="Delete")
     told: list[Event] = []
     await settle(here)
@@ -291,7 +291,7 @@ async def test_retain_leaves_the_domain_as_it_is(here: Scene) -> None:
 @pytest.mark.case("B11")
 @pytest.mark.parametrize("status", [403, 500])
 async def test_a_failing_deletion_tells_once_and_never_enables(here: Scene, status: int) -> None:
-    """LP#1801873: the finalizer stays, one event a cause, the domain stays disabled, and a later pass ends it."""
+    """LP#1801873: the finalizer stays and the domain stays disabled until a retry succeeds."""
     await deleted(here, deletionPolicy="Delete")
     await here.attach()
     here.stub.fail("DELETE", status, "shadow users", times=3)
@@ -326,7 +326,7 @@ async def test_the_way_out_of_a_failing_deletion_is_retain(here: Scene) -> None:
 @pytest.mark.case("B80")
 @pytest.mark.parametrize("gone", ["keystone", "terminating", "admin secret"])
 async def test_a_stack_that_is_torn_down_holds_nobody(here: Scene, gone: str) -> None:
-    """Released with a Warning, within one pass; the domain is retained."""
+    """One reconcile releases the backend with a warning and retains the domain."""
     await deleted(here, deletionPolicy="Delete")
     if gone == "terminating":
         await here.client.patch(KEYSTONE.resource, KEYSTONE_KEY, {"metadata": {"finalizers": ["example.org/hold"]}})
@@ -475,11 +475,11 @@ async def _live(here: Scene) -> JsonObject:
 
 
 @pytest.mark.parametrize(("generation", "told"), [
-    (2, "keystone.corp.conf is not mounted; Keystone keystone last said: its own :-("),
+    (2, "keystone.corp.conf is not mounted; Keystone keystone last reported: its own :-("),
     (1, "keystone.corp.conf is not mounted yet"),
 ])  # fmt: skip
 async def test_a_backend_that_its_keystone_leaves_out_says_why(here: Scene, generation: int, told: str) -> None:
-    """Its own cause, none that a sibling's text makes up; and none of before it was mended."""
+    """Only the message for this backend's current generation is relayed."""
     await here.backend()
     await here.client.patch(CONTROLLER.kind.resource, KEY, {"spec": {"ldap": {"url": "ldap://mended"}}})
     causes = {"a": f"one); {KEY.name} (forged", KEY.name: "its own :-("}

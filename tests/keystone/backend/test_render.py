@@ -1,4 +1,4 @@
-"""What a backend projects, golden; the values of an LDAP backend read back by the real oslo.config."""
+"""Golden files of rendered backends. The real oslo.config reads LDAP values back."""
 
 from __future__ import annotations
 
@@ -151,7 +151,7 @@ def test_the_ca_file_is_never_taken_for_a_domain_file(domain: str) -> None:
 
 
 def test_bytes_that_are_no_text_are_a_fault_of_this_backend_only() -> None:
-    """A binary password or a lone surrogate never ends the Keystone's own pass."""
+    """A binary password or a lone surrogate never fails the Keystone's reconcile."""
     binary = project(KIND.parse(changed("extraOptions", {})), bound(b"\xff\xfe"))
     lone = project(KIND.parse(changed("ldap.users.filter", "\ud800")), bound())
     assert [fault.reason for fault in (binary, lone) if isinstance(fault, Fault)] == ["UnsafeValue", "UnsafeValue"]

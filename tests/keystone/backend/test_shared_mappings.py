@@ -1,4 +1,4 @@
-"""A mapping to which a protocol of somebody else refers is neither rewritten nor deleted, adopted or not (F15)."""
+"""A mapping that a foreign protocol uses is never overwritten or deleted, even under adoption."""
 
 from __future__ import annotations
 
@@ -107,7 +107,7 @@ RULES_SENT: list[dict[str, Any]] = [
 
 @pytest.mark.case("S4")
 async def test_a_mapping_of_our_own_stays_for_a_foreign_protocol_after_a_rename_too(here: Scene) -> None:
-    """Told once; the record lets go of it, so that no later pass asks or tells again. An edit before is ours to make."""
+    """The mapping is reported once and dropped from the record. Earlier edits still apply."""
     await attached(here)
     provider(here, "theirs", "default", "https://theirs.example.org")
     protocol(here, "theirs", "mapped")
@@ -132,7 +132,7 @@ async def test_a_mapping_of_our_own_stays_for_a_foreign_protocol_after_a_rename_
 
 
 async def test_who_uses_a_mapping_is_asked_for_only_when_it_is_at_stake(here: Scene) -> None:
-    """A steady pass does not list identity providers, annotated or not."""
+    """A steady reconcile never lists identity providers."""
     await attached(here)
     await adopt(here)
     here.stub.requests.clear()

@@ -1,4 +1,4 @@
-"""The declaration: the CRD that comes out of it has every bound, default, rule and column of the seed and the spec."""
+"""The generated CRD has the expected bounds, defaults, rules and columns."""
 
 from __future__ import annotations
 
@@ -99,7 +99,7 @@ def test_the_schema_is_structural() -> None:
 
 
 def test_required_fields_are_the_seeds() -> None:
-    """Nothing more is asked of a person than the seed asks."""
+    """Only the expected fields are required."""
     required = {
         "": ["keystoneRef", "domain", "type"],
         "ldap": ["url", "bindCredentialsSecretRef", "suffix", "users"],

@@ -1,7 +1,4 @@
-"""What a hostile Keystone or provider writes does not reach people through conditions and events: no secret, no markup, no more than one bounded line.
-
-Of a provider nothing is repeated at all; of Keystone only the sentence of its own error, cleaned (defect S7).
-"""
+"""Conditions and events never quote a provider, and quote Keystone only as one bounded, redacted line."""
 
 from __future__ import annotations
 
@@ -66,7 +63,7 @@ async def here(tmp_path: Path) -> AsyncIterator[Scene]:
 
 
 async def _said(here: Scene, told: list[Event]) -> list[str]:
-    """Everything that a person can read after these passes."""
+    """Collect all user-visible text after these reconciles."""
     stored = await here.stored()
     assert stored is not None
     conditions = [item["message"] for item in (stored.get("status") or {}).get("conditions") or ()]

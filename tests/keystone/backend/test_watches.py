@@ -1,4 +1,4 @@
-"""What of a Keystone and of its Deployments wakes a backend: what a pass reads of them, and nothing else; each pass costs Keystone some requests."""
+"""Only relevant changes to a Keystone or its Deployments enqueue a backend."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Waiting for caches and settling: what the walk tests of all types share."""
+"""Wait for caches and controllers in reconcile tests."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The engine gives what Keystone's own RuleProcessor gives; the order of a set, which Keystone leaves to chance, is settled on both sides."""
+"""The engine matches Keystone's RuleProcessor, apart from the order of sets."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the engine says of a login is what a served Keystone answers to it."""
+"""The engine predicts the responses of a running Keystone."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Regular expressions that can take for ever are found by their structure, and a search for one ends in `moorage mapping test`."""
+"""Detection of slow regexes, and the time limit of `moorage mapping test`."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ QUICK = [
 def test_an_endless_expression_is_found_and_its_search_is_given_up(pattern: str, pump: str) -> None:
     """The structure says so, and the search indeed does not end; the sentence names the expression."""
     assert is_exponential(pattern)
-    with pytest.raises(TooSlow, match=r"takes more than 0\.05 s of the processor") as told:
+    with pytest.raises(TooSlow, match=r"takes more than 0\.05 s of CPU time") as told:
         RegexBudget(0.05, 0.2).search(re.compile(pattern), pump * 200 + "\x00")
     assert repr(pattern) in str(told.value)
 

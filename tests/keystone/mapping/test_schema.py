@@ -1,4 +1,4 @@
-"""What admission lets in is what Keystone's own mapping schema accepts, and the other way round but for what is refused on purpose."""
+"""Admission agrees with Keystone's mapping schema, apart from deliberate restrictions."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from moorage.keystone.types.backend import KIND
 
 BATCH = 10
 ON_PURPOSE = (
-    "a placeholder is {<digits>}", "must hold an id or a name", "groups needs the id or the name", "regex needs anyOneOf or notAnyOf",
+    "a placeholder is {<digits>}", "must have an id or a name", "groups needs the id or the name", "regex needs anyOneOf or notAnyOf",
     "is not a regular expression", "exactly one of id, or name with domain", "control character", "should be at least 1 chars long",
     "must have at least 1 items", "should have at least 1 items", "must match ^[A-Za-z0-9_-]+$",
     "must be of type string", "must start with HTTP_",
@@ -84,7 +84,7 @@ def test_the_schema_of_bare_rules_is_keystones(truth: RuleProcessor, cases: list
 @relaxed
 @given(batches)
 def test_what_keystone_accepts_is_admitted_but_for_known_reasons(truth: RuleProcessor, cases: list[Any]) -> None:
-    """Admission refuses no rule that Keystone accepts, except for the reasons that decisions give."""
+    """Admission refuses a rule that Keystone accepts only for a known reason."""
     refusals = truth.refusals(cases)
     for rules, refused in zip(cases, refusals, strict=True):
         if refused is None:

@@ -1,4 +1,4 @@
-"""A login on paper: the backend's provider is known, and only what its sidecar conveys counts."""
+"""A simulated login uses only the claims that the sidecar forwards."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""Federated backends in short form, what their projection is made from, and a key pair that is the same on each run.
-
-Enters: short forms of a given.yaml. Leaves: backends as the API server stores them, and Materials. No server, no clock, no network.
-"""
+"""Build federated backends, their render inputs and a fixed key pair from a case's short form."""
 
 from __future__ import annotations
 

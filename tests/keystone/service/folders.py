@@ -1,4 +1,4 @@
-"""The case folders of Keystone; the machinery is `tests.keystone.folders`."""
+"""Golden cases of Keystone. See `tests.keystone.folders`."""
 
 from __future__ import annotations
 
@@ -12,5 +12,5 @@ __all__ = ["cases", "compare", "text"]
 
 
 def cases(door: str) -> list[Any]:
-    """One parameter for each folder of a door; its given.yaml may build on another."""
+    """Return one parameter per case folder of a phase. A case may extend another."""
     return shared.cases(CASES / "keystone-service" / door, given.load)

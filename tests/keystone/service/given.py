@@ -1,7 +1,7 @@
-"""Snapshots of a Keystone from `given.yaml`: no server, no clock.
+"""Build a Keystone's state from `given.yaml`.
 
-`world: settled` stands for passes of before: all children that the given inputs call for live, Jobs are complete, the Deployment has
-rolled out. `live` then bends single objects.
+With `world: settled`, all children exist, Jobs are complete and the Deployment has rolled out. `live` overrides
+objects.
 """
 
 from __future__ import annotations
@@ -184,7 +184,7 @@ def inputs(given: dict[str, Any]) -> Inputs:
 
 
 def _ours(keystone: Keystone, obj: JsonObject | None) -> JsonObject | None:
-    """A Secret as the room made it."""
+    """Build a Secret as the controller would."""
     if obj is None:
         return None
     return {**obj, "metadata": {**obj["metadata"], "ownerReferences": [owner_reference(keystone.ref)]}}
@@ -198,7 +198,7 @@ BROUGHT = [
 ]
 """Secrets that people bring."""
 SECRETS = [*BROUGHT, *federated.MADE]
-"""Those, and what the room makes beside them for federation."""
+"""The same, plus the generated federation Secrets."""
 
 
 def snapshot(given: dict[str, Any]) -> KeystoneState:
@@ -233,7 +233,7 @@ def snapshot(given: dict[str, Any]) -> KeystoneState:
 _LOOKED_AT: frozenset[Step] = frozenset(
     {"DBConnectionSecret", "SPMetadata", "Config", "NetworkPolicy", "Deployment", "Prune", "TrustFlush"}
 )
-"""Steps that find everything as wanted in a settled world; decide is asked about the rest."""
+"""Steps that have nothing to do in a settled state."""
 
 
 def bend(obj: Any, patch: Any) -> Any:

@@ -1,7 +1,4 @@
-"""An embedded API server with a Keystone in it, a hand that plays the node, and a stub of the Identity API.
-
-No sleeps: whoever writes waits until the cache of the world holds the answer.
-"""
+"""The embedded API server with a simulated node and a stub Identity API. Writes wait for the cache."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The case folders of tests/cases/keystone-service, door by door."""
+"""The golden cases in tests/cases/keystone-service, by phase."""
 
 from __future__ import annotations
 

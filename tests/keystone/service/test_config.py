@@ -1,4 +1,4 @@
-"""keystone.conf as the real oslo.config reads it, and as logging reads its file."""
+"""Read the rendered configuration with the real oslo.config and logging."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def test_later_wins() -> None:
 
 
 def test_receipts_have_a_repository() -> None:
-    """Unset, the worker dies at load (spec/keystone.md 3.2)."""
+    """Without it, workers fail to start."""
     assert sections(given.keystone(), ConfigInputs())["fernet_receipts"] == {
         "key_repository": "/etc/keystone/fernet-keys"
     }

@@ -1,4 +1,4 @@
-"""A directory, an OpenID Connect and a SAML provider leave one Keystone in every order: who stays keeps what it had, and the last one takes everything."""
+"""Detaching LDAP, OIDC and SAML backends in any order preserves the others and leaves nothing behind."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The projection of many backends: the order never matters, a bad one harms nobody, budgets hold."""
+"""Projection of LDAP backends: order independence, fault isolation and size limits."""
 
 from __future__ import annotations
 
@@ -115,7 +115,7 @@ def test_one_authority_stands_where_its_domain_looks_for_it() -> None:
 
 
 def test_the_authorities_of_all_directories_stand_wherever_one_is_looked_for() -> None:
-    """F5: libldap makes its mind up once in a process; each file is by itself what every other one is. What cannot be read is left out."""
+    """libldap loads CAs once per process, so every domain gets all readable certificates."""
     found = project_all(
         [directory("a", "one"), directory("b", "other"), directory("c", "broken"), directory("d", "one")]
     )
@@ -138,7 +138,7 @@ def test_a_public_authority_beside_a_private_one_is_told_to_the_library_before_a
 
 
 def test_a_directory_that_need_not_prove_itself_is_not_served_beside_one_that_must() -> None:
-    """F5: the first one would switch the proof off for all in its worker."""
+    """One unverified directory would disable verification for the whole worker."""
     careless = directory("a", "one", tls_req_cert="never")
     found = project_all([careless, directory("b", "one")])
     assert found.attached == ("b",)
@@ -167,7 +167,7 @@ def test_who_would_leave_a_worker_without_the_authorities_of_a_sibling_is_not_se
 
 
 def test_a_list_or_a_folder_that_changes_nothing_of_what_is_trusted_is_served() -> None:
-    """Keystone goes by the first address, and passes over a folder beside a bundle."""
+    """Keystone decides by the first address, and ignores a CA directory if there is a bundle."""
     harmless = [directory("a", url="ldaps://x,ldap://y"), directory("b", "one", tls_cacertdir="/opt/own")]
     assert not project_all([*harmless, directory("c", tls_cacertdir="/etc/ssl/certs/"), directory("d", "one")]).excluded
 

@@ -1,4 +1,4 @@
-"""The preStop hook of a Keystone behind a sidecar: when it takes the sidecar for gone."""
+"""How uWSGI's preStop hook detects that the sidecar has finished."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Pods behind the sidecar: who is reachable, how each container is probed, and that both ends fit into the grace period."""
+"""Ports, probes and shutdown timing of pods with a sidecar."""
 
 from __future__ import annotations
 

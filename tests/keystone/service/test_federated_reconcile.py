@@ -1,4 +1,4 @@
-"""Federated backends on the embedded API server, walked by the real room: attach, change, rollover, detach, and every crash in between."""
+"""The Keystone controller with federated backends: attach, change, rollover, detach and crashes."""
 
 from __future__ import annotations
 
@@ -321,7 +321,7 @@ async def test_a_passphrase_that_somebody_deleted_is_made_anew_and_told(m: Machi
     await m.drive()
     assert "keystone-oidc-crypto-passphrase" in await names(m)
     (said,) = [event for event in m.told if event.reason == "OIDCPassphraseLost"]
-    assert (said.type, "sign in once more" in said.message) == ("Warning", True)
+    assert (said.type, "sign in again" in said.message) == ("Warning", True)
 
 
 async def test_a_key_pair_that_somebody_spoiled_says_what_to_do(m: Machine) -> None:
@@ -333,13 +333,14 @@ async def test_a_key_pair_that_somebody_spoiled_says_what_to_do(m: Machine) -> N
     found = (await m.keystone())["status"]["conditions"]
     (said,) = [item["message"] for item in found if item["type"] == "IdentityBackendsReady"]
     assert (
-        "keystone-saml-sp: tls.key is no unencrypted PEM private key; delete the Secret to have a new pair made" in said
+        "keystone-saml-sp: tls.key is not an unencrypted PEM private key; delete the Secret to generate a new pair"
+        in said
     )
 
 
 @pytest.mark.case("C10")
 async def test_a_bad_certificate_of_somebody_is_the_fault_of_its_backend_alone(m: Machine) -> None:
-    """An OIDC sibling is projected, the pipeline goes on, and a mended Secret heals it."""
+    """An OIDC backend is unaffected, and fixing the Secret restores SAML."""
     await m.put(SECRET, given.secret("brought", {"tls.crt": "nonsense", "tls.key": "nonsense"}))
     await oidc(m)
     await saml(m, pair="brought")

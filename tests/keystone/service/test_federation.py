@@ -1,4 +1,4 @@
-"""The projection of many federated backends into one sidecar: the order never matters, a bad one harms nobody, nothing is let in by accident."""
+"""Projection of federated backends: order independence, fault isolation and denial by default."""
 
 from __future__ import annotations
 
@@ -225,7 +225,7 @@ COLLIDING = {
     "issuer but for the scheme": ([{"issuer": "https://kc/a"}, {"issuer": "http://kc/a"}], "metadata documents"),
     "issuer and entityID": ([{"issuer": "https://kc/a"}, {"kind": "SAML", "idpEntityID": "https://kc/a"}], "remote id"),
     "two SAML": ([{"kind": "SAML", "idpEntityID": "a"}, {"kind": "SAML", "idpEntityID": "b"}], "SAML backend"),
-    "remoteIDAttribute": ([{}, {"remoteIDAttribute": "HTTP_OIDC_ISSUER"}], "remoteIDAttribute is one"),
+    "remoteIDAttribute": ([{}, {"remoteIDAttribute": "HTTP_OIDC_ISSUER"}], "remoteIDAttribute is shared"),
     "introspection": ([{"oauth2Introspection": {"enabled": True}}] * 2, "oauth2Introspection"),
 }
 
@@ -308,7 +308,7 @@ _OF_ALL = ("issuer and entityID",)
 @pytest.mark.case("C9", "P4")
 @pytest.mark.parametrize("field", ["sessionType", "stateInputHeaders"])
 def test_of_settings_that_all_share_the_oldest_backends_count(field: str) -> None:
-    """Who came later and differs waits; nobody who is served already loses anything."""
+    """Who came later and differs waits; nobody who is already served loses anything."""
     other = {"sessionType": "client-cookie-persistent", "stateInputHeaders": "both"}[field]
     old, like, late = (
         backend("z-old", born="2026-01-01T00:00:00Z"),
@@ -318,7 +318,7 @@ def test_of_settings_that_all_share_the_oldest_backends_count(field: str) -> Non
     found = project_all([old, like, late], GROUND)
     assert found.attached == ("m-like", "z-old")
     counts = {"sessionType": "client-cookie", "stateInputHeaders": "none"}[field]
-    why = f"{field} is one for all OIDC backends of a Keystone, and z-old, which comes first, has {counts}: give this one the same"
+    why = f"{field} is shared by all OIDC backends of a Keystone, and z-old, which comes first, has {counts}: use the same value here"
     assert reasons(found) == {"a-late": why}
     assert project_all([old, like], GROUND).files["proxy.conf"] == found.files["proxy.conf"]
 

@@ -1,4 +1,4 @@
-"""A directory that takes connections and never answers, on a real Keystone under uWSGI: why a request has an end."""
+"""The request timeout protects a real Keystone from a directory that never responds."""
 
 from __future__ import annotations
 

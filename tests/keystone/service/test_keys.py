@@ -62,14 +62,14 @@ def test_a_staged_set_of_our_own_is_committed(size: int, most: int) -> None:
 @pytest.mark.parametrize(
     ("staged", "why"),
     [
-        ({"0": given.key(9)}, "1 keys, wanted 3 to 4"),
+        ({"0": given.key(9)}, "1 keys, expected 3 to 4"),
         ({"0": given.key(9), "1": given.key(1), "2": given.key(9)}, "two keys are equal"),
         ({"0": given.key(9), "1": given.key(1), "2": "short"}, 'key "2" is not URL-safe base64 of 32 bytes'),
         ({"0": given.key(9), "1": given.key(1), "2": "+" * 43 + "="}, 'key "2" is not URL-safe base64 of 32 bytes'),
         ({"0": given.key(9), "1": given.key(7), "2": given.key(0)}, "it drops the primary key"),
-        ({"0": given.key(0), "1": given.key(1), "2": given.key(9)}, "its primary is not the staged key of before"),
+        ({"0": given.key(0), "1": given.key(1), "2": given.key(9)}, "its primary is not the previously staged key"),
         ({"1": given.key(1), "2": given.key(0), "3": given.key(8)}, 'the staged key "0" is missing'),
-        ({"0": given.key(9), "1": given.key(1), "02": given.key(0)}, "a key index is no plain number"),
+        ({"0": given.key(9), "1": given.key(1), "02": given.key(0)}, "a key index is not a plain number"),
     ],
 )
 def test_a_staged_set_that_would_lose_something_is_discarded(staged: dict[str, str], why: str) -> None:

@@ -1,4 +1,4 @@
-"""Directories that different authorities prove, in one real Keystone: whoever logs in first decides nothing for the others (F5, F6)."""
+"""Directories with different CAs work in one real Keystone, whichever gets the first login."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The NetworkPolicy of a federated Keystone: what is open before, during and after a roll, and towards whom."""
+"""The NetworkPolicy of a federated Keystone before, during and after a rollout."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def egress(policy: JsonObject) -> list[int]:
 
 
 def applied(seen: KeystoneState) -> JsonObject:
-    """The policy that the pass applies before it touches the Deployment."""
+    """Return the policy that is applied before the Deployment changes."""
     seen = replace(seen, done=seen.done - {"NetworkPolicy"})
     while isinstance(plan := decide(seen), Plan):
         for action in plan.actions:

@@ -1,4 +1,4 @@
-"""`moorage render` and `moorage diff` of federated backends: both types, documents from files, the same bytes each time, no key of ours."""
+"""`moorage render` and `moorage diff` are deterministic for federated backends and expose no generated key."""
 
 from __future__ import annotations
 
@@ -97,7 +97,7 @@ def test_a_key_pair_among_the_files_is_used() -> None:
 def test_a_document_that_would_be_fetched_is_named_with_the_option_that_gives_it() -> None:
     url = f"{ISSUER}/.well-known/openid-configuration"
     (skipped,) = rendered(fetched()).skipped
-    assert skipped.why == f"the operator would fetch {url}: give it by --document {url}=FILE"
+    assert skipped.why == f"the operator would fetch {url}: provide it with --document {url}=FILE"
     found = rendered(fetched(), documents={url: json.dumps(DISCOVERED).encode()})
     assert found.skipped == ()
     assert json.loads(files(found)["found.provider"])["token_endpoint"] == f"{ISSUER}/token"

@@ -1,4 +1,4 @@
-"""What the status says when pods do not work: their own words, short, without secrets; and the check that speaks them."""
+"""Redacted pod failure messages in the status, and the database check that produces them."""
 
 from __future__ import annotations
 
@@ -146,4 +146,4 @@ async def test_the_health_look_asks_a_question_that_needs_the_database() -> None
     finally:
         await stub.stop()
     assert (found.ok, found.reason) == (False, "DatabaseUnavailable")
-    assert found.message == "Keystone answers, but nothing that needs its database (MySQL at db:3306)"
+    assert found.message == "Keystone responds but cannot use its database (MySQL at db:3306)"

@@ -1,4 +1,4 @@
-"""Pods of a Keystone: argument vectors, modes, what rolls them and what does not."""
+"""Commands, file modes and rollout triggers of Keystone pods."""
 
 from __future__ import annotations
 

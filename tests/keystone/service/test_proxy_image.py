@@ -1,4 +1,4 @@
-"""The sidecar's image is taken away while backends are attached: the sidecar denies until each is closed, then it goes; with the image it comes back."""
+"""After its image is removed, the sidecar denies logins until every provider is disabled."""
 
 from __future__ import annotations
 

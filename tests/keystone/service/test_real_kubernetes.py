@@ -1,4 +1,4 @@
-"""The same room on a real kube-apiserver: every manifest is admitted, and what the server fills in makes no second write."""
+"""A real kube-apiserver admits every manifest, and its defaults cause no further writes."""
 
 from __future__ import annotations
 

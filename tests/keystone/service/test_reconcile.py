@@ -1,4 +1,4 @@
-"""A Keystone on the embedded API server, walked by the real room: attach, rotate, detach, and what a second pass does."""
+"""The Keystone controller on the embedded API server: attach, rotate, detach and idempotence."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ async def change_secret(m: Machine, name: str, data: dict[str, str]) -> None:
 @pytest.mark.case("B09")
 @pytest.mark.case("P1")
 async def test_a_declared_keystone_becomes_ready_and_a_second_pass_writes_nothing(m: Machine) -> None:
-    """Every condition turns True; a fresh process that walks the same world makes no write."""
+    """Every condition turns True, and a restarted controller writes nothing."""
     await m.drive()
     assert {status for status, _ in (await m.conditions()).values()} == {"True"}
     status = (await m.keystone())["status"]
@@ -96,7 +96,7 @@ async def test_a_changed_bind_password_rolls_once(m: Machine) -> None:
 @pytest.mark.case("B09")
 @pytest.mark.case("K6")
 async def test_a_trailing_line_end_in_the_secret_changes_nothing(m: Machine) -> None:
-    """`--from-file` adds a line end; the name is by content that is used, so nothing rolls (decisions Keystone 6)."""
+    """A trailing newline from `--from-file` is ignored, so it causes no rollout."""
     await attach(m)
     await m.drive()
     before = await domains_secret(m)
@@ -384,7 +384,7 @@ async def test_nothing_is_made_in_a_namespace_that_ends(client: Client) -> None:
 
 @pytest.mark.case("B78")
 async def test_a_keystone_that_is_deleted_is_not_restored(m: Machine) -> None:
-    """A terminating Keystone makes nothing anew, whatever is missing; it has no finalizer of ours."""
+    """A terminating Keystone recreates nothing and has no finalizer."""
     await m.drive()
     await m.client.patch(KIND.resource, m.key, {"metadata": {"finalizers": ["acme.test/hold"]}})
     await m.client.delete(KIND.resource, m.key)
@@ -413,7 +413,7 @@ async def test_a_newcomer_that_speaks_tls_evicts_no_backend_that_trusts_in_its_o
         await m.put(BACKEND.resource, backend)
         await m.drive()
     assert list(await secret_data(m, await domains_secret(m) or "")) == ["keystone.corp.conf"]
-    assert any("backend corp is served already" in event.message for event in m.told)
+    assert any("backend corp is already served" in event.message for event in m.told)
 
 
 async def test_a_backend_is_listed_as_skipped_until_its_fault_is_mended(m: Machine) -> None:

@@ -1,4 +1,4 @@
-"""Backends that become ready a moment apart roll the pods once; nobody waits for long, and nobody who is alone waits at all."""
+"""Backends that become ready together cause one rollout, with a bounded delay."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ async def test_two_backends_that_become_ready_a_second_apart_roll_the_pods_once(
 
 
 async def test_a_lone_backend_waits_for_nobody(m: Machine) -> None:
-    """Projected in the very pass that sees it ready."""
+    """It is projected by the first reconcile that finds it ready."""
     await apply(m, "a", is_ready=True)
     await m.drive()
     assert await rolls(m) == 1

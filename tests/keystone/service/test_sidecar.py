@@ -1,4 +1,4 @@
-"""The rendered sidecar on the real Apache, before a backend that tells what reached it: who gets through, and with which claims."""
+"""The requests and claims that the rendered sidecar forwards, on a real Apache."""
 
 from __future__ import annotations
 
@@ -314,7 +314,7 @@ async def test_a_browser_is_sent_to_known_places_only(stand: Stand) -> None:
 
 
 async def test_started_logins_leave_few_cookies(stand: Stand) -> None:
-    """The oldest go (case B21)."""
+    """The oldest are dropped."""
     person = stand.visitor()
     for _ in range(12):
         await person.open(stand.websso(ACME))

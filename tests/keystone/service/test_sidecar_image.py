@@ -1,4 +1,4 @@
-"""What the image of the sidecar says to its processes, and what the modules make of it."""
+"""The sidecar image's environment and its effect on the Apache modules."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Client secrets on their way from a Secret through the real module to the provider: unchanged, whatever they hold."""
+"""Client secrets reach the provider unchanged through the real module."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ SECRETS = {
     "e": " ends with blanks ",
     "f": "${PATH}\\${PATH}\\",
 }
-"""By realm; every printable character, those of case B24, what looks like an encoding, what looks like a variable."""
+"""Secrets by realm, with all printable characters and text that resembles encodings or variables."""
 
 
 @dataclass(frozen=True)

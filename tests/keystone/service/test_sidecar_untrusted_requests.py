@@ -1,4 +1,4 @@
-"""What a stranger without any login asks of the rendered sidecar, on the real Apache: nothing is fetched, shown or taken away for them."""
+"""Anonymous requests cannot make the sidecar fetch, reveal or revoke anything."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""One suite for the seam: what our rules rely on in OS-FEDERATION, groups and role assignments holds for the stub and for a real Keystone 30."""
+"""The stub and Keystone 30 agree on federation objects, groups and role assignments."""
 
 from __future__ import annotations
 

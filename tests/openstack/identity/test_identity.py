@@ -1,4 +1,4 @@
-"""The Identity API client against the stub: one login, typed errors, bounded sentences, no secret anywhere."""
+"""The Identity client against the stub: shared logins, typed errors and redacted messages."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from tests.keystone.stub_keystone import ADMIN_PROJECT, StubKeystone
 
+from moorage.core.remote_errors import redact
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
 from moorage.keystone.addresses import internal_endpoint
@@ -23,7 +24,6 @@ from moorage.openstack.identity.errors import (
     ServerFailed,
     Unauthorized,
     Unreachable,
-    clean,
 )
 
 ID = "6b1f0f5c3f0a4a559d0e2f9c1f6f7a11"
@@ -61,7 +61,7 @@ Make = Callable[..., Identity]
 
 @pytest.fixture
 def identity(stub: StubKeystone, http: Calls, clock: Clock) -> Make:
-    """Clients that share their tokens, as the passes of one process do."""
+    """Clients that share tokens, as the reconciles of one process do."""
     tokens = Tokens(clock)
 
     def make(password: str = "admin-password", url: str = "") -> Identity:
@@ -71,7 +71,7 @@ def identity(stub: StubKeystone, http: Calls, clock: Clock) -> Make:
 
 
 async def test_many_clients_at_once_share_one_login(stub: StubKeystone, identity: Make) -> None:
-    """Fifty passes that start together log in once."""
+    """Fifty concurrent callers log in once."""
     await asyncio.gather(*(identity().domain("default") for _ in range(50)))
     assert stub.count() == {"login": 1, "GET": 50}
 
@@ -107,7 +107,7 @@ async def test_a_refused_token_is_replaced_once(stub: StubKeystone, identity: Ma
 async def test_a_404_about_the_token_or_the_login_never_says_that_a_domain_is_gone(
     stub: StubKeystone, identity: Make
 ) -> None:
-    """Project admin was made anew: the token is replaced once. Only who asked for that very project is told NotFound."""
+    """Recreating the admin project replaces the token once. Only a request for the old project gets NotFound."""
     stub.fail("POST /v3/auth", 404)
     with pytest.raises(InvalidResponse):
         await identity().domain("default")
@@ -271,9 +271,9 @@ async def test_no_secret_survives_in_a_message(stub: StubKeystone, identity: Mak
 
 def test_sentences_are_one_bounded_line() -> None:
     """Controls become blanks, the end is marked when it is cut, a final full stop goes."""
-    assert clean("a\x00b\r\n\tc\u2028d.") == "a b c d"
-    assert len(clean("x" * 1000)) == 256
-    assert clean("the s3cret is out", ("s3cret", "")) == "the *** is out"
+    assert redact("a\x00b\r\n\tc\u2028d.") == "a b c d"
+    assert len(redact("x" * 1000)) == 256
+    assert redact("the s3cret is out", ("s3cret", "")) == "the *** is out"
 
 
 def test_the_address_is_the_one_of_the_service() -> None:

@@ -1,4 +1,4 @@
-"""One suite for the seam: what our rules rely on in the Identity API holds for the stub and for a real Keystone 30 alike."""
+"""The stub and Keystone 30 agree on the Identity API behavior that the controllers rely on."""
 
 from __future__ import annotations
 

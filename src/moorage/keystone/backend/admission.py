@@ -148,7 +148,7 @@ def _endpoint_warnings(spec: Spec, keystone: JsonObject | None) -> Iterator[str]
     name, bootstrap = keystone["metadata"]["name"], keystone["spec"].get("bootstrap") or {}
     url = bootstrap.get("publicEndpoint")
     if url and (why := federation.endpoint_problem(url)):
-        yield f"spec.keystoneRef: bootstrap.publicEndpoint of Keystone {name} {why}: the backend is not served, nobody can log in through it"
+        yield f"spec.keystoneRef: bootstrap.publicEndpoint of Keystone {name} {why}: the backend is not served, so logins through it fail"
     base = urlsplit(url or "http://")
     if spec.type == "SAML" and base.scheme != "https" and base.hostname not in _LOOPBACK:
         yield f"spec.type: SAML logins need https: set bootstrap.publicEndpoint of Keystone {name} to its https:// address"
@@ -164,7 +164,7 @@ def _check_sidecar_names(backend: KeystoneIdentityBackend) -> Iterator[FieldErro
         yield invalid(
             "metadata.name",
             name,
-            "a federated backend may not be called so: its files would take the sidecar's own place",
+            "is reserved: the backend's files would replace the sidecar's own",
         )
     if len(federation.data_key(backend, "idp-metadata.xml")) > federation.KEY_LIMIT:
         yield invalid("metadata.name", name, "is too long for the data keys of a Secret")
@@ -190,13 +190,13 @@ def _annotations(backend: KeystoneIdentityBackend) -> Iterator[str]:
     if adopt is not None and spec.type == "LDAP":
         yield f"metadata.annotations[{ADOPT}]: has no effect on type LDAP, which has no federation objects"
     elif adopt not in (None, "true", "false"):
-        yield f'metadata.annotations[{ADOPT}]: has no effect: write "true" to take over what is there'
+        yield f'metadata.annotations[{ADOPT}]: has no effect: set it to "true" to adopt existing objects'
     if rollover is None:
         return
     if spec.saml is None:
         yield f"metadata.annotations[{ROLLOVER}]: has no effect on type {spec.type}: only SAML has a key pair"
     elif spec.saml.sp and spec.saml.sp.certificate_secret_ref:
-        yield f"metadata.annotations[{ROLLOVER}]: has no effect beside spec.saml.sp.certificateSecretRef: put the new pair into that Secret"
+        yield f"metadata.annotations[{ROLLOVER}]: has no effect with spec.saml.sp.certificateSecretRef: put the new pair into that Secret"
     elif rollover not in (STAGE, SWITCH):
         yield f"metadata.annotations[{ROLLOVER}]: is one of {STAGE}, {SWITCH}; any other value withdraws a staged pair, as if it were absent"
 

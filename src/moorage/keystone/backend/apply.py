@@ -71,7 +71,7 @@ async def _update(state: BackendState, identity: Identity, plan: UpdateDomain) -
         return state.after(lookup=Lookup(state.found, named))
     ignored = [name for name, value in plan.changes.items() if getattr(changed, name) != value]
     if ignored:
-        message = f"PATCH /domains/{plan.id}: Keystone did not take over {', '.join(ignored)}"
+        message = f"PATCH /domains/{plan.id}: Keystone did not apply {', '.join(ignored)}"
         return state.after(failure=Failure(plan, message))
     event = _normal("DomainUpdated", f"repaired {', '.join(plan.changes)} of domain {changed.name!r}", changed)
     return state.after(lookup=Lookup(changed, changed), events=state.events_with(event))

@@ -30,9 +30,9 @@ def certificates(bundle: bytes) -> tuple[bytes, ...]:
     """
     found = _BLOCK.findall(bundle)
     if not found:
-        raise UnusableBundle("holds no certificate: put the PEM certificates of the provider's authority there")
+        raise UnusableBundle("contains no certificate: add the CA certificates in PEM format")
     if bundle.count(_MARK) != len(found):
-        raise UnusableBundle("holds a PEM block that is no whole certificate: leave certificates only")
+        raise UnusableBundle("contains a PEM block that is not a complete certificate: keep only certificates")
     return tuple(dict.fromkeys(_certificate(block, number) for number, block in enumerate(found, start=1)))
 
 
@@ -86,6 +86,8 @@ def _certificate(block: bytes, number: int) -> bytes:
         content = base64.b64decode(b"".join(block.split()), validate=True)
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(cadata=content)
     except (binascii.Error, ssl.SSLError, ValueError):
-        raise UnusableBundle(f"certificate {number} of the bundle cannot be read: put it there in PEM, whole") from None
+        raise UnusableBundle(
+            f"certificate {number} of the bundle cannot be read: replace it with a complete PEM certificate"
+        ) from None
     lines = textwrap.wrap(base64.b64encode(content).decode(), 64)
     return "\n".join(["-----BEGIN CERTIFICATE-----", *lines, "-----END CERTIFICATE-----", ""]).encode()

@@ -15,7 +15,7 @@ from moorage.schema.fielderror import duplicate, invalid
 from .federation.sidecar import provider_key
 from .finding import Finding
 
-_EPHEMERAL_HINT: Final = "groups of a directory cannot take ephemeral users: set user.type to local"
+_EPHEMERAL_HINT: Final = "ephemeral users cannot join LDAP groups: set user.type to local"
 _SHOWN: Final = 3
 _SCHEME: Final = re.compile(r"^https?://")
 
@@ -71,7 +71,7 @@ def check(backend: KeystoneIdentityBackend, found: Iterable[JsonObject]) -> Iter
         domain = text_at(spec, "domain", "name").lower()
         if domain == desired:
             owner = other["metadata"]["name"]
-            detail = f"domain name collides with backend {owner} of the same Keystone (letter case does not count)"
+            detail = f"domain name collides with backend {owner} of the same Keystone (letter case is ignored)"
             yield duplicate("spec.domain.name", mine.domain, detail)
         if is_ldap:
             if desired in _mapped(spec.get("mappings") or ()):
@@ -89,12 +89,12 @@ def check(backend: KeystoneIdentityBackend, found: Iterable[JsonObject]) -> Iter
 def _federation(mine: Sibling, theirs: Sibling) -> Iterator[Finding]:
     block = f"spec.{mine.type.lower()}"
     if provider_key(mine.provider) == provider_key(theirs.provider):
-        case = "" if mine.provider == theirs.provider else " (letter case does not count)"
+        case = "" if mine.provider == theirs.provider else " (letter case is ignored)"
         detail = f"identity provider name collides with backend {theirs.name}{case}"
         yield duplicate(f"{block}.identityProviderName", mine.provider, detail)
     if _comparable(mine.remote_id) == _comparable(theirs.remote_id):
         field = "issuer" if mine.type == "OIDC" else "idpEntityID"
-        detail = f"is the remote id of backend {theirs.name} already (scheme and trailing slash do not count)"
+        detail = f"is the remote id of backend {theirs.name} already (scheme and trailing slash are ignored)"
         yield duplicate(f"{block}.{field}", mine.remote_id, detail)
     if mine.type == theirs.type == "SAML":
         yield invalid("spec.type", "SAML", f"at most one SAML backend per Keystone: {theirs.name} is attached already")
@@ -114,7 +114,7 @@ def _oidc(mine: Sibling, theirs: Sibling) -> Iterator[Finding]:
         ("stateInputHeaders", mine.state_input_headers, theirs.state_input_headers),
     ):
         if own != other:
-            yield f"spec.oidc.{field}: one value serves all OIDC backends of a Keystone; backend {theirs.name} has {other}"
+            yield f"spec.oidc.{field}: must be the same for all OIDC backends of a Keystone; backend {theirs.name} has {other}"
 
 
 def _shared_ca_warnings(mine: Sibling, federated: Iterable[Sibling]) -> Iterator[str]:

@@ -109,7 +109,7 @@ def lookup_worked(state: BackendState) -> RuleResult:
     """A failed or skipped lookup says nothing about the domain."""
     if isinstance(state.lookup, Lookup):
         return None
-    return Failed("IdentityAPIError", state.lookup.message if state.lookup else "Keystone was not asked", keep=True)
+    return Failed("IdentityAPIError", state.lookup.message if state.lookup else "Keystone was not queried", keep=True)
 
 
 def adopted_domain_exists(state: BackendState) -> RuleResult:
@@ -139,7 +139,7 @@ def domain_is_owned(state: BackendState) -> RuleResult:
         # pods must restart.
         return Waiting(
             "DomainNotFound",
-            f"domain {state.domain_name!r} was deleted or renamed, and is put back",
+            f"domain {state.domain_name!r} was deleted or renamed, and is being restored",
             after=0.0,
             keep=True,
         )

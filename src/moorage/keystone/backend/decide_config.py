@@ -31,7 +31,7 @@ def _still_enabled(state: BackendState) -> str:
     enabled = state.stored(FEDERATION_OBJECTS_READY)
     if state.mount.carries or enabled is None or not enabled.is_true or not isinstance(state.lookup, Unknown):
         return ""
-    return f"; the identity provider is still open, because Keystone cannot be asked: {state.lookup.message}"
+    return f"; the identity provider is still enabled, because Keystone cannot be queried: {state.lookup.message}"
 
 
 def has_no_conflicts(state: BackendState) -> RuleResult:
@@ -39,7 +39,7 @@ def has_no_conflicts(state: BackendState) -> RuleResult:
         return None
     names = ", ".join(conflict.name for conflict in state.conflicting)
     why = "; ".join(conflict.why for conflict in state.conflicting[:3])
-    message = f"backend {names} comes first and is served: {why}. Change this backend, or delete one of them"
+    message = f"backend {names} takes priority and is served: {why}. Change this backend, or delete one of them"
     return Waiting("WaitingForProjection", message, after=POLL)
 
 
@@ -47,7 +47,7 @@ def keystone_accepts_backend(state: BackendState) -> RuleResult:
     """Relay why the Keystone controller skipped this backend. The message may be one reconcile old."""
     if state.mount.carries or state.keystone is None or not state.keystone.skip_message:
         return None
-    detail = f"Keystone {state.keystone.name} last said: {state.keystone.skip_message}"
+    detail = f"Keystone {state.keystone.name} last reported: {state.keystone.skip_message}"
     return Waiting("WaitingForProjection", f"{state.file} is not mounted; {detail}{_still_enabled(state)}", after=POLL)
 
 

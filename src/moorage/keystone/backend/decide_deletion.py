@@ -51,10 +51,8 @@ def _delay_details(state: BackendState) -> str:
     """Explain a delay, but only after the first poll, so that a normal rollout causes no status writes."""
     if state.deletion_age < POLL:
         return ""
-    cause = f"{state.keystone_problem}. It goes on by itself once that is over" if state.keystone_problem else ""
-    force = (
-        f". To let go now, remove finalizer {FINALIZER} by hand: all stays in Keystone, and in its pods until they roll"
-    )
+    cause = f"{state.keystone_problem}. Deletion resumes once that is resolved" if state.keystone_problem else ""
+    force = f". To finish now, remove finalizer {FINALIZER} by hand: the objects stay in Keystone, and the files in its pods until they restart"
     return cause if state.deletion_age < STUCK_SECONDS else cause + force
 
 
@@ -103,7 +101,7 @@ def deletion_lookup_worked(state: BackendState) -> RuleResult:
     """After a failed lookup, the domain may still exist."""
     if isinstance(state.lookup, Lookup):
         return None
-    why = state.lookup.message if state.lookup else "Keystone was not asked"
+    why = state.lookup.message if state.lookup else "Keystone was not queried"
     return _failed(state, why)
 
 
@@ -115,7 +113,7 @@ def no_create_is_pending(state: BackendState) -> RuleResult:
     """Wait for a pending create, which would leave an orphaned domain. Then finish with a warning."""
     if state.found is not None or not _create_may_be_pending(state):
         return None
-    pending = f"a request to create domain {state.domain_name!r} (id {state.domain_id}) may still land"
+    pending = f"a request to create domain {state.domain_name!r} (id {state.domain_id}) may still complete"
     if state.deletion_age < CREATE_GRACE_SECONDS:
         return _deleting(f"waiting up to {CREATE_GRACE_SECONDS:.0f} s: {pending}. {_recovery_hint(state)}")
     return Finalized(
@@ -218,7 +216,7 @@ def _recovery_hint(state: BackendState) -> str:
     if state.desired_objects is None:
         return "Set spec.domain.deletionPolicy to Retain to leave the domain and finish"
     if state.deletion_age < STUCK_SECONDS:
-        return "It is tried again"
+        return "It will be retried"
     return f"Remove finalizer {FINALIZER} by hand to leave everything as it is in Keystone"
 
 
@@ -254,6 +252,8 @@ def _left_disabled(state: BackendState) -> tuple[Event, ...]:
     disabled = state.found is not None and not state.found.enabled
     if state.adopts or not (disabled or failed or unseen):
         return ()
-    status = "stays disabled" if disabled else "may have been disabled by the deletion that was begun"
-    message = f"domain {state.domain_name!r} {status}; to let people log in: openstack domain set --enable {state.domain_name}"
+    status = "stays disabled" if disabled else "may have been disabled by the interrupted deletion"
+    message = (
+        f"domain {state.domain_name!r} {status}; to allow logins: openstack domain set --enable {state.domain_name}"
+    )
     return (Event("Warning", "DomainLeftDisabled", message),)

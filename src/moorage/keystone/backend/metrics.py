@@ -31,13 +31,13 @@ METADATA_AGE: Final = Series(
 CERTIFICATE_EXPIRY: Final = Series(
     "gauge",
     "keystone_operator_identity_backend_certificate_expiry_timestamp_seconds",
-    "End of our SAML certificate, Unix time.",
+    "Expiry of the SAML service provider certificate, as Unix time.",
     _BACKEND,
 )
 CALLS: Final = Series(
     "counter",
     "keystone_operator_identity_backend_requests",
-    "Requests to the Identity API, by method; logins apart.",
+    "Requests to the Identity API, by method, excluding logins.",
     _BACKEND,
     ("method",),
 )

@@ -66,7 +66,7 @@ def project(backend: KeystoneIdentityBackend, materials: RenderInputs) -> Projec
     if size > SIZE_LIMIT:
         return Fault(
             "TooLarge",
-            f"what this backend projects has {size} bytes, at most {SIZE_LIMIT} fit: {_largest_field(backend, found)}",
+            f"this backend's configuration has {size} bytes, at most {SIZE_LIMIT} fit: {_largest_field(backend, found)}",
         )
     return Projected(files, content_hash(files), found.part)
 
@@ -107,7 +107,7 @@ def _largest_field(backend: KeystoneIdentityBackend, found: Rendered) -> str:
             "spec.mappings": _strip_directives_size(backend),
         }
     field, most = max(sizes.items(), key=lambda item: item[1])
-    return f"{field} brings {most} of them, make that smaller"
+    return f"{field} contributes {most} of them; reduce its size"
 
 
 def secret_names(backend: KeystoneIdentityBackend) -> tuple[str, ...]:

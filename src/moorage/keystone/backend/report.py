@@ -142,7 +142,7 @@ def _disabled(state: BackendState, domain: Condition) -> Condition | None:
     if not domain.message.endswith(_DISABLED):
         return None
     fix = f"openstack domain set --enable {state.domain_name}"
-    return conditions.false(READY, "DomainDisabled", f"{domain.message}. To let people log in: {fix}")
+    return conditions.false(READY, "DomainDisabled", f"{domain.message}. To allow logins: {fix}")
 
 
 def _config(state: BackendState) -> Condition:
@@ -208,7 +208,7 @@ def _cautioned(state: BackendState, mappings: Condition) -> Condition:
 
 def _objects_message(state: BackendState) -> str:
     desired = state.desired_objects
-    return f"people log in through identity provider {desired.provider}, protocol {desired.protocol}" if desired else ""
+    return f"users log in through identity provider {desired.provider}, protocol {desired.protocol}" if desired else ""
 
 
 def _mappings_message(state: BackendState) -> str:
@@ -222,7 +222,7 @@ def _false(type_: str, result: RuleResult) -> Condition:
     """Build a False condition. A plan that was not applied is reported as an API error."""
     if isinstance(result, Waiting | Stalled | Failed):
         return conditions.false(type_, result.reason, result.message)
-    return conditions.false(type_, "IdentityAPIError", "the pass ended before the domain was settled")
+    return conditions.false(type_, "IdentityAPIError", "the reconcile ended before the domain was ready")
 
 
 def _directory(state: BackendState) -> tuple[Condition, ...]:
@@ -289,7 +289,7 @@ def _events(state: BackendState, outcome: Outcome, found: Sequence[Condition]) -
 
 
 def _released(name: str) -> str:
-    return f"group {name!r} is declared no more; it stays in Keystone, without role assignments of this backend"
+    return f"group {name!r} is no longer declared; it stays in Keystone, without role assignments of this backend"
 
 
 def _warnings(state: BackendState, outcome: Outcome, found: Sequence[Condition]) -> Iterator[tuple[str, str]]:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Final, TypeAlias
+from typing import Final, TypeAlias, cast
 
 from moorage.core.outcome import Failed, Outcome, Stalled
 from moorage.runtime.rules import first_result
@@ -24,7 +24,7 @@ OBJECT_POLL: Final = 30.0
 
 def evaluate(rules: Sequence[Rule], state: BackendState) -> RuleResult:
     """Call `first_result` with a declared type, because mypy cannot infer the union."""
-    return first_result(rules, state)
+    return cast("RuleResult", first_result(rules, state))
 
 
 def failed(failure: Failure) -> Failed | Stalled:

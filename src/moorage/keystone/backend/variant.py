@@ -87,7 +87,7 @@ class RequiredSecret(NamedTuple):
         if not text:
             raise Skip(self.reason, f"{where} is empty{empty}")
         if next(control_characters("", text), None):
-            raise Skip("UnsafeValue", f"{where} holds a control character")
+            raise Skip("UnsafeValue", f"{where} contains a control character")
         return text
 
 
@@ -123,11 +123,11 @@ def require_safe_names(backend: KeystoneIdentityBackend, errors: Iterable[FieldE
         ("protocol", block.protocol_id if block else ""),
     ):
         if not federation.ID.fullmatch(text):
-            raise Skip("UnsafeValue", f"the {what} name may hold letters, digits, - and _ only")
+            raise Skip("UnsafeValue", f"the {what} name may contain only letters, digits, - and _")
     if federation.data_key(backend, "conf") in federation.RESERVED_KEYS:
         raise Skip(
             "NameUnusable",
-            f"a federated backend may not be called {name}: its files would take the sidecar's own place",
+            f"a federated backend may not be called {name}: its files would replace the sidecar's own",
         )
     if len(federation.data_key(backend, "idp-metadata.xml")) > federation.KEY_LIMIT:
         raise Skip("NameUnusable", "the name of this backend is too long for the data keys of a Secret")

@@ -34,11 +34,11 @@ def _json(path: str, text: str) -> dict[str, Any]:
         found = json.loads(text)
     except (ValueError, RecursionError) as error:
         place = f"line {error.lineno}, column {error.colno}" if isinstance(error, json.JSONDecodeError) else "somewhere"
-        raise InputError(path, f"is no JSON at {place}", _SHAPE) from error
+        raise InputError(path, f"is not valid JSON at {place}", _SHAPE) from error
     if isinstance(found, dict) and isinstance(found.get("payload"), dict) and "header" in found:
         found = found["payload"]
     if not isinstance(found, dict):
-        raise InputError(path, "is JSON but no object", _SHAPE)
+        raise InputError(path, "is JSON but not an object", _SHAPE)
     return found
 
 
@@ -48,5 +48,5 @@ def _lines(path: str, text: str) -> Iterable[tuple[str, str]]:
         if not line.strip() or line.lstrip().startswith("#"):
             continue
         if not colon or not name.strip():
-            raise InputError(f"{path}:{number}", "is no line `NAME: value`", _SHAPE)
+            raise InputError(f"{path}:{number}", "is not a `NAME: value` line", _SHAPE)
         yield name.strip(), value.strip()

@@ -153,7 +153,7 @@ def _filled(node: Any, trace: RuleTrace, path: str) -> Any:
         raise _Stop("OutOfRange", 500, _out_of_range(node, trace, path)) from error
     except (AttributeError, KeyError, TypeError, ValueError) as error:
         raise _Stop(
-            "Unusable", BAD_GATEWAY, f"rule {trace.index}, {path}: {node!r} is no text with placeholders"
+            "Unusable", BAD_GATEWAY, f"rule {trace.index}, {path}: {node!r} is not a valid placeholder template"
         ) from error
 
 
@@ -199,7 +199,7 @@ def _named(entry: JsonObject, by_domain: dict[Any, dict[str, JsonObject]]) -> It
             yield from groups.values()
     if "groups" in entry:
         if "domain" not in entry:
-            raise _Stop("Invalid", 401, "an entry has groups but no domain beside it")
+            raise _Stop("Invalid", 401, "an entry has groups but no domain")
         yield from ({"name": name, "domain": entry["domain"]} for name in _listed(entry["groups"]))
 
 
@@ -211,7 +211,7 @@ def _ids(entry: JsonObject) -> dict[Any, None]:
         try:
             found |= dict.fromkeys(_listed(entry["group_ids"]))
         except TypeError as error:
-            raise _Stop("Unusable", BAD_GATEWAY, f"group_ids {entry['group_ids']!r} holds what is no id") from error
+            raise _Stop("Unusable", BAD_GATEWAY, f"group_ids {entry['group_ids']!r} contains an invalid id") from error
     return found
 
 

@@ -82,7 +82,9 @@ def match_entry(
     except TooSlow as error:
         return EntryTrace(index, kind, False, str(error), None, asserted, broken=True)
     except TypeError:
-        return EntryTrace(index, kind, False, "its list holds what is no text", None, asserted, broken=True)
+        return EntryTrace(
+            index, kind, False, "its list contains a value that is not a string", None, asserted, broken=True
+        )
 
 
 def _evaluate(index: int, entry: JsonObject, asserted: Values, place: int, search: Search) -> EntryTrace:
@@ -98,7 +100,7 @@ def _evaluate(index: int, entry: JsonObject, asserted: Values, place: int, searc
             if name == "blacklist":
                 kept = sorted(set(asserted) - set(kept))
             left = len(set(asserted) - set(kept))
-            why = f"gives {{{place}}}; the {name} takes out {left} of {len(set(asserted))} values"
+            why = f"gives {{{place}}}; the {name} removes {left} of {len(set(asserted))} values"
             return EntryTrace(index, kind, True, why, kept, asserted)
     return EntryTrace(index, kind, True, f"gives {{{place}}}", asserted, asserted)
 

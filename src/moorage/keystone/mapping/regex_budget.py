@@ -47,6 +47,6 @@ class RegexBudget:
 def _timeout_message(pattern: str, value: str, limit: float) -> str:
     shown = value if len(value) <= _SHOWN else f"{value[:_SHOWN]}... ({len(value)} characters)"
     return (
-        f"{pattern!r} against {shown!r} takes more than {limit:g} s of the processor, and Keystone would search for as long as it takes:"
-        " write it without repetitions inside of repetitions"
+        f"{pattern!r} against {shown!r} takes more than {limit:g} s of CPU time, and Keystone has no such limit:"
+        " rewrite it without nested repetition"
     )

@@ -76,7 +76,7 @@ def _remote(value: Any, path: str) -> Iterator[str]:
         if len(filled) > 1:
             yield f"{path} has more than one of {', '.join(LISTS)}"
         if "regex" in value and not filled:
-            yield f"{path}.regex stands without a list"
+            yield f"{path}.regex is set without a list"
 
 
 _DOMAIN: Final = _object({"id": _text, "name": _text})

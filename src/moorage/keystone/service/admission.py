@@ -143,7 +143,7 @@ def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
         if url.startswith("http://"):
             yield f"spec.federation.trustedDashboards: {url} receives tokens over plain http"
         if "*" in url:
-            yield f"spec.federation.trustedDashboards: {url} is compared as it stands, * is no wildcard: name each dashboard"
+            yield f"spec.federation.trustedDashboards: {url} is compared literally and * is not a wildcard: list each dashboard"
     if spec.extra_config and not release_known(keystone):
         yield "spec.extraConfig: the options of this release are not known, so their names were not checked"
     if found := overridden(keystone, ConfigInputs()):
@@ -155,7 +155,7 @@ def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
         and spec.cache.backend == MEMORY_CACHE
         and (spec.replicas > 1 or spec.uwsgi.processes > 1)
     ):
-        yield f"spec.cache.backend: {MEMORY_CACHE} is of each worker alone, a revoked token may be served until it expires there"
+        yield f"spec.cache.backend: {MEMORY_CACHE} is local to each worker, so a revoked token may be accepted until its cache entry expires"
     yield from _short_rotation(keystone, now)
 
 
@@ -167,7 +167,7 @@ def _endpoint_warnings(keystone: Keystone) -> Iterator[str]:
     from moorage.keystone.backend.federation.sidecar import endpoint_problem  # defers loading the backend models
 
     if why := endpoint_problem(url):
-        yield f"spec.bootstrap.publicEndpoint: {why}: OIDC and SAML backends are not served, those that are attached get closed"
+        yield f"spec.bootstrap.publicEndpoint: {why}: OIDC and SAML backends are not served, and attached ones are disabled"
 
 
 def _sidecar_removed(keystone: Keystone, old: JsonObject | None) -> Iterator[str]:
@@ -175,8 +175,8 @@ def _sidecar_removed(keystone: Keystone, old: JsonObject | None) -> Iterator[str
     had = value_at(old, "spec", "federation", "proxyImage")
     if had and (keystone.spec.federation is None or keystone.spec.federation.proxy_image is None):
         yield (
-            "spec.federation.proxyImage: was taken away: OIDC and SAML backends that are attached to this Keystone are closed, their people cannot"
-            " log in, and the sidecar goes once the last one is closed; set it again to open them"
+            "spec.federation.proxyImage: was removed: the OIDC and SAML backends of this Keystone are disabled, their users cannot"
+            " log in, and the sidecar is then removed; set it again to enable them"
         )
 
 

@@ -149,7 +149,7 @@ async def _switch(ctx: ReconcileContext, action: SwitchPair, results: _Results) 
     if present["data"] != staged["data"]:
         body = {**present, "apiVersion": "v1", "kind": "Secret", "data": staged["data"]}
         results.record({**await ctx.replace(SECRET, body), "kind": SECRET.kind})
-        text = f'Secret "{present["metadata"]["name"]}" holds the staged key pair now; the SP metadata names it alone'
+        text = f'Secret "{present["metadata"]["name"]}" now contains the staged key pair, and the SP metadata lists only its certificate'
         results.events.append(Event("Normal", "SAMLKeyPairSwitched", text))
     await _remove(ctx, Remove(SECRET, staged), results)
 

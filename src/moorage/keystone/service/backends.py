@@ -106,7 +106,7 @@ def _taken(claims: Iterable[Claim], holders: Mapping[tuple[str, str], AttachedBa
 def _priority_reason(first: AttachedBackend) -> str:
     if first.terminating:
         return "is being deleted"
-    return "comes first" if serving_rank(first.backend) == NEW else "is served already"
+    return "comes first" if serving_rank(first.backend) == NEW else "is already served"
 
 
 def _claims(item: AttachedBackend) -> Iterator[Claim]:
@@ -123,7 +123,7 @@ def _claims(item: AttachedBackend) -> Iterator[Claim]:
     yield "provider", provider_key(provider), f'identity provider name "{provider}"'
     yield "remote id", block.remote_id, "its remote id (issuer or entityID)"
     if spec.oidc is None:
-        yield "SAML", "", "the one place of a SAML backend"
+        yield "SAML", "", "the only SAML backend slot"
         return
     documents = "the name of its metadata documents (its issuer without scheme and slash)"
     yield "documents", issuer_basename(spec.oidc.issuer), documents
@@ -144,6 +144,6 @@ def _setting_conflict(item: AttachedBackend, settled: Mapping[str, tuple[str, At
     for name, value in _settings(item):
         counts, first = settled.get(name, (value, item))
         if value != counts:
-            why = f"{name} is one for all OIDC backends of a Keystone, and {first.name}, which {_priority_reason(first)}, has {counts}"
-            return f"{why}: give this one the same"
+            why = f"{name} is shared by all OIDC backends of a Keystone, and {first.name}, which {_priority_reason(first)}, has {counts}"
+            return f"{why}: use the same value here"
     return ""

@@ -61,7 +61,9 @@ def config_files(keystone: Keystone, facts: ConfigInputs) -> dict[str, bytes]:
         if needs_logging_file(spec.logging):
             files[LOGGING_FILE] = render_ini(logging_sections(spec.logging))
     except UnsafeValue as error:
-        raise ConfigFault(f"[{error.section}] {error.key}: holds a control character or is no option name") from None
+        raise ConfigFault(
+            f"[{error.section}] {error.key}: contains a control character or is not a valid option name"
+        ) from None
     if facts.federation is not None:
         files[CALLBACK_FILE] = _CALLBACK
     if rules:

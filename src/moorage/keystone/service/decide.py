@@ -103,10 +103,10 @@ def identity_backends(state: KeystoneState) -> RuleResult:
         return Waiting("WaitingForRollout", why + stale)
     if not found.total and found.sidecar:
         return Waiting(
-            "WaitingForRollout", "the sidecar stays, and denies, until the backends that are being deleted are closed"
+            "WaitingForRollout", "the sidecar stays and denies logins until the deleted backends are disabled"
         )
     if not found.total:
-        return Satisfied("IdentityBackendsNotRequired", "no backend names this Keystone")
+        return Satisfied("IdentityBackendsNotRequired", "no backend references this Keystone")
     return Satisfied("AllBackendsProjected", f"{len(found.attached)} projected: {_listed(found.attached)}{stale}")
 
 
@@ -136,7 +136,7 @@ def _saml_not_rolled_out(state: KeystoneState) -> str:
         return f'Deployment "{name}" is still there' if live is not None and state.owns(live) else ""
     if mounted(live, CONFIG_VOLUME) != (files.name if files else None):
         return f'the federation projection has not reached Deployment "{name}" yet'
-    return "" if rolled_out(live) else f'Deployment "{name}", which answers SAML, has not rolled out yet'
+    return "" if rolled_out(live) else f'Deployment "{name}", which handles SAML, has not rolled out yet'
 
 
 def _forwards(state: KeystoneState) -> bool:
@@ -159,7 +159,7 @@ def batched(state: KeystoneState) -> RuleResult:
     if not (wait := pause(state)):
         return Satisfied("BackendsGathered")
     leaving = _listed(being_disabled(state))
-    why = f"{leaving} is being closed before it leaves the pods" if leaving else waiting_for(state)
+    why = f"{leaving} is being disabled before its files are unmounted" if leaving else waiting_for(state)
     return Waiting("WaitingForBackends", why, after=wait)
 
 
@@ -208,7 +208,7 @@ def serving(state: KeystoneState) -> RuleResult:
         f"{updated} of {state.keystone.spec.replicas} replicas are updated, {status.get('readyReplicas', 0)} are ready"
     )
     if (before := status.get("replicas", 0) - updated) > 0:
-        text += f", {before} of before have not ended"
+        text += f", {before} old {'pod is' if before == 1 else 'pods are'} still running"
     for item in status.get("conditions") or ():
         stuck = item["type"] == "Progressing" and item["status"] == "False"
         if stuck or (item["type"] == "ReplicaFailure" and item["status"] == "True"):
@@ -224,7 +224,7 @@ def saml_workload(state: KeystoneState) -> RuleResult:
     if _forwards(state):
         if why := _saml_not_rolled_out(state):
             return Waiting("WaitingForDeployment", why, after=10)
-        return Satisfied("DeploymentReady", f"{detail}, and one pod that answers SAML for all of them")
+        return Satisfied("DeploymentReady", f"{detail}, and one pod handles SAML for all of them")
     found = [(kind, state.child(kind, state.name + SAML_SUFFIX)) for kind in (DEPLOYMENT, SERVICE)]
     ours = [(kind, live) for kind, live in found if live and state.owns(live) and not is_terminating(live)]
     if ours:
@@ -240,7 +240,7 @@ def pruned(state: KeystoneState) -> RuleResult:
     """
     found = state.desired
     if _forwards(state) and _saml_not_rolled_out(state):
-        return Satisfied("SecretsAvailable", "older generations stay until every pod runs the present one")
+        return Satisfied("SecretsAvailable", "older generations stay until every pod runs the current one")
     domains, federation = (bundle.name if bundle else "" for bundle in (found.domain_files, found.federation_files))
     actions = (
         Prune(CONFIG_MAP, f"{state.name}-{CONFIG_BASE}", found.mounts.config, RETAIN),
@@ -254,7 +254,7 @@ def api(state: KeystoneState) -> RuleResult:
     """Check the API's health. The first check waits for bootstrap, since logins fail until then."""
     before = find(state.stored, "KeystoneAPIReady")
     if (before is None or not before.is_true) and not isinstance(bootstrapped(state), Satisfied):
-        return Waiting("EndpointNotReady", "the administrator is not made yet", after=10)
+        return Waiting("EndpointNotReady", "the administrator has not been created yet", after=10)
     health = state.health
     fresh = health is not None and health.ok and (state.now - health.at).total_seconds() < HEALTHY_FOR
     if not fresh and "HealthCheck" not in state.done:

@@ -63,7 +63,7 @@ def project_all(backends: Iterable[AttachedBackend]) -> Domains:
             excluded.append(
                 ExcludedBackend(
                     item.name,
-                    f"all domain files together would have {size} bytes, at most {MAX_SECRET_BYTES} fit; who is served already stays",
+                    f"all domain files together would have {size} bytes, at most {MAX_SECRET_BYTES} fit; active backends take priority",
                     True,
                 )
             )
@@ -137,7 +137,7 @@ def _verifies(item: AttachedBackend) -> bool | None:
     return verifies_certificate(extra) if spec.ldap and uses_tls(spec.ldap, extra) else None
 
 
-_UNVERIFIED_CONFLICT: Final = "spec.extraOptions[tls_req_cert] would count for backend {} as well, whose directory proves itself: leave it out, and name the authority in spec.ldap.tls"
+_UNVERIFIED_CONFLICT: Final = "spec.extraOptions[tls_req_cert] would apply to backend {} as well, whose certificate must be verified: remove it, and provide the CA in spec.ldap.tls"
 """libldap has one TLS context per process, so one unverified directory could disable verification for all."""
 
 
@@ -147,9 +147,9 @@ def _trust_conflicts(served: Sequence[AttachedBackend]) -> Mapping[str, str]:
     ways = {item.name: way for item in served if (way := _custom_trust(item)) or _verifies(item) is not None}
     first = min(ways, key=lambda name: (name not in mounted, bool(ways[name])), default="")
     return {
-        name: f"{way}, which would end the logins of backend {first}"
+        name: f"{way}, which would break the logins of backend {first}"
         if way
-        else f"backend {first} is served already and would end its logins; mend there {ways[first]}"
+        else f"backend {first} is already served and would break this backend's logins; fix its {ways[first]}"
         for name, way in ways.items()
         if way != ways[first]
     }

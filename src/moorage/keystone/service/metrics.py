@@ -11,7 +11,7 @@ from moorage.core.meta import Key
 
 DURATION: Final = Histogram(
     "keystone_operator_reconcile_duration_seconds",
-    "Time of one step of a pass.",
+    "Duration of one reconcile step.",
     ("sub_reconciler",),
     buckets=(0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30),
 )
@@ -23,17 +23,17 @@ ROTATION_AGE: Final = Gauge(
     "Age of the newest key of a repository.",
     ("keystone", "namespace", "key_type"),
 )
-DB_SYNCS: Final = Counter("keystone_operator_db_sync", "db_sync Jobs that ended.", ("keystone", "namespace", "result"))
+DB_SYNCS: Final = Counter("keystone_operator_db_sync", "Finished db_sync Jobs.", ("keystone", "namespace", "result"))
 DB_SYNC_DURATION: Final = Histogram(
     "keystone_operator_db_sync_duration_seconds",
-    "Time of a db_sync Job.",
+    "Duration of a db_sync Job.",
     ("keystone", "namespace"),
     buckets=(1, 5, 10, 30, 60, 120, 300, 600),
 )
 
 CERTIFICATE_EXPIRY: Final = Gauge(
     "moorage_keystone_saml_sp_certificate_expiry_timestamp_seconds",
-    "When the certificate of the SAML service provider ends, as Unix time.",
+    "When the certificate of the SAML service provider expires, as Unix time.",
     ("keystone", "namespace"),
 )
 

@@ -259,7 +259,7 @@ async def probe(ctx: ReconcileContext, ask: Probe) -> Health:
     ok, reason, message = await _check_api(session, ask.url)
     if ok and not await _database_responds(session, ask.url.removesuffix("/v3") + HEALTH_CHECK_PATH):
         reason = "DatabaseUnavailable"
-        ok, message = False, f"Keystone answers, but nothing that needs its database ({ask.database})"
+        ok, message = False, f"Keystone responds but cannot use its database ({ask.database})"
     return Health(ok, reason, message, ctx.now())
 
 

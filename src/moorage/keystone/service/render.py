@@ -158,7 +158,7 @@ def _passphrase(inputs: Inputs) -> str | Fault | None:
         problem = f"key {PASSPHRASE} of Secret {name} {error.why}"
     else:
         return passphrase
-    return Fault("PassphraseUnavailable", f"{problem}; delete the Secret to have a new one made")
+    return Fault("PassphraseUnavailable", f"{problem}; delete the Secret to generate a new one")
 
 
 def _sidecar(inputs: Inputs, federation: Federation, files: Bundle | None) -> federated_pods.Sidecar | None:

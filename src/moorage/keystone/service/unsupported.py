@@ -15,11 +15,11 @@ _MESSAGES: Final = {
     "spec.database.credentialsMode": "Dynamic is not supported by this release; leave it out",
     "spec.database.tls": "is not supported by this release; leave it out, or set mode to disabled",
     "spec.cache.clusterRef": "is not supported by this release; set servers",
-    "spec.uwsgi.httpKeepAliveTimeout": "is not supported by this release; leave it out: a connection ends with its answer",
-    "spec.gateway": "is not supported by this release; make the HTTPRoute yourself and set bootstrap.publicEndpoint",
+    "spec.uwsgi.httpKeepAliveTimeout": "is not supported by this release; leave it out: each connection closes after one response",
+    "spec.gateway": "is not supported by this release; create the HTTPRoute yourself and set bootstrap.publicEndpoint",
     "spec.autoscaling": "is not supported by this release; set deployment.replicas",
     "spec.passwordRotation.enabled": "is not supported by this release; change the Secret of the password instead",
-    "spec.secretStoreRef": "is not supported by this release; bring the Secrets by any means",
+    "spec.secretStoreRef": "is not supported by this release; provide the Secrets directly",
     "spec.targetClusterRef": "is not supported by this release; declare the Keystone in its own cluster",
 }
 

@@ -68,7 +68,7 @@ class Domain(Model):
     )
     deletion_policy: Literal["Retain", "Delete"] = field(
         "Retain",
-        doc="What becomes of a managed domain when this resource is deleted: Retain leaves it, Delete disables and then"
+        doc="What happens to a managed domain when this resource is deleted: Retain leaves it, Delete disables and then"
         " deletes it. Adopted domains are always retained.",
     )
     description: str | None = field(None, doc="Description of the domain, set in Manage mode.", max_length=1024)
@@ -151,7 +151,9 @@ class Ldap(Model):
     )
     users: LdapUsers = field(doc="Layout and attributes of users.")
     groups: LdapGroups | None = field(None, doc="Layout and attributes of groups.")
-    read_only: bool = field(True, doc="Forbids Keystone to create, change or delete users and groups in the directory.")
+    read_only: bool = field(
+        True, doc="Prevents Keystone from creating, changing or deleting users and groups in the directory."
+    )
     tls: LdapTls | None = field(None, doc="Verification of the directory's certificate.")
     pool: LdapPool | None = field(None, doc="Keystone's pool of connections to the directory.")
 
@@ -189,7 +191,7 @@ class Spec(Model):
     saml: Saml | None = field(None, doc="SAML 2.0 identity provider; required when type is SAML, else forbidden.")
     mappings: tuple[MappingRule, ...] | None = field(
         None,
-        doc="Keystone mapping rules of a federation backend. A rule can name any user and group: whoever may write this decides who gets in.",
+        doc="Keystone mapping rules of a federation backend. A rule can name any user and group: anyone who can edit this field controls who can log in.",
         max_items=32,
         list_type="atomic",
     )
@@ -250,7 +252,7 @@ class MetadataStatus(Model):
 
     fetched_at: str | None = field(None, doc="When it was fetched; absent for a declared one.", format="date-time")
     valid_until: str | None = field(
-        None, doc="When it, or its last signing certificate, ends; absent when it does not say.", format="date-time"
+        None, doc="When it, or its last signing certificate, expires; absent if unspecified.", format="date-time"
     )
     stale: bool = field(
         False, doc="Whether a newer fetch failed, so that the last good one is in use.", default_in_schema=False
@@ -260,7 +262,7 @@ class MetadataStatus(Model):
 class ServiceProviderStatus(Model):
     """The SAML service provider certificate."""
 
-    certificate_not_after: str = field(doc="When the certificate ends.", format="date-time")
+    certificate_not_after: str = field(doc="When the certificate expires.", format="date-time")
 
 
 class DirectoryRejection(Model):
@@ -294,7 +296,7 @@ class Status(Model):
     )
     domain_renewals: int | None = field(
         None,
-        doc="How often the domain of an LDAP backend was made anew or got its name back; each time Keystone rolls once.",
+        doc="How often the domain of an LDAP backend was recreated or had its name restored. Each renewal restarts the Keystone pods.",
         format="int64",
     )
     directory_rejection: DirectoryRejection | None = field(
@@ -304,16 +306,16 @@ class Status(Model):
     saml_sp_metadata_secret_name: str | None = field(
         None, alias="samlSPMetadataSecretName", doc="Secret with the service provider's SAML metadata."
     )
-    applied: Applied | None = field(None, doc="What this backend put into Keystone: names and ids.")
+    applied: Applied | None = field(None, doc="Names and IDs of this backend's objects in Keystone.")
     metadata: MetadataStatus | None = field(None, doc="The identity provider's metadata document.")
-    service_provider: ServiceProviderStatus | None = field(None, doc="Our side of SAML.")
+    service_provider: ServiceProviderStatus | None = field(None, doc="State of the SAML service provider.")
 
 
 class KeystoneIdentityBackend(Resource):
     """One external identity backend of a Keystone."""
 
-    spec: Spec = field(doc="What is wanted.")
-    status: Status = field(Status(), doc="What was observed.", default_in_schema=False)
+    spec: Spec = field(doc="Desired state.")
+    status: Status = field(Status(), doc="Observed state.", default_in_schema=False)
 
 
 KIND: Final = Kind(

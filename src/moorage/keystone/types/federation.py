@@ -36,9 +36,11 @@ class OidcEndpoints(Model):
 class OidcIntrospection(Model):
     """Introspection of the provider's bearer tokens, for command-line clients."""
 
-    enabled: bool = field(doc="Whether bearer tokens are introspected; one backend of a Keystone at most.")
+    enabled: bool = field(
+        doc="Whether bearer tokens are introspected; at most one backend per Keystone may enable this."
+    )
     tls_verify: bool | None = field(
-        None, doc="Whether the endpoint's certificate is verified, which is the default; false is for laboratories."
+        None, doc="Whether the endpoint's certificate is verified, which is the default; use false only for testing."
     )
 
 
@@ -68,10 +70,10 @@ class Oidc(Model):
     endpoints: OidcEndpoints | None = field(None, doc="Explicit endpoints in place of discovery.")
     ca_bundle_secret_ref: SecretRef | None = field(
         None,
-        doc="Secret with the CA bundle of the provider under the fixed data key ca.crt: the only roots that the fetch of"
-        " its discovery document trusts then. The sidecar has one bundle for the OIDC backends of a Keystone: it trusts this one beside its own roots.",
+        doc="Secret with the CA bundle of the provider under the fixed data key ca.crt. Only these CAs are trusted when fetching"
+        " its discovery document. The sidecar trusts them for all OIDC backends of the Keystone, in addition to its system CAs.",
     )
-    client_id: str = field(alias="clientID", doc="Our client at the provider.", min_length=1, max_length=256)
+    client_id: str = field(alias="clientID", doc="Client ID registered at the provider.", min_length=1, max_length=256)
     client_secret_ref: SecretRef = field(doc="Secret with the client secret under the fixed data key clientSecret.")
     protocol_id: str = field(
         "openid", alias="protocolID", doc="Id of the Keystone federation protocol.", pattern=_NAME, max_length=64
@@ -124,7 +126,7 @@ class SamlIdpMetadata(Model):
     url: str | None = field(None, doc="Address of the document; https only.", pattern=r"^https://", max_length=512)
     ca_bundle_secret_ref: SecretRef | None = field(
         None,
-        doc="Secret with the CA bundle for url under the fixed data key ca.crt: the only roots that its fetch trusts then.",
+        doc="Secret with the CA bundle for url under the fixed data key ca.crt. Only these CAs are trusted when fetching it.",
     )
 
 
@@ -132,7 +134,7 @@ class SamlSp(Model):
     """Key and certificate of the service provider."""
 
     certificate_secret_ref: SecretRef | None = field(
-        None, doc="Secret with tls.crt and tls.key; without it a pair is made once and kept."
+        None, doc="Secret with tls.crt and tls.key; without it a pair is generated once and kept."
     )
 
 
@@ -162,7 +164,7 @@ class Saml(Model):
     forward_attributes: tuple[Annotated[str, _ATTRIBUTE], ...] | None = field(
         None,
         doc="Assertion attributes passed on to Keystone as MELLON-<attribute>. Several values of one are joined with ;,"
-        " where Keystone splits them again: no value may hold a ; of its own.",
+        " where Keystone splits them again: a value must not itself contain ;.",
         max_items=32,
         list_type="atomic",
     )
@@ -247,8 +249,8 @@ class MappingRemote(Model):
     not_any_of: tuple[str, ...] | None = field(
         None, doc="Matches when none of these is asserted.", max_items=32, list_type="atomic"
     )
-    blacklist: tuple[str, ...] | None = field(None, doc="Values that are taken out.", max_items=32, list_type="atomic")
-    whitelist: tuple[str, ...] | None = field(None, doc="Values that alone are kept.", max_items=32, list_type="atomic")
+    blacklist: tuple[str, ...] | None = field(None, doc="Values to remove.", max_items=32, list_type="atomic")
+    whitelist: tuple[str, ...] | None = field(None, doc="The only values to keep.", max_items=32, list_type="atomic")
 
 
 class MappingRule(Model):

@@ -56,8 +56,8 @@ class KeyRepository(Model):
     """A key repository and its rotation."""
 
     rotation_schedule: str = field("0 0 * * 0", doc="Cron schedule of the rotation, UTC.", min_length=1, max_length=128)
-    max_active_keys: int = field(3, doc="Keys that are kept.", minimum=3, maximum=64, format="int32")
-    suspend: bool = field(False, doc="No rotation while true.")
+    max_active_keys: int = field(3, doc="Number of keys to keep.", minimum=3, maximum=64, format="int32")
+    suspend: bool = field(False, doc="Suspends rotation.")
 
 
 class Bootstrap(Model):
@@ -91,15 +91,15 @@ class PasswordRotation(Model):
 
     enabled: bool = field(False, doc="Rotate the password.")
     schedule: str = field("0 0 1 * *", doc="Cron schedule, UTC.", min_length=1, max_length=128)
-    suspend: bool = field(False, doc="No rotation while true.")
-    password_length: int = field(32, doc="Characters of a new password.", minimum=24, maximum=128, format="int32")
+    suspend: bool = field(False, doc="Suspends rotation.")
+    password_length: int = field(32, doc="Length of a new password.", minimum=24, maximum=128, format="int32")
 
 
 class TrustFlush(Model):
     """The CronJob that removes expired trusts."""
 
     schedule: str = field("0 * * * *", doc="Cron schedule, UTC.", min_length=1, max_length=128)
-    suspend: bool = field(False, doc="No run while true.")
+    suspend: bool = field(False, doc="Suspends the CronJob.")
     args: tuple[str, ...] | None = field(None, doc="More arguments of `keystone-manage trust_flush`.", max_items=32)
 
 
@@ -117,22 +117,24 @@ class KeystoneSpec(Model):
 
     image: Image = field(doc="Image of Keystone.")
     database: Database = field(doc="Where Keystone keeps its data.")
-    cache: Cache | None = field(None, doc="The shared cache; without it nothing is kept from one request to the next.")
+    cache: Cache | None = field(None, doc="The shared cache; without it nothing is cached between requests.")
     deployment: Deployment | None = field(None, doc="How the API pods run.")
-    fernet: KeyRepository = field(KeyRepository(), doc="Keys of the tokens.")
-    credential_keys: KeyRepository = field(KeyRepository(), doc="Keys of stored credentials.")
+    fernet: KeyRepository = field(KeyRepository(), doc="Keys that encrypt tokens.")
+    credential_keys: KeyRepository = field(KeyRepository(), doc="Keys that encrypt stored credentials.")
     bootstrap: Bootstrap = field(doc="The first administrator, region and endpoints.")
-    federation: Federation | None = field(None, doc="What federation backends need.")
+    federation: Federation | None = field(None, doc="Settings shared by federated backends.")
     gateway: Gateway | None = field(None, doc="An HTTPRoute. Not supported by this release.")
-    network_policy: NetworkPolicy | None = field(None, doc="A NetworkPolicy around the pods.")
+    network_policy: NetworkPolicy | None = field(None, doc="A NetworkPolicy for the pods.")
     autoscaling: Autoscaling | None = field(None, doc="Not supported by this release.")
     uwsgi: Uwsgi = field(Uwsgi(), doc="The uWSGI server.")
-    logging: Logging = field(Logging(), doc="What Keystone logs.")
+    logging: Logging = field(Logging(), doc="Logging settings.")
     extra_config: dict[str, dict[str, str]] | None = field(
-        None, doc="Options of keystone.conf by section; they win over everything the operator sets.", max_properties=64
+        None, doc="Options of keystone.conf by section; they override everything the operator sets.", max_properties=64
     )
     plugins: tuple[Plugin, ...] | None = field(None, doc="Plugins of the image.", max_items=32)
-    middleware: tuple[Middleware, ...] | None = field(None, doc="WSGI filters.", max_items=32)
+    middleware: tuple[Middleware, ...] | None = field(
+        None, doc="WSGI filters in api-paste.ini, which stock Keystone 30 does not read.", max_items=32
+    )
     policy_overrides: PolicyOverrides | None = field(None, doc="Rules that override Keystone's policy.")
     password_rotation: PasswordRotation | None = field(None, doc="Not supported by this release.")
     trust_flush: TrustFlush | None = field(None, doc="Removal of expired trusts; the webhook fills it in.")
@@ -162,22 +164,22 @@ class SkippedBackend(Model):
     """An identity backend that is skipped until it or a conflicting backend is fixed."""
 
     name: str = field(doc="Name of the KeystoneIdentityBackend.")
-    observed_generation: int = field(doc="Its metadata.generation that was looked at.", format="int64")
-    message: str = field(doc="Why it is left out.", max_length=MAX_CAUSE_LENGTH)
+    observed_generation: int = field(doc="The backend generation that was evaluated.", format="int64")
+    message: str = field(doc="Why the backend is skipped.", max_length=MAX_CAUSE_LENGTH)
 
 
 class KeystoneStatus(Model):
     """Observed state of the Keystone."""
 
     conditions: tuple[StoredCondition, ...] = conditions_field()
-    observed_generation: int | None = field(None, doc="metadata.generation of the last pass.", format="int64")
+    observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     endpoint: str | None = field(None, doc="URL of the Identity API.")
-    installed_release: str | None = field(None, doc="Release that serves.")
+    installed_release: str | None = field(None, doc="Release that is currently running.")
     target_release: str | None = field(None, doc="Release that is being rolled out.")
     upgrade_phase: str | None = field(None, doc="Phase of an upgrade; RollingUpdate while pods are replaced.")
     skipped_backends: tuple[SkippedBackend, ...] = field(
         (),
-        doc="Identity backends that are left out for a fault; not those that only wait.",
+        doc="Identity backends that are skipped because of an error, excluding pending ones.",
         max_items=MAX_SKIPPED,
         default_in_schema=False,
     )
@@ -187,7 +189,7 @@ class Keystone(Resource):
     """An OpenStack Identity service: database schema, keys, configuration, API pods, administrator."""
 
     spec: KeystoneSpec
-    status: KeystoneStatus = field(KeystoneStatus(), doc="What is.", default_in_schema=False)
+    status: KeystoneStatus = field(KeystoneStatus(), doc="Observed state.", default_in_schema=False)
 
     @property
     def instance(self) -> ServiceInstance:

@@ -71,9 +71,9 @@ def check_protocol(path: str, protocol: str, *, allowed: str = "") -> Iterator[F
     if plain in OWNED_SECTIONS - {allowed}:
         yield invalid(path, protocol, "collides with a keystone.conf section that the operator owns")
     elif plain in LOCAL_METHODS:
-        yield f"{path}: {protocol!r} is a method by which Keystone itself authenticates, it takes no claims: nobody can log in; {usable}"
+        yield f"{path}: {protocol!r} is a local authentication method that accepts no claims: nobody can log in; {usable}"
     elif plain in OTHER_SECTIONS:
-        yield f"{path}: {protocol!r} is a section of keystone.conf with another meaning, and no method: nobody can log in; {usable}"
+        yield f"{path}: {protocol!r} is a section of keystone.conf and not an authentication method: nobody can log in; {usable}"
     elif protocol not in STOCK_PROTOCOLS:
         yield f"{path}: stock Keystone knows the methods {', '.join(sorted(STOCK_PROTOCOLS))}; {protocol!r} needs a plugin"
 
@@ -82,13 +82,13 @@ def check_remote_id(path: str, value: str) -> Iterator[str]:
     """Only warn about a long remote ID, because later Keystone releases may accept it."""
     if len(value) > REMOTE_ID_LIMIT:
         limit = f"stock Keystone 30 refuses remote ids of more than {REMOTE_ID_LIMIT}"
-        yield f"{path}: has {len(value)} characters, and {limit}: the backend will say RefusedByKeystone"
+        yield f"{path}: has {len(value)} characters, and {limit}: the backend will report RefusedByKeystone"
 
 
 def check_provider_name(path: str, resource: str, declared: str | None) -> Iterator[FieldError]:
     """Require an explicit provider name if the resource name cannot serve as the default."""
     if provider_key(declared or resource) == HEALTH_CHECK_PROVIDER:
-        detail = "is kept for the sidecar's health check, which asks for a provider that there never is"
+        detail = "is reserved for the sidecar's health check; choose another name"
         yield invalid(f"{path}.identityProviderName", declared or resource, detail)
     if not declared and not fits_idp_name(resource):
         detail = f"the resource name {resource!r} cannot serve as identity provider name: set identityProviderName"
@@ -110,7 +110,7 @@ def check_fetched(path: str, url: str | None) -> Iterator[str]:
         allowed = "and the operator never fetches from one"
     else:
         network = "a loopback network" if kind == "loopback" else "a network"
-        allowed = f"and the operator fetches from one only if {_FLAG} names {network} that holds it"
+        allowed = f"and the operator fetches from one only if {_FLAG} names {network} that contains it"
     yield f"{path}: {host} is {what}, {allowed}"
 
 
@@ -119,8 +119,8 @@ _FLAG: Final = "--federation-metadata-allow-cidrs"
 
 _INTERNAL_HINTS: Final = {
     "loopback": "for the sidecar that is its own pod",
-    "special": "in a cloud the metadata service may answer there, with the machine's credentials",
-    "private": "make sure that the provider answers there, and nothing else of the inner network",
+    "special": "in a cloud this may reach the metadata service and expose the machine's credentials",
+    "private": "make sure that this is the provider and not another internal service",
 }
 
 
@@ -135,7 +135,9 @@ def check_called(path: str, urls: Mapping[str, str | None]) -> Iterator[str]:
         if found := _internal(url):
             hosts.setdefault(found, []).append(field)
     for (host, kind, what), fields in hosts.items():
-        told = f"{host} is {what}, and no guard stands before the sidecar, which calls it at logins: {_INTERNAL_HINTS[kind]}"
+        told = (
+            f"{host} is {what}, and the sidecar calls it during logins without SSRF protection: {_INTERNAL_HINTS[kind]}"
+        )
         yield f"{path}: {', '.join(fields)}: {told}"
 
 

@@ -78,7 +78,7 @@ async def _provider(
     except Refused as error:
         raise _explained(error, state) from None
     if ignored := _ignored(plan, result):
-        return state.after(failure=Failure(plan, f"identity provider {id}: Keystone did not take over {ignored}"))
+        return state.after(failure=Failure(plan, f"identity provider {id}: Keystone did not apply {ignored}"))
     return _updated(state, _objects(state).with_provider(result), _provider_event(plan, result))
 
 
@@ -120,7 +120,7 @@ async def _resolve_conflict(state: BackendState, identity: Identity, plan: Objec
     if taken_by:
         return _updated(state, objects.after(taken_by=taken_by))
     return state.after(
-        failure=Failure(plan, f"identity provider {id}: Keystone answered 409, and nobody holds the remote id")
+        failure=Failure(plan, f"identity provider {id}: Keystone answered 409, but no other provider has the remote id")
     )
 
 
@@ -128,7 +128,7 @@ def _explained(error: Refused, state: BackendState) -> IdentityError:
     """Replace Keystone's schema error with one that names the length limit."""
     desired = state.desired_objects
     if error.status == 400 and desired is not None and len(desired.remote_id) > REMOTE_ID_LIMIT:
-        why = f"this Keystone takes remote ids of at most {REMOTE_ID_LIMIT} characters, and the issuer or entityID has {len(desired.remote_id)}"
+        why = f"this Keystone accepts remote ids of at most {REMOTE_ID_LIMIT} characters, and the issuer or entityID has {len(desired.remote_id)}"
         return Refused("identity provider", why, error.status)
     return error
 
@@ -140,14 +140,14 @@ def _provider_event(
         case CreateProvider():
             return _normal(
                 "IdentityProviderCreated",
-                f"created identity provider {result.id}, closed until its configuration is projected",
+                f"created identity provider {result.id}, disabled until its configuration is projected",
             )
         case UpdateProvider(_, _, what):
             return _normal("IdentityProviderUpdated", f"changed {what} of identity provider {result.id}")
         case DisableProvider(_, why):
             return _normal("IdentityProviderDisabled", f"disabled identity provider {result.id}: {why}")
         case EnableProvider():
-            return _normal("IdentityProviderEnabled", f"enabled identity provider {result.id}: people can log in")
+            return _normal("IdentityProviderEnabled", f"enabled identity provider {result.id}: users can log in")
 
 
 # --- mappings and protocols
@@ -266,7 +266,7 @@ async def _revoke(state: BackendState, identity: Identity, plan: RevokeRoles) ->
 
     async def revoke(item: Any) -> None:
         if await _delete_if_present(identity.access.revoke(item[0])):
-            events.append(_normal("RoleRevoked", f"revoked {item[1]}: it is declared no more"))
+            events.append(_normal("RoleRevoked", f"revoked {item[1]}: it is no longer declared"))
         done.add(item[0])
 
     error = await _each(plan.grants, revoke)

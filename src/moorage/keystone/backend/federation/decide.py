@@ -56,7 +56,7 @@ def _disable_reason(state: BackendState) -> str:
     if state.desired_objects is None or not state.desired_objects.rules:
         return "spec.mappings is empty"
     if state.mount.exists and not state.mount.carries:
-        return "its Keystone no longer carries this backend's configuration"
+        return "its Keystone no longer mounts this backend's configuration"
     return ""
 
 
@@ -72,7 +72,7 @@ def remote_id_is_free(state: BackendState) -> RuleResult:
     if (pair := desired_and_observed(state)) is None or not pair[1].taken_by:
         return None
     message = (
-        f"remote id {pair[0].remote_id} is registered with identity provider {pair[1].taken_by}, and Keystone takes it once only:"
+        f"remote id {pair[0].remote_id} is registered with identity provider {pair[1].taken_by}, and must be unique:"
         " remove it there, or attach to another issuer"
     )
     return Waiting("RemoteIDTaken", message, after=OBJECT_POLL)
@@ -135,10 +135,10 @@ def enabling_is_safe(state: BackendState) -> RuleResult:
     if is_up_to_date(state):
         return None
     if not is_projected(state):
-        return Waiting("WaitingForConfigProjection", "the identity provider is opened once ConfigProjected is True")
+        return Waiting("WaitingForConfigProjection", "the identity provider is enabled once ConfigProjected is True")
     if evaluate(MAPPING_RULES, state) is None:
         return None
-    return Waiting("WaitingForMappings", "the identity provider is opened once MappingsReady is True")
+    return Waiting("WaitingForMappings", "the identity provider is enabled once MappingsReady is True")
 
 
 def earlier_providers_are_disabled(state: BackendState) -> RuleResult:

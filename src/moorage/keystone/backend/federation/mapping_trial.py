@@ -75,7 +75,7 @@ def _joined(name: str, values: list[Any], lost: list[str]) -> str:
             continue
         text = value if isinstance(value, str) else "1" if value else "0"
         if ";" in text:
-            lost.append(f"{name}: {text!r} holds a ; and arrives as several values")
+            lost.append(f"{name}: {text!r} contains a ; and arrives as several values")
         if text or texts:
             texts.append(text)
     return ";".join(texts)

@@ -30,12 +30,12 @@ from .mapping_warnings import find_warnings
 _REMOTE_TYPE: Final = re.compile(r"[A-Za-z0-9_-]+")
 _PLACEHOLDER: Final = re.compile(r"\{\{|\}\}|\{([^{}]*)\}|[{}]")
 _EXPONENTIAL: Final = (
-    "can take for ever: a text of a few dozen characters fits its repetitions in more and more ways, and Keystone tries them all when the rest does"
-    " not match; repeat what is repeated once only, such as ^a+$ for ^(a+)+$"
+    "backtracks exponentially: a value of a few dozen characters can block a Keystone worker if it does"
+    " not match; avoid nested repetition, for example use ^a+$ instead of ^(a+)+$"
 )
 _SLOW: Final = (
-    "is slow on long values: repetitions after each other can share a text, so a search takes the {power} power of its length, a worker of Keystone"
-    " minutes for some thousand characters; anchor it with ^, and let a repetition not match what separates it from the next, such as ^[^,]*,[^,]*,x$"
+    "is slow on long values: consecutive repetitions overlap, so search time grows with the {power} power of the length and can reach"
+    " minutes for a few thousand characters; anchor it with ^ and exclude the separator from each repetition, as in ^[^,]*,[^,]*,x$"
 )
 _ORDINAL: Final = {3: "third"}
 _ANCHORED: Final = re.compile(r"(\(\?[aimsux]+\))?(\^|\\A).*(\$|\\Z)", re.DOTALL)
@@ -87,7 +87,7 @@ def check(spec: Spec, stored: Collection[str] = ()) -> Iterator[Finding]:
     for index, rule in enumerate(spec.mappings or ()):
         yield from _check_rule(f"spec.mappings[{index}]", index, rule, checker)
     if checker.unchecked:
-        yield f"spec.mappings: {checker.unchecked} more expressions were not looked at: mend those that are refused first"
+        yield f"spec.mappings: {checker.unchecked} more expressions were not checked: fix the rejected ones first"
     if spec.type != "LDAP" and not spec.mappings:
         yield "spec.mappings: is empty: nobody can log in, and the identity provider stays disabled until there is a rule"
     names = [group.name for group in spec.groups or ()]
@@ -167,7 +167,7 @@ def _check_local(path: str, local: MappingLocal) -> Iterator[FieldError]:
 
 def _check_user(path: str, user: MappingUser) -> Iterator[FieldError]:
     if user.domain is not None and not _names(user.domain):
-        yield invalid(f"{path}.domain", "", "must hold an id or a name: Keystone fails at each login otherwise")
+        yield invalid(f"{path}.domain", "", "must have an id or a name: Keystone fails at each login otherwise")
 
 
 def _names(domain: MappingDomain | None) -> bool:

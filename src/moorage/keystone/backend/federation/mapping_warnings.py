@@ -43,7 +43,7 @@ def _not_forwarded(spec: Spec, remote: MappingRemote) -> Iterator[str]:
     if kind != plain:
         yield f"{kind} never arrives: environ keys are upper-case with underscores; write {plain}"
     elif kind != own and not kind.startswith(prefix):
-        yield f"{kind} never arrives: the sidecar conveys the claims of this backend as {prefix}<CLAIM>"
+        yield f"{kind} never arrives: the sidecar forwards the claims of this backend as {prefix}<CLAIM>"
     elif spec.saml and kind != own and (name := kind.removeprefix(prefix)) not in _forwarded_attributes(spec):
         yield f"{kind} never arrives: add the attribute {name} to spec.saml.forwardAttributes"
 
@@ -57,7 +57,7 @@ def _unmatchable(spec: Spec, remote: MappingRemote) -> Iterator[str]:
     """Warn if no asserted value can satisfy the entry."""
     desired = remote.any_one_of or remote.whitelist or ()
     if not remote.regex and desired and all(";" in value for value in desired):
-        yield f"{'never matches' if remote.any_one_of else 'keeps nothing'}: claims are split at ;, so no value holds one"
+        yield f"{'never matches' if remote.any_one_of else 'keeps nothing'}: claims are split at ;, so no value contains one"
     block = spec.oidc or spec.saml
     if block is None or remote.type != block.remote_id_attribute:
         return
@@ -74,7 +74,7 @@ def _contradictions(path: str, rule: MappingRule) -> Iterator[str]:
             banned.setdefault(remote.type, set()).update(remote.not_any_of or ())
     for index, remote in enumerate(rule.remote):
         if remote.any_one_of and not remote.regex and set(remote.any_one_of) <= banned.get(remote.type, set()):
-            yield f"{path}.remote[{index}]: never matches: another entry forbids every value that this one wants"
+            yield f"{path}.remote[{index}]: never matches: another entry forbids every value that this one requires"
 
 
 def _local(spec: Spec, local: MappingLocal) -> Iterator[str]:
@@ -85,7 +85,7 @@ def _local(spec: Spec, local: MappingLocal) -> Iterator[str]:
         yield "group.name: a claim with several values gives one group of that list's name; use groups with domain"
     yield from _roleless(local)
     if group and group.name and _is_missing(spec, group.name, group.domain.name if group.domain else None):
-        yield f"group.name: {group.name} is not among spec.groups; Keystone drops groups that do not exist, in silence"
+        yield f"group.name: {group.name} is not among spec.groups; Keystone silently ignores groups that do not exist"
 
 
 def _roleless(local: MappingLocal) -> Iterator[str]:

@@ -73,8 +73,8 @@ class _Entry:
             return self.failure or waits
         ends = self.good.expires
         if ends is not None and ends <= now:
-            since = f"the metadata of {self.source.url} ended at {format_timestamp(ends)}"
-            return Fault("MetadataRefused", f"{since} (validUntil), and no newer one could be had")
+            since = f"the metadata of {self.source.url} expired at {format_timestamp(ends)}"
+            return Fault("MetadataRefused", f"{since} (validUntil), and no newer version could be fetched")
         if self.failure is None:
             return self.good
         return replace(self.good, stale=True, why=self.failure.message)

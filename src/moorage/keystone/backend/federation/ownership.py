@@ -63,7 +63,7 @@ def ownership_conflict(state: BackendState) -> str:
     desired, objects = pair
     if user := objects.users.get(desired.mapping):
         return (
-            f"mapping {desired.mapping} has other rules, and {user} uses it, which is not of this backend: give that protocol a mapping of its own,"
+            f"mapping {desired.mapping} has other rules, and {user} uses it, which does not belong to this backend: give that protocol a mapping of its own,"
             " declare the same rules here, or set another identityProviderName"
         )
     provider = objects.providers.get(desired.provider)

@@ -109,15 +109,15 @@ def base_fault(url: str) -> str:
         parts = urlsplit(url)
         _ = parts.port
     except ValueError:
-        return "names no host and port that can be read"
+        return "has no valid host and port"
     path = parts.path.rstrip("/")
     faults = {
-        "is no http or https URL": parts.scheme not in ("http", "https"),
-        "holds a user or a password": parts.username or parts.password,
+        "is not an http or https URL": parts.scheme not in ("http", "https"),
+        "contains a user name or password": parts.username or parts.password,
         f"has the path {path!r}": path.strip("/"),
         "has a query (?)": parts.query,
         "has a fragment (#)": parts.fragment,
-        "names its host by something else than a plain name": not _HOST.fullmatch(parts.hostname or ""),
+        "does not have a plain host name": not _HOST.fullmatch(parts.hostname or ""),
     }
     return next((why for why, found in faults.items() if found), "")
 
@@ -205,14 +205,14 @@ def claim_fault(key: str) -> str:
     QUERY_STRING) or the server, and the sidecar cannot sanitize them.
     """
     if not key.startswith("HTTP_"):
-        return "must start with HTTP_: other keys of Keystone's environ are no claims, anybody writes them with the address of a request"
+        return "must start with HTTP_: other keys of Keystone's environ are not claims, and any client can set them through the request URL"
     name = header_of(key)
     if name is None:
         return "must be HTTP_ and the name of a request header"
     if _RESERVED_HEADERS.fullmatch(name):
         return "is a header that every client sends: anybody could forge it"
     if name.count("-") > MAX_DASHES:
-        return f"has more than {MAX_DASHES} underscores: it cannot be kept free of forged spellings"
+        return f"has more than {MAX_DASHES} underscores: it has too many spellings to protect from forgery"
     return ""
 
 
@@ -249,7 +249,7 @@ def spelling_limit_fault(backend: KeystoneIdentityBackend) -> str:
     costliest = sorted(headers, key=lambda name: (-spelling_count(name), name))[:_MAX_LISTED]
     named = ", ".join(f"HTTP_{name.replace('-', '_')} ({spelling_count(name)})" for name in costliest)
     return (
-        f"its claims have {many} spellings, at most {MAX_SPELLINGS} are kept free of forged ones, and each underscore in a name doubles them:"
+        f"its claims have {many} spellings, at most {MAX_SPELLINGS} can be protected from forgery, and each underscore in a name doubles them:"
         f" use fewer claims or shorter names; the longest: {named}"
     )
 

@@ -75,15 +75,15 @@ def _explain(error: Exception, target: Target, host: str, *, secure: bool) -> st
         return _explain_result(error, target)
     text = getattr(error, "strerror", "") or str(error)
     if isinstance(error, LDAPCertificateError) or "doesn't match" in text or "mismatch" in text:
-        return f"its certificate is made for other names than {host}: use a name that the certificate bears"
+        return f"its certificate is not valid for {host}: use a host name from the certificate"
     if found := _VERIFY.search(text):
         return _explain_verification(found[1], target)
     if "timed out" in text and isinstance(error, LDAPException):
-        return "takes the connection and does not answer"
+        return "accepts the connection but does not respond"
     if secure and any(mark in text for mark in _NO_TLS):
-        return "does not answer with TLS; is it ldap://?"
+        return "does not respond with TLS; is it ldap://?"
     if isinstance(error, NO_LDAP) or not text or any(mark in text for mark in _PROTOCOL_ERRORS):
-        return f"does not answer as a directory; is it {'another port' if secure else 'ldaps://'}?"
+        return f"does not respond with LDAP; is it {'another port' if secure else 'ldaps://'}?"
     return _redacted(_NOISE.sub(" ", text), target)
 
 
@@ -104,5 +104,5 @@ def _explain_verification(why: str, target: Target) -> str:
     if not any(mark in why for mark in _UNTRUSTED):
         return f"its certificate is not accepted: {_redacted(why, target)}"
     if target.ca is None:
-        return "its certificate is signed by an authority that is not known: name it in spec.ldap.tls.caBundleSecretRef"
-    return f"its certificate is signed by an authority that is not in Secret {target.ca_secret}, key ca.crt"
+        return "its certificate is signed by an unknown CA: provide it in spec.ldap.tls.caBundleSecretRef"
+    return f"its certificate is signed by a CA that is not in Secret {target.ca_secret}, key ca.crt"

@@ -133,7 +133,7 @@ def _failure(connection: Connection, target: Target, tree: Tree) -> ProbeResult:
         message = f"base DN {tree.base} does not exist, or may not be read: check {field}"
         return ProbeResult("False", "BaseDNNotFound", message, impact)
     if code == results.RESULT_INVALID_DN_SYNTAX:
-        return ProbeResult("False", "SearchFailed", f"base DN {tree.base} is no DN: correct {field}", impact)
+        return ProbeResult("False", "SearchFailed", f"base DN {tree.base} is not a DN: correct {field}", impact)
     description = redact(str(connection.result["description"]))
     return ProbeResult("False", "SearchFailed", f"searching {tree.kind} below {tree.base}: {description}", impact)
 

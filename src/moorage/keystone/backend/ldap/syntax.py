@@ -28,17 +28,17 @@ _VERIFIED: Final = ("demand", "hard")
 def value_warning(option: str, value: str) -> str:
     """Explain what is wrong with a value and how to fix it, or return ""."""
     if option == "suffix" or option.endswith("_tree_dn"):
-        return "" if _DN.fullmatch(value) else "is no DN: write one such as ou=people,dc=example,dc=org"
+        return "" if _DN.fullmatch(value) else "is not a DN: write one such as ou=people,dc=example,dc=org"
     if option.endswith("_filter"):
         return _filter_warning(value)
     if option.endswith(_NAMES):
         return (
-            "" if _NAME.fullmatch(value) else "is no name of an attribute or object class, such as uid or inetOrgPerson"
+            "" if _NAME.fullmatch(value) else "is not an attribute or object class name, such as uid or inetOrgPerson"
         )
     if option == "tls_req_cert" and value.lower() not in _VERIFIED:
-        return "lets anybody stand in for the directory and read passwords, and is not served beside a directory that is proven: leave it out, and name the authority in spec.ldap.tls"
+        return "lets an attacker impersonate the directory and read passwords, and cannot be combined with a verified directory: remove it, and provide the CA in spec.ldap.tls"
     if option == "debug_level" and value.strip() not in ("", "0"):
-        return "writes what goes over the connection, passwords too, into Keystone's log: leave it out once you have seen enough"
+        return "writes LDAP traffic, including passwords, to Keystone's log: remove it after debugging"
     return ""
 
 
@@ -75,4 +75,4 @@ def _filter_warning(value: str) -> str:
     else:
         if depth == 0:
             return ""
-    return "is no filter in parentheses that match, so every search fails: write it like (objectClass=person), and parentheses of values as \\28 and \\29"
+    return "is not a filter in balanced parentheses, so every search fails: write it like (objectClass=person), and parentheses of values as \\28 and \\29"

@@ -35,9 +35,11 @@ def trust_conflict(ldap: Ldap, extra: Mapping[str, str]) -> str:
     Directories with the same explanation produce the same TLS context.
     """
     if _may_begin_plain(ldap, extra) and "ldaps://" in ldap.url.lower():
-        return "spec.ldap.url: Keystone names no authority for ldaps:// where ldap:// may come first (use one scheme)"
+        return "spec.ldap.url: Keystone loads no CA for ldaps:// where ldap:// may come first (use one scheme)"
     if uses_tls(ldap, extra) and verifies_certificate(extra) and ldap.tls is None and _folder(extra) != SYSTEM_CA_DIR:
-        return f"spec.extraOptions[tls_cacertdir]: {extra['tls_cacertdir']!r} takes the place of all other authorities (use spec.ldap.tls)"
+        return (
+            f"spec.extraOptions[tls_cacertdir]: {extra['tls_cacertdir']!r} replaces all other CAs (use spec.ldap.tls)"
+        )
     return ""
 
 

@@ -181,7 +181,9 @@ def _refuse_unreadable(values: Mapping[str, str]) -> None:
 
 
 def _unreadable(name: str, expected: str) -> str:
-    return f"{name} holds what Keystone cannot read, which would end the logins of every domain: it expects {expected}"
+    return (
+        f"{name} has a value that Keystone cannot read, which would break logins in every domain: it expects {expected}"
+    )
 
 
 def _encode(sections: Mapping[str, Mapping[str, str]]) -> bytes:
@@ -189,7 +191,7 @@ def _encode(sections: Mapping[str, Mapping[str, str]]) -> bytes:
         return render_ini(sections).encode()
     except UnsafeValue as error:
         what = f"option {error.key}" if error.key else "an option name"
-        raise Skip("UnsafeValue", f"{what} of section [{error.section}] holds a control character") from None
+        raise Skip("UnsafeValue", f"{what} of section [{error.section}] contains a control character") from None
     except UnicodeEncodeError:
         raise Skip("UnsafeValue", "a value of section [ldap] is not valid Unicode text") from None
 
@@ -213,7 +215,7 @@ def check(spec: Spec) -> Iterator[Finding]:
         yield from fixed_keys("spec.ldap.tls.caBundleSecretRef", spec.ldap.tls.ca_bundle_secret_ref, "ca.crt")
     yield from _check_extra(spec.ldap, spec.extra_options or {})
     if why := trust_conflict(spec.ldap, spec.extra_options or {}):
-        yield f"{why}, so this backend is not served beside another one that speaks TLS"
+        yield f"{why}, so this backend cannot be served together with another that uses TLS"
 
 
 def _check_url(url: str) -> Iterator[Finding]:
@@ -229,19 +231,19 @@ def _check_url(url: str) -> Iterator[Finding]:
 
 def _address_warning(address: str) -> str:
     if any(char.isspace() for char in address):
-        return "holds a blank: separate addresses by commas"
+        return "contains whitespace: separate addresses with commas"
     try:
         parts = urlsplit(address)
         host, _ = parts.hostname, parts.port
     except ValueError:
         return "has no port between 0 and 65535, or a host that cannot be read"
     if "@" in parts.netloc:
-        return (
-            "holds user information: it is not used, and everybody who reads this resource sees it; use the bind Secret"
-        )
+        return "contains user information, which is ignored and visible to anyone who can read this resource; use the bind Secret"
     if not host:
         return "names no host"
-    return "holds more than scheme, host and port: the rest is not used" if parts.path.strip("/") or parts.query else ""
+    return (
+        "contains more than scheme, host and port: the rest is not used" if parts.path.strip("/") or parts.query else ""
+    )
 
 
 def _check_extra(ldap: Ldap, extra: Mapping[str, str]) -> Iterator[Finding]:

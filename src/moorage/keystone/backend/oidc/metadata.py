@@ -105,12 +105,12 @@ def _members(content: bytes) -> dict[str, Json]:
 def _unique(pairs: list[tuple[str, Json]]) -> dict[str, Json]:
     found = dict(pairs)
     if len(found) != len(pairs):
-        raise _Refused(f"{_SUBJECT} names a member twice")
+        raise _Refused(f"{_SUBJECT} has a duplicate member")
     return found
 
 
 def _no_constant(_: str) -> Json:
-    raise _Refused(f"{_SUBJECT} holds a number that JSON does not know")
+    raise _Refused(f"{_SUBJECT} contains a number that is not valid JSON")
 
 
 def _check_values(value: Json, depth: int = 0) -> None:
@@ -126,11 +126,11 @@ def _check_values(value: Json, depth: int = 0) -> None:
             for item in value:
                 _check_values(item, depth + 1)
         case str() if "\x00" in value or not _UNICODE.fullmatch(value):
-            raise _Refused(f"{_SUBJECT} holds text that is not Unicode")
+            raise _Refused(f"{_SUBJECT} contains invalid Unicode")
         case int() if value not in _INT64:
-            raise _Refused(f"{_SUBJECT} holds a number that is too large")
+            raise _Refused(f"{_SUBJECT} contains a number that is too large")
         case float() if abs(value) == float("inf"):
-            raise _Refused(f"{_SUBJECT} holds a number that is too large")
+            raise _Refused(f"{_SUBJECT} contains a number that is too large")
 
 
 def _document(members: Mapping[str, Json], subject: str, *, secure: bool) -> Document:
@@ -140,7 +140,7 @@ def _document(members: Mapping[str, Json], subject: str, *, secure: bool) -> Doc
     urls = dict(_urls(members, subject))
     called = [urls[name] for name in _CALLED if name in urls]
     if secure and (plain := [name for name in _CALLED if urls.get(name, "").startswith("http:")]):
-        detail = "though it was itself fetched by https: declare spec.oidc.endpoints if that is meant"
+        detail = "though it was itself fetched by https: declare spec.oidc.endpoints if that is intended"
         raise _Refused(f"{subject} names {plain[0]} by plain http, {detail}")
     return Document(
         content=f"{json.dumps(members, indent=2, sort_keys=True)}\n".encode(),

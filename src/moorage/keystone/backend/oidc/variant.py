@@ -107,7 +107,7 @@ def _check_urls(oidc: Oidc) -> Iterator[Finding]:
             yield from check_url(path, url)
     if oidc.response_type not in federation.FLOWS:
         known = ", ".join(federation.FLOWS)
-        yield f"spec.oidc.responseType: the sidecar's module knows {known}; it takes code in place of {oidc.response_type!r}"
+        yield f"spec.oidc.responseType: mod_auth_openidc supports {known}; it uses code instead of {oidc.response_type!r}"
     if "?" in oidc.issuer:
         yield "spec.oidc.issuer: has a query (?), which no OpenID Connect issuer has; logins work only if the provider asserts just that"
     if oidc.endpoints is None:

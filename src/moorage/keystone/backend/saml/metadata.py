@@ -91,7 +91,7 @@ def _entity_mismatch(root: _Element, entity_id: str) -> str:
 def _hint(found: str, desired: str) -> str:
     """Describe the mismatch without quoting untrusted text."""
     if found.strip() == desired.strip():
-        return "; only blanks at its ends differ"
+        return "; only surrounding whitespace differs"
     if found.rstrip("/") == desired.rstrip("/"):
         return "; only the slash at its end differs"
     return "; only letter case differs" if found.casefold() == desired.casefold() else ""
@@ -150,9 +150,9 @@ def _check_shape(root: _Element) -> None:
     state: set[str] = set()
     for element in root.iter():
         if element is not root and element.tag in (f"{_MD}EntityDescriptor", f"{_MD}EntitiesDescriptor"):
-            raise _Refused("holds another descriptor inside the first one")
+            raise _Refused("contains a nested descriptor")
         if not isinstance(element.tag, str) or element.tag.startswith(_XINCLUDE):
-            raise _Refused("holds a reference to another document")
+            raise _Refused("contains a reference to another document")
         if len(element.attrib) > _ATTRIBUTES:
             raise _Refused("has an element with too many attributes")
         ids = [id for name in _IDS if (id := _value(element, name))]
@@ -169,7 +169,7 @@ def _document(root: _Element, now: datetime | None) -> Document:
     _check_sign_on(provider)
     last = max(_certificate_expiries(provider), default=None)
     if last is None:
-        raise _Refused("holds no signing certificate that can be read")
+        raise _Refused("contains no readable signing certificate")
     max_age = min(filter(None, (_duration(item) for item in (root, provider))), default=None)
     return Document(
         content=_normalize(root),
@@ -186,7 +186,7 @@ def _provider(root: _Element) -> _Element:
         if _PROTOCOL in _value(item, "protocolSupportEnumeration").split()
     ]
     if len(found) != 1:
-        raise _Refused(f"must hold one IDPSSODescriptor of SAML 2.0, it holds {len(found) or 'none'}")
+        raise _Refused(f"must contain one SAML 2.0 IDPSSODescriptor, but has {len(found) or 'none'}")
     return found[0]
 
 

@@ -73,9 +73,9 @@ def _check_attributes(names: tuple[str, ...]) -> Iterator[FieldError]:
         if name in names[:index]:
             yield duplicate(path, name)
         elif headers[index] in headers[:index]:
-            yield duplicate(path, name, "is the same request header as another attribute: letter case does not count")
+            yield duplicate(path, name, "is the same request header as another attribute: letter case is ignored")
         elif headers[index] in _OWN_HEADERS:
-            yield duplicate(path, name, "is conveyed already, as the identity provider's id or the NameID")
+            yield duplicate(path, name, "is already forwarded, as the identity provider's id or the NameID")
 
 
 def _check_metadata(source: SamlIdpMetadata, entity_id: str) -> Iterator[Finding]:
@@ -132,7 +132,7 @@ def pair_of(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Pair | Fa
     found = read_pair(data)
     if not isinstance(found, str):
         return found
-    anew = "delete the Secret to have a new pair made, then register the new SP metadata at the identity provider"
+    anew = "delete the Secret to generate a new pair, then register the new SP metadata at the identity provider"
     fix = anew if result else "put a PEM certificate and its RSA key there"
     return Fault("KeyPairUnavailable", f"key pair Secret {name}: {found}; {fix}")
 

@@ -14,7 +14,7 @@ _MODULES: Final = (
     "mpm_event", "authn_core", "authz_core", "authz_user", "allowmethods", "headers", "reqtimeout", "proxy", "proxy_http", "auth_openidc", "auth_mellon",
 )  # fmt: skip
 _LIBRARIES: Final = "/usr/lib/apache2/modules"
-_TEMPORARY: Final = "/tmp"  # noqa: S108 - a volume of the pod's own
+_TEMPORARY: Final = "/tmp"  # noqa: S108 - private to the pod
 _LISTEN: Final = "Listen ${POD_IP}:5050"
 """The only variable that Apache is meant to expand."""
 

@@ -110,7 +110,7 @@ def _proxy(keystone: Keystone, sidecar: Sidecar, *, here: bool) -> JsonObject:
             _mount(volume, part)
             for volume, part in sorted({(m.volume, m.path.partition("/")[0]) for m in sidecar.mounts})
         ),
-        {"name": "federation-proxy-tmp", "mountPath": "/tmp"},  # noqa: S108 - a volume of the pod's own
+        {"name": "federation-proxy-tmp", "mountPath": "/tmp"},  # noqa: S108 - private to the pod
         _RUN,
     ]
     return {

@@ -161,7 +161,7 @@ def _project_one(
     if not settings.image:
         why = "spec.federation.proxyImage of the Keystone is not set"
         if settings.running and _may_be_enabled(item):
-            why += "; the sidecar stays until the identity provider is closed"
+            why += "; the sidecar stays until the identity provider is disabled"
         return ExcludedBackend(item.name, why, reason="FederationProxyImageMissing")
     found = project(item.backend, item.inputs)
     if isinstance(found, Projected) and item.backend.spec.oidc and not isinstance(settings.passphrase, str):
@@ -252,7 +252,7 @@ def _fitting(
     total = _size(builder.files(())) + (len(builder.sp.document) if builder.sp else 0) + _GLOBALS
     for name, found in sorted(served, key=lambda item: order.index(item[0])):
         if total + _projected_size(found) > MAX_SECRET_BYTES:
-            why = f"all files of the sidecar together would have more than {MAX_SECRET_BYTES} bytes; who is served already stays: {_SIZE_HINT}"
+            why = f"all files of the sidecar together would have more than {MAX_SECRET_BYTES} bytes; active backends take priority: {_SIZE_HINT}"
             excluded.append(ExcludedBackend(name, why, fault=True, reason="TooLarge"))
         else:
             total += _projected_size(found)

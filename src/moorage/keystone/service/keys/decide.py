@@ -94,7 +94,9 @@ def credential_rotation(seen: KeystoneState) -> Satisfied | Plan | Stalled | Wai
     job = credential_migrate(seen.keystone, seen.desired.mounts.config, version_of(found.live))
     result = seen.job_step(found.step, job, JobReasons("MigratingCredentials", "CredentialMigrationFailed", 30))
     if isinstance(result, Waiting) and result.reason == "MigratingCredentials":
-        return Satisfied(f"{found.key_type}KeysAvailable", "stored credentials are encrypted anew before the rotation")
+        return Satisfied(
+            f"{found.key_type}KeysAvailable", "stored credentials are being re-encrypted before the rotation"
+        )
     return result or Plan(found.step, (StageKeys(found.secret, found.settings.max_active_keys, found.live),))
 
 
@@ -113,7 +115,7 @@ def _usable(state: KeystoneState, found: _Repository) -> Plan | Stalled | None:
     if found.live is None:
         return Plan(found.step, (GenerateKeys(found.secret), *_lost(state, found)))
     if why := problem(keys_of(found.live)):
-        text = f'Secret "{found.secret}": {why}. Restore it from a backup; to start anew, delete it'
+        text = f'Secret "{found.secret}": {why}. Restore it from a backup; to generate new keys, delete it'
         return Stalled(f"{found.key_type}KeysInvalid", text)
     for secret in (found.live, found.staging):
         if secret is not None and _foreign(state, secret):
@@ -127,8 +129,8 @@ def _lost(state: KeystoneState, found: _Repository) -> tuple[Warn, ...]:
     """Warn about lost keys. An existing Deployment proves that there were keys before."""
     if state.child(DEPLOYMENT, state.name) is None:
         return ()
-    harm = "tokens of before are refused" if found.key_type == "Fernet" else "stored credentials cannot be read"
-    text = f'Secret "{found.secret}" was gone, so new keys were made: {harm} until it is restored from a backup'
+    harm = "existing tokens are rejected" if found.key_type == "Fernet" else "stored credentials cannot be read"
+    text = f'Secret "{found.secret}" was missing, so new keys were generated: {harm} until it is restored from a backup'
     return (Warn(f"{found.key_type}KeysLost", text),)
 
 

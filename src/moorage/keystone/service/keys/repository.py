@@ -47,11 +47,11 @@ def rotate(keys: Keys, fresh: str, max_keys: int) -> dict[str, str]:
 def problem(keys: Keys, max_keys: int | None = None) -> str:
     """Explain why the keys are invalid without revealing them, or return ""."""
     if max_keys is not None and not MIN_KEYS + 1 <= len(keys) <= max(max_keys, 3) + 1:
-        return f"{len(keys)} keys, wanted 3 to {max(max_keys, 3) + 1}"
+        return f"{len(keys)} keys, expected 3 to {max(max_keys, 3) + 1}"
     if len(keys) < MIN_KEYS:
-        return f"{len(keys)} keys, wanted at least {MIN_KEYS}"
+        return f"{len(keys)} keys, expected at least {MIN_KEYS}"
     if any(not (index.isascii() and index.isdecimal() and str(int(index)) == index) for index in keys):
-        return "a key index is no plain number"
+        return "a key index is not a plain number"
     if "0" not in keys:
         return 'the staged key "0" is missing'
     for index in sorted(keys, key=int):
@@ -124,7 +124,7 @@ def staged_step(repository: JsonObject, staging: JsonObject, max_keys: int) -> C
     if present[str(primary(present))] not in staged.values():
         return Discard("it drops the primary key")
     if staged[str(primary(staged))] != present["0"]:
-        return Discard("its primary is not the staged key of before")
+        return Discard("its primary is not the previously staged key")
     return Commit(staged)
 
 

@@ -1,4 +1,4 @@
-asserts: must hold an id or a name
+asserts: must have an id or a name
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

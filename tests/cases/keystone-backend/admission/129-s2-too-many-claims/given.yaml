@@ -1,5 +1,5 @@
 case: S2
-asserts: kept free of forged ones
+asserts: protected from forgery
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

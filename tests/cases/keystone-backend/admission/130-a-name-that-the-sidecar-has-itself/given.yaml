@@ -1,4 +1,4 @@
-asserts: sidecar's own place
+asserts: replace the sidecar's own
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

@@ -1,5 +1,5 @@
 case: B41
-asserts: no signing certificate
+asserts: no readable signing certificate
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

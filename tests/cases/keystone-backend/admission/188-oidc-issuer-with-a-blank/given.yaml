@@ -1,5 +1,5 @@
 case: ''
-asserts: must not hold a blank
+asserts: must not contain a space
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

@@ -1,5 +1,5 @@
 case: K14
-asserts: can take for ever
+asserts: backtracks exponentially
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

@@ -1,5 +1,5 @@
 case: P4
-asserts: must not hold a user or a password
+asserts: must not contain a user or a password
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

@@ -1,5 +1,5 @@
 case: ''
-asserts: is kept for the sidecar's health check
+asserts: is reserved for the sidecar's health check
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

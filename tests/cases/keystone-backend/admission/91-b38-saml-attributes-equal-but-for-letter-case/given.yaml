@@ -1,5 +1,5 @@
 case: B38
-asserts: letter case does not count
+asserts: letter case is ignored
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

@@ -1,5 +1,5 @@
 case: B38
-asserts: conveyed already
+asserts: already forwarded
 object:
   apiVersion: keystone.openstack.c5c3.io/v1alpha1
   kind: KeystoneIdentityBackend

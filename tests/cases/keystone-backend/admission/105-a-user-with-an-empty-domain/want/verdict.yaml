@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.mappings[0].local[0].user.domain: Invalid value: "": must hold an id or a name: Keystone fails at each login otherwise'
+- 'spec.mappings[0].local[0].user.domain: Invalid value: "": must have an id or a name: Keystone fails at each login otherwise'
 warnings: []

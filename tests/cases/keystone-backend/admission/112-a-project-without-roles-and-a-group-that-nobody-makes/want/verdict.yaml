@@ -2,4 +2,4 @@ refusedBy: ''
 errors: []
 warnings:
 - 'spec.mappings[0].local[0].projects[0].roles: without roles nobody can use the project lab'
-- 'spec.mappings[0].local[0].group.name: nobody is not among spec.groups; Keystone drops groups that do not exist, in silence'
+- 'spec.mappings[0].local[0].group.name: nobody is not among spec.groups; Keystone silently ignores groups that do not exist'

@@ -1,5 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.domain.name: backend corp-oidc maps ephemeral users onto groups of this domain; groups of a directory cannot take ephemeral users: set user.type
-  to local'
+- 'spec.domain.name: backend corp-oidc maps ephemeral users onto groups of this domain; ephemeral users cannot join LDAP groups: set user.type to local'

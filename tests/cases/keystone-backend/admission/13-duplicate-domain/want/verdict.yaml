@@ -1,4 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.domain.name: Duplicate value: "CORP": domain name collides with backend immutable-backend of the same Keystone (letter case does not count)'
+- 'spec.domain.name: Duplicate value: "CORP": domain name collides with backend immutable-backend of the same Keystone (letter case is ignored)'
 warnings: []

@@ -1,5 +1,5 @@
 refusedBy: webhook
 errors:
-- 'metadata.name: Invalid value: "proxy": a federated backend may not be called so: its files would take the sidecar''s own place'
+- 'metadata.name: Invalid value: "proxy": is reserved: the backend''s files would replace the sidecar''s own'
 warnings:
 - 'spec.mappings: is empty: nobody can log in, and the identity provider stays disabled until there is a rule'

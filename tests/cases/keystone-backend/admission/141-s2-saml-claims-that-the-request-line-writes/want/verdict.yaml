@@ -1,5 +1,5 @@
 refusedBy: webhook
 errors:
-- 'spec.mappings[0].remote[0].type: Invalid value: "REQUEST_URI": must start with HTTP_: other keys of Keystone''s environ are no claims, anybody writes
-  them with the address of a request'
+- 'spec.mappings[0].remote[0].type: Invalid value: "REQUEST_URI": must start with HTTP_: other keys of Keystone''s environ are not claims, and any client
+  can set them through the request URL'
 warnings: []

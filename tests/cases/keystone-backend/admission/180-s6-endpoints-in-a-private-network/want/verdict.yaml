@@ -1,5 +1,5 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.oidc.endpoints: tokenEndpoint, jwksURI, userinfoEndpoint: 10.20.0.7 is a private address, and no guard stands before the sidecar, which calls it
-  at logins: make sure that the provider answers there, and nothing else of the inner network'
+- 'spec.oidc.endpoints: tokenEndpoint, jwksURI, userinfoEndpoint: 10.20.0.7 is a private address, and the sidecar calls it during logins without SSRF protection:
+  make sure that this is the provider and not another internal service'

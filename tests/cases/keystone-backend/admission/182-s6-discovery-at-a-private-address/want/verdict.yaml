@@ -1,5 +1,5 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.oidc.issuer: 10.20.0.7 is a private address, and the operator fetches from one only if --federation-metadata-allow-cidrs names a network that holds
+- 'spec.oidc.issuer: 10.20.0.7 is a private address, and the operator fetches from one only if --federation-metadata-allow-cidrs names a network that contains
   it'

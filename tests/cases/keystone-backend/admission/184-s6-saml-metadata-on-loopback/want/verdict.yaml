@@ -2,4 +2,4 @@ refusedBy: ''
 errors: []
 warnings:
 - 'spec.saml.idpMetadata.url: ::1 is a loopback address, and the operator fetches from one only if --federation-metadata-allow-cidrs names a loopback network
-  that holds it'
+  that contains it'

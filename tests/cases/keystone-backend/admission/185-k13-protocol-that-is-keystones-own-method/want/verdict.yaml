@@ -1,5 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.oidc.protocolID: ''password'' is a method by which Keystone itself authenticates, it takes no claims: nobody can log in; use one of mapped, openid,
-  saml2, x509'
+- 'spec.oidc.protocolID: ''password'' is a local authentication method that accepts no claims: nobody can log in; use one of mapped, openid, saml2, x509'

@@ -1,5 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.saml.protocolID: ''cors'' is a section of keystone.conf with another meaning, and no method: nobody can log in; use one of mapped, openid, saml2,
-  x509'
+- 'spec.saml.protocolID: ''cors'' is a section of keystone.conf and not an authentication method: nobody can log in; use one of mapped, openid, saml2, x509'

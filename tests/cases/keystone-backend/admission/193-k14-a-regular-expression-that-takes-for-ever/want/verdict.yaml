@@ -1,5 +1,5 @@
 refusedBy: webhook
 errors:
-- 'spec.mappings[0].remote[1].anyOneOf[1]: Invalid value: "^(\\w+\\s?)*$": can take for ever: a text of a few dozen characters fits its repetitions in more
-  and more ways, and Keystone tries them all when the rest does not match; repeat what is repeated once only, such as ^a+$ for ^(a+)+$'
+- 'spec.mappings[0].remote[1].anyOneOf[1]: Invalid value: "^(\\w+\\s?)*$": backtracks exponentially: a value of a few dozen characters can block a Keystone
+  worker if it does not match; avoid nested repetition, for example use ^a+$ instead of ^(a+)+$'
 warnings: []

@@ -1,5 +1,4 @@
 refusedBy: webhook
 errors:
-- 'spec.oidc.identityProviderName: Invalid value: "moorage-health-check": is kept for the sidecar''s health check, which asks for a provider that there
-  never is'
+- 'spec.oidc.identityProviderName: Invalid value: "moorage-health-check": is reserved for the sidecar''s health check; choose another name'
 warnings: []

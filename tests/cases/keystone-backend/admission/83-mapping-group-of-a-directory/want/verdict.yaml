@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.mappings[0].local[0]: a group of LDAP backend immutable-backend; groups of a directory cannot take ephemeral users: set user.type to local'
+- 'spec.mappings[0].local[0]: a group of LDAP backend immutable-backend; ephemeral users cannot join LDAP groups: set user.type to local'

@@ -1,5 +1,5 @@
 Waiting:
   reason: WaitingForConfigProjection
-  message: the identity provider is opened once ConfigProjected is True
+  message: the identity provider is enabled once ConfigProjected is True
   after: 15.0
   keep: false

@@ -6,7 +6,7 @@ conditions:
 - type: FederationObjectsReady
   status: 'True'
   reason: FederationObjectsProvisioned
-  message: people log in through identity provider acme, protocol openid
+  message: users log in through identity provider acme, protocol openid
 - type: MappingsReady
   status: 'False'
   reason: RoleOrProjectNotFound

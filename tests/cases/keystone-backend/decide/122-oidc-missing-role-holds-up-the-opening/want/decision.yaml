@@ -1,5 +1,5 @@
 Waiting:
   reason: WaitingForMappings
-  message: the identity provider is opened once MappingsReady is True
+  message: the identity provider is enabled once MappingsReady is True
   after: 30.0
   keep: false

@@ -6,7 +6,7 @@ conditions:
 - type: FederationObjectsReady
   status: 'False'
   reason: WaitingForMappings
-  message: the identity provider is opened once MappingsReady is True
+  message: the identity provider is enabled once MappingsReady is True
 - type: MappingsReady
   status: 'False'
   reason: RoleOrProjectNotFound

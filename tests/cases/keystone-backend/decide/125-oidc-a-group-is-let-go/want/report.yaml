@@ -6,7 +6,7 @@ conditions:
 - type: FederationObjectsReady
   status: 'True'
   reason: FederationObjectsProvisioned
-  message: people log in through identity provider acme, protocol openid
+  message: users log in through identity provider acme, protocol openid
 - type: MappingsReady
   status: 'True'
   reason: MappingsApplied
@@ -36,4 +36,4 @@ status:
       - role: member
         roleID: role-member
 events:
-- 'Normal FederationGroupReleased: group ''ops'' is declared no more; it stays in Keystone, without role assignments of this backend'
+- 'Normal FederationGroupReleased: group ''ops'' is no longer declared; it stays in Keystone, without role assignments of this backend'

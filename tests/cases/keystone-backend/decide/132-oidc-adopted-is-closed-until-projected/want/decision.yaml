@@ -1,4 +1,4 @@
 DisableProvider:
   id: acme
-  why: its Keystone no longer carries this backend's configuration
+  why: its Keystone no longer mounts this backend's configuration
   remote_ids: []

@@ -6,8 +6,8 @@ conditions:
 - type: FederationObjectsReady
   status: 'False'
   reason: RemoteIDTaken
-  message: 'remote id https://idp.example.org/realms/corp is registered with identity provider theirs, and Keystone takes it once only: remove it there,
-    or attach to another issuer'
+  message: 'remote id https://idp.example.org/realms/corp is registered with identity provider theirs, and must be unique: remove it there, or attach to
+    another issuer'
 - type: MappingsReady
   status: 'False'
   reason: ApplyingMappings
@@ -19,8 +19,8 @@ conditions:
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'FederationObjectsReady: RemoteIDTaken: remote id https://idp.example.org/realms/corp is registered with identity provider theirs, and Keystone
-    takes it once only: remove it there, or attach to another issuer'
+  message: 'FederationObjectsReady: RemoteIDTaken: remote id https://idp.example.org/realms/corp is registered with identity provider theirs, and must be
+    unique: remove it there, or attach to another issuer'
 status:
   metadata: null
   serviceProvider: null
@@ -37,5 +37,5 @@ status:
       - role: member
         roleID: role-member
 events:
-- 'Warning RemoteIDTaken: remote id https://idp.example.org/realms/corp is registered with identity provider theirs, and Keystone takes it once only: remove
-  it there, or attach to another issuer'
+- 'Warning RemoteIDTaken: remote id https://idp.example.org/realms/corp is registered with identity provider theirs, and must be unique: remove it there,
+  or attach to another issuer'

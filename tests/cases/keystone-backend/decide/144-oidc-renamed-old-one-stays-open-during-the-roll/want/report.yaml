@@ -6,7 +6,7 @@ conditions:
 - type: FederationObjectsReady
   status: 'False'
   reason: WaitingForConfigProjection
-  message: the identity provider is opened once ConfigProjected is True
+  message: the identity provider is enabled once ConfigProjected is True
 - type: MappingsReady
   status: 'True'
   reason: MappingsApplied

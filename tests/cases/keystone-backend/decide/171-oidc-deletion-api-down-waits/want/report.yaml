@@ -26,6 +26,6 @@ conditions:
 - type: Ready
   status: 'False'
   reason: Deleting
-  message: waiting for the API of Keystone keystone to delete the federation objects. It is tried again
+  message: waiting for the API of Keystone keystone to delete the federation objects. It will be retried
 status: {}
 events: []

@@ -24,7 +24,7 @@ conditions:
 - type: Ready
   status: 'False'
   reason: FederationTeardownFailed
-  message: 'DELETE /OS-FEDERATION/identity_providers/acme: Keystone answered 500. It is tried again'
+  message: 'DELETE /OS-FEDERATION/identity_providers/acme: Keystone answered 500. It will be retried'
 status:
   applied:
     identityProviders:
@@ -39,4 +39,4 @@ status:
       - role: member
         roleID: role-member
 events:
-- 'Warning FederationTeardownFailed: DELETE /OS-FEDERATION/identity_providers/acme: Keystone answered 500. It is tried again'
+- 'Warning FederationTeardownFailed: DELETE /OS-FEDERATION/identity_providers/acme: Keystone answered 500. It will be retried'

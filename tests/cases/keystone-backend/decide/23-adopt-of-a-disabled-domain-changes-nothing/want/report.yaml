@@ -10,6 +10,6 @@ conditions:
 - type: Ready
   status: 'False'
   reason: DomainDisabled
-  message: 'domain ''corp'' exists; it is disabled, and mode Adopt never changes that. To let people log in: openstack domain set --enable corp'
+  message: 'domain ''corp'' exists; it is disabled, and mode Adopt never changes that. To allow logins: openstack domain set --enable corp'
 status: {}
 events: []

@@ -1,4 +1,4 @@
 Finalized:
 - type: Warning
   reason: DomainLeftDisabled
-  message: 'domain ''corp'' may have been disabled by the deletion that was begun; to let people log in: openstack domain set --enable corp'
+  message: 'domain ''corp'' may have been disabled by the interrupted deletion; to allow logins: openstack domain set --enable corp'

@@ -1,2 +1,2 @@
 reason: UnsafeValue
-message: key password of bind Secret corp-ldap-bind holds a control character
+message: key password of bind Secret corp-ldap-bind contains a control character

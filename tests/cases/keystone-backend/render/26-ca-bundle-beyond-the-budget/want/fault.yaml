@@ -1,2 +1,2 @@
 reason: TooLarge
-message: 'what this backend projects has 262627 bytes, at most 262144 fit: spec.ldap.tls.caBundleSecretRef brings 262144 of them, make that smaller'
+message: 'this backend''s configuration has 262627 bytes, at most 262144 fit: spec.ldap.tls.caBundleSecretRef contributes 262144 of them; reduce its size'

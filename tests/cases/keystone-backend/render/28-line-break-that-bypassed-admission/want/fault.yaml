@@ -1,2 +1,2 @@
 reason: UnsafeValue
-message: option suffix of section [ldap] holds a control character
+message: option suffix of section [ldap] contains a control character

@@ -1,2 +1,2 @@
 reason: UnsafeValue
-message: key clientSecret of client Secret acme-client holds a control character
+message: key clientSecret of client Secret acme-client contains a control character

@@ -1,2 +1,2 @@
 reason: NameUnusable
-message: 'a federated backend may not be called proxy: its files would take the sidecar''s own place'
+message: 'a federated backend may not be called proxy: its files would replace the sidecar''s own'

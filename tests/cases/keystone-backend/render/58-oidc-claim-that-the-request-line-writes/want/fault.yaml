@@ -1,3 +1,3 @@
 reason: ClaimUnusable
-message: 'QUERY_STRING must start with HTTP_: other keys of Keystone''s environ are no claims, anybody writes them with the address of a request; name another
-  key in mappings or remoteIDAttribute'
+message: 'QUERY_STRING must start with HTTP_: other keys of Keystone''s environ are not claims, and any client can set them through the request URL; name
+  another key in mappings or remoteIDAttribute'

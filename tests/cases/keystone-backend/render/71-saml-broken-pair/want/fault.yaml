@@ -1,3 +1,3 @@
 reason: KeyPairUnavailable
-message: 'key pair Secret keystone-saml-sp: tls.crt is no PEM certificate; delete the Secret to have a new pair made, then register the new SP metadata
+message: 'key pair Secret keystone-saml-sp: tls.crt is not a PEM certificate; delete the Secret to generate a new pair, then register the new SP metadata
   at the identity provider'

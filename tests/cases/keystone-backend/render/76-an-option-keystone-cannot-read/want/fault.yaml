@@ -1,2 +1,2 @@
 reason: OptionRefused
-message: 'option debug_level holds what Keystone cannot read, which would end the logins of every domain: it expects an integer of at least -1'
+message: 'option debug_level has a value that Keystone cannot read, which would break logins in every domain: it expects an integer of at least -1'

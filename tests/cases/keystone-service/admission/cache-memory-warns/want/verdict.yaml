@@ -1,4 +1,4 @@
 admitted: true
 errors: []
 warnings:
-- 'spec.cache.backend: dogpile.cache.memory is of each worker alone, a revoked token may be served until it expires there'
+- 'spec.cache.backend: dogpile.cache.memory is local to each worker, so a revoked token may be accepted until its cache entry expires'

@@ -1,4 +1,4 @@
 admitted: true
 errors: []
 warnings:
-- 'spec.federation.trustedDashboards: https://*.example.org/auth/websso/ is compared as it stands, * is no wildcard: name each dashboard'
+- 'spec.federation.trustedDashboards: https://*.example.org/auth/websso/ is compared literally and * is not a wildcard: list each dashboard'

@@ -1,7 +1,7 @@
 admitted: false
 errors:
-- 'spec.gateway: Forbidden: is not supported by this release; make the HTTPRoute yourself and set bootstrap.publicEndpoint'
+- 'spec.gateway: Forbidden: is not supported by this release; create the HTTPRoute yourself and set bootstrap.publicEndpoint'
 - 'spec.passwordRotation.enabled: Forbidden: is not supported by this release; change the Secret of the password instead'
-- 'spec.secretStoreRef: Forbidden: is not supported by this release; bring the Secrets by any means'
+- 'spec.secretStoreRef: Forbidden: is not supported by this release; provide the Secrets directly'
 - 'spec.targetClusterRef: Forbidden: is not supported by this release; declare the Keystone in its own cluster'
 warnings: []

@@ -1,5 +1,5 @@
 admitted: true
 errors: []
 warnings:
-- 'spec.federation.proxyImage: was taken away: OIDC and SAML backends that are attached to this Keystone are closed, their people cannot log in, and the
-  sidecar goes once the last one is closed; set it again to open them'
+- 'spec.federation.proxyImage: was removed: the OIDC and SAML backends of this Keystone are disabled, their users cannot log in, and the sidecar is then
+  removed; set it again to enable them'

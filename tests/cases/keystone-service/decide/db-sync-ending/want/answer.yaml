@@ -1,4 +1,4 @@
 outcome: Waiting
 reason: DBSyncInProgress
-message: Job "keystone-db-sync" of before is ending
+message: Job "keystone-db-sync" from the previous run is terminating
 after: 30

@@ -1,1 +1,1 @@
-config: '[token] expiration: holds a control character or is no option name'
+config: '[token] expiration: contains a control character or is not a valid option name'

@@ -6,9 +6,9 @@ conditions:
   DatabaseReady: True DatabaseSynced
   DeploymentReady: 'True DeploymentReady: 1 replicas run'
   BootstrapReady: 'False AdminSecretInvalid: Secret "keystone-admin", key "password": holds a control character'
-  KeystoneAPIReady: 'False EndpointNotReady: the administrator is not made yet'
+  KeystoneAPIReady: 'False EndpointNotReady: the administrator has not been created yet'
   TrustFlushReady: True TrustFlushReady
-  IdentityBackendsReady: 'True IdentityBackendsNotRequired: no backend names this Keystone'
+  IdentityBackendsReady: 'True IdentityBackendsNotRequired: no backend references this Keystone'
   ExtraConfigHealthy: True ExtraConfigHealthy
   Ready: 'False NotAllReady: BootstrapReady: AdminSecretInvalid: Secret "keystone-admin", key "password": holds a control character'
 status:

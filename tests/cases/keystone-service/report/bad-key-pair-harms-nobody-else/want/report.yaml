@@ -8,10 +8,10 @@ conditions:
   BootstrapReady: True BootstrapComplete
   KeystoneAPIReady: True APIHealthy
   TrustFlushReady: True TrustFlushReady
-  IdentityBackendsReady: 'False WaitingForBackends: Waiting for identity backends: corp (key pair Secret brought: tls.crt is no PEM certificate; put a PEM
-    certificate and its RSA key there)'
+  IdentityBackendsReady: 'False WaitingForBackends: Waiting for identity backends: corp (key pair Secret brought: tls.crt is not a PEM certificate; put
+    a PEM certificate and its RSA key there)'
   ExtraConfigHealthy: True ExtraConfigHealthy
-  Ready: 'False NotAllReady: IdentityBackendsReady: WaitingForBackends: Waiting for identity backends: corp (key pair Secret brought: tls.crt is no PEM
+  Ready: 'False NotAllReady: IdentityBackendsReady: WaitingForBackends: Waiting for identity backends: corp (key pair Secret brought: tls.crt is not a PEM
     certificate; put a PEM certificate and its RSA key there)'
 status:
   endpoint: http://keystone.openstack.svc.cluster.local:5000/v3
@@ -21,7 +21,7 @@ status:
   skippedBackends:
   - name: corp
     observedGeneration: 1
-    message: 'key pair Secret brought: tls.crt is no PEM certificate; put a PEM certificate and its RSA key there'
+    message: 'key pair Secret brought: tls.crt is not a PEM certificate; put a PEM certificate and its RSA key there'
 events:
-- 'Warning IdentityBackendSkipped: identity backend corp is skipped: key pair Secret brought: tls.crt is no PEM certificate; put a PEM certificate and its
-  RSA key there'
+- 'Warning IdentityBackendSkipped: identity backend corp is skipped: key pair Secret brought: tls.crt is not a PEM certificate; put a PEM certificate and
+  its RSA key there'

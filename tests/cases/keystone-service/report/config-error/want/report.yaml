@@ -1,8 +1,8 @@
 conditions:
-  SecretsReady: 'False ConfigError: [token] expiration: holds a control character or is no option name'
+  SecretsReady: 'False ConfigError: [token] expiration: contains a control character or is not a valid option name'
   IdentityBackendsReady: 'False WaitingForRollout: the Deployment has not rolled out yet'
   ExtraConfigHealthy: True ExtraConfigHealthy
-  Ready: 'False NotAllReady: SecretsReady: ConfigError: [token] expiration: holds a control character or is no option name'
+  Ready: 'False NotAllReady: SecretsReady: ConfigError: [token] expiration: contains a control character or is not a valid option name'
 status:
   endpoint: null
   installedRelease: null
@@ -10,4 +10,4 @@ status:
   upgradePhase: null
   skippedBackends: null
 events:
-- 'Warning ConfigError: [token] expiration: holds a control character or is no option name'
+- 'Warning ConfigError: [token] expiration: contains a control character or is not a valid option name'

@@ -2,17 +2,17 @@ conditions:
   SecretsReady: True SecretsAvailable
   FernetKeysReady: 'True FernetKeysAvailable: 2 keys, primary 1; next rotation 2026-12-06T00:00:00Z'
   CredentialKeysReady: 'False CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `kubectl logs -n openstack job/keystone-credential-migrate`.
-    It is tried again within a minute'
+    It will be retried within a minute'
   NetworkPolicyReady: True NetworkPolicyNotRequired
   DatabaseReady: True DatabaseSynced
   DeploymentReady: 'True DeploymentReady: 1 replicas run'
   BootstrapReady: True BootstrapComplete
   KeystoneAPIReady: True APIHealthy
   TrustFlushReady: True TrustFlushReady
-  IdentityBackendsReady: 'True IdentityBackendsNotRequired: no backend names this Keystone'
+  IdentityBackendsReady: 'True IdentityBackendsNotRequired: no backend references this Keystone'
   ExtraConfigHealthy: True ExtraConfigHealthy
   Ready: 'False NotAllReady: CredentialKeysReady: CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `kubectl logs -n openstack job/keystone-credential-migrate`.
-    It is tried again within a minute'
+    It will be retried within a minute'
 status:
   endpoint: http://keystone.openstack.svc.cluster.local:5000/v3
   installedRelease: 30.0.0
@@ -20,5 +20,5 @@ status:
   upgradePhase: null
   skippedBackends: null
 events:
-- 'Warning CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `kubectl logs -n openstack job/keystone-credential-migrate`. It is tried
-  again within a minute'
+- 'Warning CredentialMigrationFailed: Job "keystone-credential-migrate" failed; see `kubectl logs -n openstack job/keystone-credential-migrate`. It will
+  be retried within a minute'

@@ -1,5 +1,5 @@
 conditions:
-  SecretsReady: 'True SecretsAvailable: older generations stay until every pod runs the present one'
+  SecretsReady: 'True SecretsAvailable: older generations stay until every pod runs the current one'
   FernetKeysReady: 'True FernetKeysAvailable: 2 keys, primary 1; next rotation 2026-12-06T00:00:00Z'
   CredentialKeysReady: 'True CredentialKeysAvailable: 2 keys, primary 1; next rotation 2026-12-06T00:00:00Z'
   NetworkPolicyReady: True NetworkPolicyNotRequired

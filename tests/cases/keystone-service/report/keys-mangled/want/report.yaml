@@ -1,13 +1,13 @@
 conditions:
   SecretsReady: True SecretsAvailable
-  FernetKeysReady: 'False FernetKeysInvalid: Secret "keystone-fernet-keys": key "1" is not URL-safe base64 of 32 bytes. Restore it from a backup; to start
-    anew, delete it'
+  FernetKeysReady: 'False FernetKeysInvalid: Secret "keystone-fernet-keys": key "1" is not URL-safe base64 of 32 bytes. Restore it from a backup; to generate
+    new keys, delete it'
   CredentialKeysReady: 'True CredentialKeysAvailable: 2 keys, primary 1; next rotation 2026-12-06T00:00:00Z'
   NetworkPolicyReady: True NetworkPolicyNotRequired
-  IdentityBackendsReady: 'True IdentityBackendsNotRequired: no backend names this Keystone'
+  IdentityBackendsReady: 'True IdentityBackendsNotRequired: no backend references this Keystone'
   ExtraConfigHealthy: True ExtraConfigHealthy
   Ready: 'False NotAllReady: FernetKeysReady: FernetKeysInvalid: Secret "keystone-fernet-keys": key "1" is not URL-safe base64 of 32 bytes. Restore it from
-    a backup; to start anew, delete it'
+    a backup; to generate new keys, delete it'
 status:
   endpoint: http://keystone.openstack.svc.cluster.local:5000/v3
   installedRelease: 30.0.0
@@ -15,5 +15,5 @@ status:
   upgradePhase: null
   skippedBackends: null
 events:
-- 'Warning FernetKeysInvalid: Secret "keystone-fernet-keys": key "1" is not URL-safe base64 of 32 bytes. Restore it from a backup; to start anew, delete
-  it'
+- 'Warning FernetKeysInvalid: Secret "keystone-fernet-keys": key "1" is not URL-safe base64 of 32 bytes. Restore it from a backup; to generate new keys,
+  delete it'

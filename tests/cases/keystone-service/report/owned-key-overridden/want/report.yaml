@@ -8,7 +8,7 @@ conditions:
   BootstrapReady: True BootstrapComplete
   KeystoneAPIReady: True APIHealthy
   TrustFlushReady: True TrustFlushReady
-  IdentityBackendsReady: 'True IdentityBackendsNotRequired: no backend names this Keystone'
+  IdentityBackendsReady: 'True IdentityBackendsNotRequired: no backend references this Keystone'
   ExtraConfigHealthy: 'False OwnedKeyOverridden: extraConfig overrides [token] provider'
   Ready: 'True AllReady: all conditions are True'
 status:

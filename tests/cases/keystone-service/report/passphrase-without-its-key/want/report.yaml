@@ -9,10 +9,10 @@ conditions:
   KeystoneAPIReady: True APIHealthy
   TrustFlushReady: True TrustFlushReady
   IdentityBackendsReady: 'False WaitingForBackends: Waiting for identity backends: acme (Secret "keystone-oidc-crypto-passphrase" has no "passphrase", or
-    an empty one; delete the Secret to have a new one made)'
+    an empty one; delete the Secret to generate a new one)'
   ExtraConfigHealthy: True ExtraConfigHealthy
   Ready: 'False NotAllReady: IdentityBackendsReady: WaitingForBackends: Waiting for identity backends: acme (Secret "keystone-oidc-crypto-passphrase" has
-    no "passphrase", or an empty one; delete the Secret to have a new one made)'
+    no "passphrase", or an empty one; delete the Secret to generate a new one)'
 status:
   endpoint: http://keystone.openstack.svc.cluster.local:5000/v3
   installedRelease: 30.0.0
@@ -21,7 +21,7 @@ status:
   skippedBackends:
   - name: acme
     observedGeneration: 1
-    message: Secret "keystone-oidc-crypto-passphrase" has no "passphrase", or an empty one; delete the Secret to have a new one made
+    message: Secret "keystone-oidc-crypto-passphrase" has no "passphrase", or an empty one; delete the Secret to generate a new one
 events:
 - 'Warning IdentityBackendSkipped: identity backend acme is skipped: Secret "keystone-oidc-crypto-passphrase" has no "passphrase", or an empty one; delete
-  the Secret to have a new one made'
+  the Secret to generate a new one'

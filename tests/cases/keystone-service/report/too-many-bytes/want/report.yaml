@@ -9,11 +9,11 @@ conditions:
   KeystoneAPIReady: True APIHealthy
   TrustFlushReady: True TrustFlushReady
   IdentityBackendsReady: 'False WaitingForBackends: Waiting for identity backends: b4 (all domain files together would have 1252090 bytes, at most 1048576
-    fit; who is served already stays); b5 (all domain files together would have 1252090 bytes, at most 1048576 fit; who is served already stays)'
+    fit; active backends take priority); b5 (all domain files together would have 1252090 bytes, at most 1048576 fit; active backends take priority)'
   ExtraConfigHealthy: True ExtraConfigHealthy
   Ready: 'False NotAllReady: IdentityBackendsReady: WaitingForBackends: Waiting for identity backends: b4 (all domain files together would have 1252090
-    bytes, at most 1048576 fit; who is served already stays); b5 (all domain files together would have 1252090 bytes, at most 1048576 fit; who is served
-    already stays)'
+    bytes, at most 1048576 fit; active backends take priority); b5 (all domain files together would have 1252090 bytes, at most 1048576 fit; active backends
+    take priority)'
 status:
   endpoint: http://keystone.openstack.svc.cluster.local:5000/v3
   installedRelease: 30.0.0
@@ -22,12 +22,12 @@ status:
   skippedBackends:
   - name: b4
     observedGeneration: 1
-    message: all domain files together would have 1252090 bytes, at most 1048576 fit; who is served already stays
+    message: all domain files together would have 1252090 bytes, at most 1048576 fit; active backends take priority
   - name: b5
     observedGeneration: 1
-    message: all domain files together would have 1252090 bytes, at most 1048576 fit; who is served already stays
+    message: all domain files together would have 1252090 bytes, at most 1048576 fit; active backends take priority
 events:
-- 'Warning IdentityBackendSkipped: identity backend b4 is skipped: all domain files together would have 1252090 bytes, at most 1048576 fit; who is served
-  already stays'
-- 'Warning IdentityBackendSkipped: identity backend b5 is skipped: all domain files together would have 1252090 bytes, at most 1048576 fit; who is served
-  already stays'
+- 'Warning IdentityBackendSkipped: identity backend b4 is skipped: all domain files together would have 1252090 bytes, at most 1048576 fit; active backends
+  take priority'
+- 'Warning IdentityBackendSkipped: identity backend b5 is skipped: all domain files together would have 1252090 bytes, at most 1048576 fit; active backends
+  take priority'

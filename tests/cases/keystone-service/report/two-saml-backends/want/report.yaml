@@ -8,11 +8,11 @@ conditions:
   BootstrapReady: True BootstrapComplete
   KeystoneAPIReady: True APIHealthy
   TrustFlushReady: True TrustFlushReady
-  IdentityBackendsReady: 'False WaitingForBackends: Waiting for identity backends: other (the one place of a SAML backend is claimed by backend corp too,
-    which comes first: change or delete one of the two)'
+  IdentityBackendsReady: 'False WaitingForBackends: Waiting for identity backends: other (the only SAML backend slot is claimed by backend corp too, which
+    comes first: change or delete one of the two)'
   ExtraConfigHealthy: True ExtraConfigHealthy
-  Ready: 'False NotAllReady: IdentityBackendsReady: WaitingForBackends: Waiting for identity backends: other (the one place of a SAML backend is claimed
-    by backend corp too, which comes first: change or delete one of the two)'
+  Ready: 'False NotAllReady: IdentityBackendsReady: WaitingForBackends: Waiting for identity backends: other (the only SAML backend slot is claimed by backend
+    corp too, which comes first: change or delete one of the two)'
 status:
   endpoint: http://keystone.openstack.svc.cluster.local:5000/v3
   installedRelease: 30.0.0
@@ -21,7 +21,7 @@ status:
   skippedBackends:
   - name: other
     observedGeneration: 1
-    message: 'the one place of a SAML backend is claimed by backend corp too, which comes first: change or delete one of the two'
+    message: 'the only SAML backend slot is claimed by backend corp too, which comes first: change or delete one of the two'
 events:
-- 'Warning IdentityBackendSkipped: identity backend other is skipped: the one place of a SAML backend is claimed by backend corp too, which comes first:
-  change or delete one of the two'
+- 'Warning IdentityBackendSkipped: identity backend other is skipped: the only SAML backend slot is claimed by backend corp too, which comes first: change
+  or delete one of the two'
