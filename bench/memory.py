@@ -59,7 +59,7 @@ def _mib(value: float) -> str:
 
 @contextmanager
 def up(folder: Path) -> Iterator[Served]:
-    """Measure `moorage up` including its child processes."""
+    """Run `moorage up` and yield it with all of its processes."""
     folder.mkdir(parents=True)
     kubeconfig = folder / "data" / "kubeconfig"
     argv = [sys.executable, "-m", "moorage.cli", "up", "--data", str(folder / "data")]
