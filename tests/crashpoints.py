@@ -1,14 +1,13 @@
-"""Every crash point of a scenario: killed after its n-th write, for every n, the next start ends in the same state.
+"""Crash a scenario after each of its writes, and check that a restart always reaches the same final state.
 
-Enters: how to make a fresh world, how to drive it until nothing is left to do, how to read its state. Leaves: an assertion, and
-the number of writes. A room's test reads:
+A test supplies functions that create a fresh environment, run it to convergence and read its state:
 
     writes = await every_crash_point(fresh, drive, state)
     assert writes == 7
 
-`drive(env, fence)` runs walks or an Operator on `env.client.fenced(fence)`; servers other than the API server are fenced through
-`World.http`. After its last allowed write the process is as dead: every further write raises Killed, which no handler of ours
-catches, and the drive is given up. The second drive starts with empty memory.
+`drive(env, fence)` runs reconciles or an Operator on `env.client.fenced(fence)`. Servers other than the API server are
+fenced through the controller context's `http`. After the last allowed write, every further write raises Killed, which
+no handler catches, and the run is abandoned. The second run starts with no in-memory state.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ Env = TypeVar("Env")
 
 
 class Killed(BaseException):
-    """The process is dead; not an Exception, so that no handler goes on."""
+    """A simulated crash. It is not an Exception, so that no handler catches it."""
 
 
 class Fence:
@@ -59,7 +58,7 @@ async def every_crash_point(
     drive: Callable[[Env, Fence], Awaitable[None]],
     state: Callable[[Env], Awaitable[Any]],
 ) -> int:
-    """Assert that the final state is the same whichever write was the last of a first life; the number of writes."""
+    """Assert that the final state is the same after a crash at any write, and return the number of writes."""
     fence = Fence()
     async with fresh() as env:
         await drive(env, fence)
@@ -94,7 +93,7 @@ async def cached_world(
     *,
     resolver: AbstractResolver | None = None,
 ) -> AsyncIterator[ReconcileContext]:
-    """A World with synced reflectors of all that the rooms watch, and no controllers: tests call walks themselves."""
+    """A context with synced reflectors for all watched kinds. No controllers run, so tests reconcile explicitly."""
     types = {room.kind.resource for room in rooms}
     types |= {watch.resource for room in rooms for watch in room.watches}
     types |= {index.resource for room in rooms for index in room.indices}
@@ -122,7 +121,7 @@ async def passes(
     most: int = 20,
     told: list[Event] | None = None,
 ) -> Outcome:
-    """Walk one object again and again until a pass makes no request that writes; the last outcome."""
+    """Reconcile one object until a reconcile makes no writes, and return the last outcome."""
     walk = Reconciler(room, world, lambda _ref, event: None if told is None else told.append(event))
     for _ in range(most):
         before = world.client.writes

@@ -1,7 +1,7 @@
-"""A plugin for whoever hunts a race: `pytest -p tests.jitter` makes the event loops of the tests as uneven as a busy machine's.
+"""A plugin for finding races: `pytest -p tests.jitter` delays event loops as a busy machine would.
 
-On an idle machine answers, timers and cancellations come in turns of their own, and always in one order. Here a turn is late at
-random, so that they meet. It costs time and no CPU: take many workers.
+On an idle machine, responses, timers and cancellations arrive in separate loop iterations and in a fixed order. Random
+delays make them coincide. This costs time but no CPU, so use many workers.
 """
 
 from __future__ import annotations
@@ -15,12 +15,12 @@ from typing import Any
 import pytest
 
 _PAUSES = {0.0: 700, 0.001: 280, 0.02: 19, 0.3: 1}
-"""The longest pause in seconds, and how many turns of a thousand have it."""
+"""The longest pause in seconds, and the number of paused iterations per thousand."""
 
 
 @pytest.fixture(autouse=True)
 def uneven_turns() -> Iterator[None]:
-    """Each turn of a loop begins with a look at its sockets; the pause comes before."""
+    """Pause before the socket poll that starts each loop iteration."""
     select, dice = selectors.DefaultSelector.select, random.Random()
 
     def late(selector: selectors.DefaultSelector, timeout: float | None = None) -> Any:
@@ -28,6 +28,6 @@ def uneven_turns() -> Iterator[None]:
         time.sleep(dice.uniform(0, longest))
         return select(selector, timeout)
 
-    with pytest.MonkeyPatch.context() as patch:  # not the fixture: what a test patches would be undone later than usual
+    with pytest.MonkeyPatch.context() as patch:  # the fixture would delay undoing a test's own patches
         patch.setattr(selectors.DefaultSelector, "select", late)
         yield

@@ -1,7 +1,7 @@
-"""Make src/moorage/apiserver/data from what a real kube-apiserver says of its types.
+"""Generate src/moorage/apiserver/data from a real kube-apiserver's type descriptions.
 
-Run: `python tools/builtin_types.py RECORDS` with the folder that holds schemas.json, resources.json and tables.json.
-Only the kinds that one-machine mode serves are kept, with the schemas that they refer to.
+Usage: `python tools/builtin_types.py RECORDS`, where RECORDS contains schemas.json, resources.json and tables.json.
+Only the kinds served in one-machine mode are kept, with the schemas they refer to.
 """
 
 from __future__ import annotations
@@ -92,7 +92,7 @@ def roots_of(schemas: dict[str, Any], resources: dict[str, Any]) -> set[str]:
 
 
 def open_ended(schemas: dict[str, Any]) -> dict[str, Any]:
-    """The same, with types of free content marked: OpenAPI shows them as objects without properties."""
+    """Mark free-form types, which OpenAPI shows as objects without properties."""
     for name in FREE:
         if name in schemas:
             schemas[name]["x-kubernetes-preserve-unknown-fields"] = True

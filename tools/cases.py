@@ -32,14 +32,14 @@ INTEGRATION = re.compile(r"^from \.scene import|^from tests\.e2e\.pocketid", re.
 
 
 def known() -> dict[str, str]:
-    """Id -> its sentence."""
+    """Map each ID to its description."""
     lines = (ROOT / "tests/cases/ids.txt").read_text(encoding="utf-8").splitlines()
     pairs = (line.split(None, 1) for line in lines if line.strip() and not line.startswith("#"))
     return dict(pairs)
 
 
 def named() -> dict[str, set[str]]:
-    """Id -> files that name it."""
+    """Map each ID to the files that name it."""
     found: dict[str, set[str]] = {}
     for path in (ROOT / "tests").rglob("*.py"):
         for call in NAMED.findall(path.read_text(encoding="utf-8")):

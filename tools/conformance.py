@@ -1,10 +1,9 @@
-"""Builds the real Kubernetes, etcd, Helm, SPIRE and OPA for the tests; each binary once, kept outside the checkout.
+"""Build Kubernetes, etcd, Helm, SPIRE and OPA for the tests, from the Go modules pinned under `tools/`.
 
-Enters: the Go modules under `tools/` (their go.sum pins every byte). Leaves: programs in
-`~/.cache/moorage/<name>-<version>/bin`, where tests/real looks for them. A present program is never built again; a build
-that breaks leaves nothing behind. It must not install anything elsewhere.
+Binaries are installed only in `~/.cache/moorage/<name>-<version>/bin`, where tests/real looks for them. Existing
+binaries are not rebuilt, and a failed build leaves nothing behind.
 
-Use: `python3 tools/conformance.py [NAME...]`, all programs by default; exit 1 with a sentence when one cannot be built.
+Usage: `python3 tools/conformance.py [NAME...]` (default: all). Exits with 1 and a message if a build fails.
 """
 
 from __future__ import annotations
@@ -34,7 +33,7 @@ class Program:
 
     @property
     def binary(self) -> Path:
-        """Where the built program stands."""
+        """The path of the built binary."""
         return CACHE / f"{self.module}-{self.version}" / "bin" / self.name
 
 
@@ -72,7 +71,7 @@ def build(program: Program) -> None:
 
 
 def main(names: list[str]) -> int:
-    """Build what is missing of the named programs; returns the exit status."""
+    """Build any of the named programs that are missing, and return the exit status."""
     wanted = [p for p in PROGRAMS if not names or p.name in names]
     if unknown := set(names) - {p.name for p in PROGRAMS}:
         print(f"unknown: {', '.join(sorted(unknown))}; known: {', '.join(p.name for p in PROGRAMS)}", file=sys.stderr)

@@ -1,6 +1,6 @@
-"""`make demo`: the main job on one machine, told step by step. KEEP=1 leaves it up and prints what to try.
+"""`make demo`: a step-by-step LDAP login on one machine. KEEP=1 leaves it running and prints things to try.
 
-It starts a directory (slapd) and one-machine mode, applies examples/keystone-ldap, and logs in as a user of the directory.
+Starts slapd and one-machine mode, applies examples/keystone-ldap and logs in as a directory user.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ PATIENCE = 170
 
 
 def _port() -> int:
-    """10389, as the example says, or a free port when somebody else listens there."""
+    """Use the example's port, 10389, or a free port if it is taken."""
     for wanted in (10389, 0):
         with socket.socket() as probe:
             try:
@@ -54,7 +54,7 @@ START = time.monotonic()
 
 
 def say(text: str) -> None:
-    """One line with the seconds since the start."""
+    """Print a line with the elapsed seconds."""
     print(f"[{time.monotonic() - START:5.1f}s] {text}", flush=True)
 
 
@@ -78,7 +78,7 @@ class Directory:
         subprocess.run(tree, check=True)
 
     def start(self) -> None:
-        """Serve; returns when the port is ours and answers."""
+        """Start slapd and wait until it owns the port and responds."""
         command = ["/usr/sbin/slapd", "-f", f"{self.folder}/slapd.conf", "-h", f"ldap://127.0.0.1:{PORT}/", "-d", "0"]
         self.process = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         probe = ["ldapwhoami", "-x", "-H", f"ldap://127.0.0.1:{PORT}"]
@@ -91,7 +91,7 @@ class Directory:
         raise SystemExit("slapd does not answer")
 
     def stop(self) -> None:
-        """End it and wait."""
+        """Stop slapd and wait for it to exit."""
         if self.process is not None:
             self.process.terminate()
             self.process.wait()
@@ -130,7 +130,7 @@ async def machine(data: Path) -> AsyncIterator[Path]:
 
 
 async def _pump(stream: asyncio.StreamReader, demo: asyncio.Task[Any] | None) -> None:
-    """Pass on what `moorage up` says; the demo does not outlive it."""
+    """Forward the output of `moorage up`. The demo stops if that process exits."""
     async for line in stream:
         say(f"  moorage: {line.decode().rstrip()}")
     if demo is not None and not demo.cancelling():
@@ -138,7 +138,7 @@ async def _pump(stream: asyncio.StreamReader, demo: asyncio.Task[Any] | None) ->
 
 
 class Cloud:
-    """What the demo asks of the API server and of Keystone."""
+    """The demo's requests to the API server and Keystone."""
 
     def __init__(self, client: Client) -> None:
         self.client = client
@@ -157,13 +157,13 @@ class Cloud:
             say(f"  applied {manifest.kind} {manifest.object['metadata']['name']}")
 
     async def follow(self, resource: ResourceType, key: Key, done: Callable[[JsonObject], bool]) -> None:
-        """Print conditions as they change until `done` holds, or until an object that existed is gone.
+        """Print conditions as they change, until `done` is true or the object is deleted.
 
-        Ends the demo with a sentence when nothing has changed for `PATIENCE` seconds.
+        Exits with a message if nothing changes for `PATIENCE` seconds.
         """
         from moorage.app.waiting import until
 
-        known = (resource, key) in self.shown  # one that was followed before may be gone already
+        known = (resource, key) in self.shown  # an object followed earlier may already be deleted
         last = "it does not exist"
         try:
             async with asyncio.timeout(PATIENCE) as limit:
@@ -183,7 +183,7 @@ class Cloud:
             sys.exit(f"{resource.kind} {key.name}: nothing has changed for {PATIENCE} s; the last: {last}")
 
     def _changed(self, resource: ResourceType, key: Key, obj: JsonObject) -> Iterator[str]:
-        """Conditions that were not printed like this yet."""
+        """Conditions that changed since they were last printed."""
         shown = self.shown.setdefault((resource, key), {})
         for item in (obj.get("status") or {}).get("conditions") or ():
             line = f"{item['status']} {item['reason']}"
@@ -193,7 +193,7 @@ class Cloud:
                 yield f"{resource.kind} {item['type']}={line}{note}"
 
     async def address(self) -> str:
-        """Where Keystone answers on this machine."""
+        """Keystone's address on this machine."""
         service = await self.client.get(resources.SERVICES, Key(SPACE, "keystone"))
         return f"http://{service['spec']['clusterIP']}:5000/v3"
 
@@ -323,12 +323,12 @@ async def story(client: Client, directory: Directory) -> None:
 
 
 async def touch(cloud: Cloud, note: str) -> None:
-    """Wake the backend's controller at once instead of at its next look."""
+    """Trigger a reconcile of the backend without waiting for the next resync."""
     await cloud.client.patch(cloud.backend, BACKEND, {"metadata": {"annotations": {"moorage.internal/probe-at": note}}})
 
 
 async def main() -> None:
-    """Start everything, tell the story, end everything."""
+    """Start the servers, run the demo and clean up."""
     folder = Path(tempfile.mkdtemp(prefix="moorage-demo-"))
     directory = Directory(folder / "slapd")
     keep = bool(os.environ.get("KEEP"))
@@ -357,7 +357,10 @@ async def main() -> None:
 
 
 def tell(story: Callable[[], Coroutine[Any, Any, None]]) -> None:
-    """Run a demo. SIGINT and SIGTERM end it in order, also where a shell started it in the background with SIGINT ignored."""
+    """Run a demo, shutting down cleanly on SIGINT or SIGTERM.
+
+    This also works if a shell started it in the background with SIGINT ignored.
+    """
 
     async def ended_in_order() -> None:
         task = asyncio.current_task()

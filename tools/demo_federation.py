@@ -1,7 +1,8 @@
-"""`make demo FEDERATION=1`: people of a Keycloak sign in to a Keystone by OpenID Connect and by SAML, in a browser without a window.
+"""`make demo FEDERATION=1`: Keycloak users sign in to Keystone with OpenID Connect and SAML in a headless browser.
 
-It starts a Keycloak, a TLS gateway, a dashboard and one-machine mode, applies examples/keystone-oidc and examples/keystone-saml, signs in, and writes a
-picture of each page to a folder that it names. SHOTS=FOLDER names another one. Nothing else is left behind.
+Starts Keycloak, a TLS gateway, a dashboard and one-machine mode, applies examples/keystone-oidc and
+examples/keystone-saml, and signs in. Saves a screenshot of each page and prints the directory, which SHOTS=FOLDER
+overrides. Nothing else is left behind.
 """
 
 from __future__ import annotations
@@ -44,12 +45,12 @@ OIDC, SAML = "acme", "corp"
 PEOPLE = {OIDC: "alice", SAML: "carol"}
 PROTOCOLS = {OIDC: "openid", SAML: "mapped"}
 KEYCLOAK, DASHBOARD, GATEWAY = ("127.0.0.11", 8443), ("127.0.0.30", 9443), ("127.0.0.40", 5443)
-"""Addresses as the examples have them."""
+"""The addresses used in the examples."""
 PASSWORD = "change-me-please"
 
 
 def port_of(host: str, wanted: int) -> int:
-    """The port that the examples name, or a free one when somebody else listens there."""
+    """Use the examples' port, or a free port if it is taken."""
     for port in (wanted, 0):
         with socket.socket() as probe, contextlib.suppress(OSError):
             probe.bind((host, port))
@@ -59,7 +60,7 @@ def port_of(host: str, wanted: int) -> int:
 
 @dataclass
 class Stage:
-    """All that is started around the machine."""
+    """The servers that run alongside one-machine mode."""
 
     base: str
     authority: Authority
@@ -86,7 +87,7 @@ class Stage:
         return self.token(identity, {"system": {"all": True}})[1]
 
     def describe(self, token: str) -> Mapping[str, str]:
-        """Who a token is, as Keystone says it: what the dashboard shows."""
+        """Ask Keystone who owns a token, for display on the dashboard."""
         trusted = {"X-Auth-Token": self.administrator(), "X-Subject-Token": token}
         found = ask(self.keycloak.trust, "GET", f"{self.base}/v3/auth/tokens", trusted).json.get("token", {})
         user = found.get("user", {})
@@ -103,7 +104,7 @@ class Stage:
 
 
 async def attach(stage: Stage, cloud: Cloud) -> None:
-    """Apply the examples, adapted to the addresses of now; tell Keycloak of the service provider when its metadata is there."""
+    """Apply the examples with this run's addresses, and register the SP in Keycloak once its metadata exists."""
     discovery = json.loads(await stage.keycloak.fetch(f"/realms/{OIDC}/.well-known/openid-configuration"))
     trusted = stage.authority.pem.decode()
     descriptor = await stage.keycloak.descriptor(SAML)
@@ -122,7 +123,7 @@ async def attach(stage: Stage, cloud: Cloud) -> None:
 
 
 async def register(stage: Stage, cloud: Cloud) -> None:
-    """What an administrator does at Keycloak with the exported SP metadata."""
+    """Register the exported SP metadata in Keycloak, as an administrator would."""
     secret = await cloud.client.get(resources.SECRETS, Key(SPACE, "keystone-saml-sp-metadata"))
     found = ServiceProvider.of(base64.b64decode(secret["data"]["sp-metadata.xml"]))
     await stage.keycloak.manage("POST", f"/{SAML}/clients", saml_client(found.entity_id, found.acs, found.logout))
@@ -130,7 +131,7 @@ async def register(stage: Stage, cloud: Cloud) -> None:
 
 
 async def sign_in(stage: Stage, browser: Browser, name: str, number: int) -> None:
-    """One person, from the dashboard's link to the dashboard's page for who is signed in; a picture of each page."""
+    """Sign one user in from the dashboard, taking a screenshot of each page."""
     async with profile(browser) as page:
         await page.goto(f"{stage.dashboard.url}/")
         await page.screenshot(path=stage.shots / f"{number}-{name}-1-dashboard.png")
@@ -145,7 +146,7 @@ async def sign_in(stage: Stage, browser: Browser, name: str, number: int) -> Non
 
 
 async def bearer(stage: Stage) -> None:
-    """A Keycloak token in place of a password."""
+    """Log in with a Keycloak token instead of a password."""
     token = await stage.keycloak.token(OIDC, PEOPLE[OIDC], "cli")
     headers = {"Authorization": f"Bearer {token}", "Accept": "application/json"}
     answer = ask(stage.keycloak.trust, "GET", f"{stage.base}/v3{stage.protected(OIDC)}/auth", headers)
@@ -189,7 +190,7 @@ async def story(stage: Stage, client: Client) -> None:
 
 
 def shots_folder() -> Path:
-    """Where the pictures go."""
+    """The directory for screenshots."""
     named = os.environ.get("SHOTS")
     folder = Path(named).resolve() if named else Path(tempfile.mkdtemp(prefix="moorage-demo-screenshots-"))
     folder.mkdir(parents=True, exist_ok=True)
@@ -197,7 +198,7 @@ def shots_folder() -> Path:
 
 
 async def main() -> None:
-    """Start everything, tell the story, end everything but the pictures."""
+    """Start the servers, run the demo and clean up everything except the screenshots."""
     if keycloak_program.main():
         raise SystemExit(1)
     folder, authority = Path(tempfile.mkdtemp(prefix="moorage-demo-")), Authority()

@@ -1,7 +1,8 @@
-"""`make demo POCKETID=1`: the life of an application's client at a Pocket-ID, told step by step. KEEP=1 leaves it up and prints what to try.
+"""`make demo POCKETID=1`: the lifecycle of a Pocket-ID client. KEEP=1 leaves it running and prints things to try.
 
-It starts a stand-in for Pocket-ID (tests/fakes/pocketid, with a real token endpoint) and one-machine mode, applies examples/pocketid-client, and logs in with the
-secret that the application would read: created, rotated with an overlap, repaired, held back, deleted.
+Starts a fake Pocket-ID (tests/fakes/pocketid, with a working token endpoint) and one-machine mode, applies
+examples/pocketid-client and logs in with the secret that the application would read. Shows creation, rotation with an
+overlap, repair, a blocked conflict and deletion.
 """
 
 from __future__ import annotations
@@ -44,12 +45,12 @@ CALLBACK = "https://app.example.com/auth/callback"
 OVERLAP = "8s"
 RESYNC = "1s"
 PATIENCE = 60.0
-"""Seconds after which a step that does not come about ends the demo."""
+"""Timeout for each step, in seconds."""
 
 
 @dataclass
 class Stage:
-    """A Pocket-ID, what an administrator does there, and the cluster."""
+    """Administrator access to Pocket-ID and the cluster."""
 
     fake: Fake
     url: str
@@ -73,7 +74,7 @@ class Stage:
         await self.cloud.follow(kind_named(kind).resource, Key(SPACE, name), lambda obj: condition(obj, "Ready"))
 
     async def credentials(self) -> tuple[str, str]:
-        """What the application reads: client ID and secret; empty while there are none."""
+        """Return the client ID and secret that the application would read, empty if there are none yet."""
         try:
             found = await self.cloud.client.get(resources.SECRETS, CREDENTIALS)
         except NotFound:
@@ -82,7 +83,7 @@ class Stage:
         return data["client_id"], data.get("client_secret", "")
 
     async def login(self, id: str, secret: str) -> int:
-        """What the token endpoint answers to a client that presents this secret."""
+        """Return the token endpoint's response to this client secret."""
         return (await machine_token(self.http, self.url, id, secret)).status
 
 
@@ -97,7 +98,7 @@ async def eventually(what: str, check: Callable[[], Awaitable[bool]]) -> None:
 
 
 async def create(stage: Stage) -> None:
-    """Apply the example, adapted to the address of now, with an overlap that one can sit through."""
+    """Apply the example with this run's address and a short rotation overlap."""
     for manifest in manifests.read([str(EXAMPLE)]):
         document = manifest.object
         match document["kind"]:
@@ -122,7 +123,7 @@ async def create(stage: Stage) -> None:
 
 
 async def sign_in(stage: Stage) -> None:
-    """The application itself, then two people in front of it: one of the group, one not."""
+    """Log in as the application, then as one user in the group and one outside it."""
     id, secret = await stage.credentials()
     say(
         f"  the application, with the stored secret: {await stage.login(id, secret)}; with another one: {await stage.login(id, 'wrong')}"
@@ -164,7 +165,7 @@ async def rotate(stage: Stage) -> None:
 
 
 async def repair(stage: Stage) -> None:
-    """Somebody changes the client and deletes its secret in Pocket-ID's own pages."""
+    """Change the client and delete its secret directly in Pocket-ID."""
     id, before = await stage.credentials()
     client = await stage.remote.get_oidc_client(id)
     await stage.remote.update_oidc_client(id, client.body({"name": "renamed by hand", "isGroupRestricted": False}))
@@ -209,7 +210,7 @@ async def contest(stage: Stage) -> None:
 
 
 async def look_around(stage: Stage, kubeconfig: Path) -> None:
-    """What was made by hand: found, and exported as a manifest."""
+    """Find a manually created object and export it as a manifest."""
     await stage.remote.create_oidc_client({"name": "Made by hand", "callbackURLs": ["https://old.example.com/cb"]})
     for words in (("orphans",), ("export", "--no-users")):
         say(f"  $ moorage pocketid {' '.join(words)}")
@@ -223,7 +224,7 @@ async def look_around(stage: Stage, kubeconfig: Path) -> None:
 
 
 async def delete(stage: Stage) -> None:
-    """The resource goes, and with it the client, its secrets, and the credentials Secret."""
+    """Delete the resource, which removes the client, its secrets and the credentials Secret."""
     id, secret = await stage.credentials()
     resource = kind_named(stage.kind).resource
     await stage.cloud.client.delete(resource, CLIENT)
@@ -259,7 +260,7 @@ async def story(stage: Stage, kubeconfig: Path) -> None:
 
 
 async def main() -> None:
-    """Start everything, tell the story, end everything."""
+    """Start the servers, run the demo and clean up."""
     folder = Path(tempfile.mkdtemp(prefix="moorage-demo-"))
     os.environ["RESYNC_INTERVAL"] = RESYNC
     fake = Fake("2.17.0")

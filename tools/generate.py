@@ -12,7 +12,7 @@ ROOT = Path(__file__).resolve().parent.parent
 
 
 def generated() -> dict[str, str]:
-    """Path below the repository -> text."""
+    """Map repository-relative paths to their generated text."""
     from reference import pages
 
     from moorage.app.systems import ADMISSIONS, KINDS, RULES
@@ -30,7 +30,7 @@ def generated() -> dict[str, str]:
 
 
 def main() -> int:
-    """Write, or compare and name what drifted."""
+    """Write the files, or list those that are out of date."""
     check = "--check" in sys.argv
     drifted = []
     for name, text in generated().items():

@@ -1,9 +1,9 @@
-"""Fetches the real Keycloak that the federation tests and the demo log in at; once, kept outside the checkout.
+"""Download Keycloak with Maven and build it for the federation tests and the demo.
 
-Enters: Maven's own client, which knows where its artifacts come from. Leaves: a distribution that is built for a start without
-further work, in `~/.cache/moorage/keycloak-<version>`, where tests/real/keycloak.py looks for it. A build that breaks leaves nothing behind.
+The ready-to-start distribution is cached in `~/.cache/moorage/keycloak-<version>`, where tests/real/keycloak.py looks
+for it. A failed build leaves nothing behind.
 
-Use: `python3 tools/keycloak.py`; exit 1 with a sentence when it cannot be had.
+Usage: `python3 tools/keycloak.py`. Exits with 1 and a message on failure.
 """
 
 from __future__ import annotations

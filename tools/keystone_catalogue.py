@@ -11,7 +11,7 @@ import json
 import sys
 from typing import Any
 
-from oslo_config import generator  # of the foreign environment
+from oslo_config import generator  # from Keystone's environment
 
 NAMESPACES = [
     "keystone", "oslo.cache", "oslo.concurrency", "oslo.db", "oslo.log", "oslo.messaging", "oslo.middleware",

@@ -1,6 +1,6 @@
-"""Fetches one artifact by Maven's own client, which knows where its artifacts come from. Used by tools that get real parts for the tests.
+"""Download a Maven artifact and verify its digest.
 
-Enters: coordinates and a digest. Leaves: the file, its digest checked. It must not name a host.
+Maven's own configuration selects the repository, so this module must not name a host.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ CACHE = Path(os.environ.get("MOORAGE_CACHE", Path.home() / ".cache" / "moorage")
 
 
 class Broken(Exception):
-    """A part cannot be had; the sentence says why."""
+    """A test dependency could not be downloaded or built."""
 
 
 def run(argv: list[str], what: str) -> None:
-    """Run a command to its end; raises Broken with the last of what it said."""
+    """Run a command. On failure, raise Broken with the end of its output."""
     try:
         done = subprocess.run(argv, capture_output=True, text=True, check=False)
     except FileNotFoundError:

@@ -1,7 +1,7 @@
-"""Make src/moorage/apiserver/data/protobuf.json: the field numbers by which kubectl writes built-in kinds.
+"""Generate src/moorage/apiserver/data/protobuf.json, the field numbers kubectl uses to encode built-in kinds.
 
-Run: `python tools/protobuf_fields.py GOMODCACHE` with the module cache that holds k8s.io/api and k8s.io/apimachinery. The
-numbers, JSON names and optionality are read from the struct tags; nothing else is taken.
+Usage: `python tools/protobuf_fields.py GOMODCACHE`, with a module cache that contains k8s.io/api and
+k8s.io/apimachinery. Only field numbers, JSON names and optionality are taken, from the struct tags.
 """
 
 from __future__ import annotations
@@ -64,7 +64,9 @@ def resolve(home: str, kind: str) -> tuple[str, str]:
 
 
 def describe(packages: dict[str, Package], home: str, kind: str, wire: str) -> str:
-    """`s` text, `i` number, `b` truth, `B` bytes, `[x` list, `{x` map, `m:PKG.NAME` message, a special's name."""
+    """Encode a type: `s` string, `i` number, `b` bool, `B` bytes, `[x` list, `{x` map, `m:PKG.NAME` message, or the
+    name of a special type.
+    """
     kind = kind.lstrip("*")
     if kind == "[]byte":
         return "B"

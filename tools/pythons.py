@@ -1,10 +1,10 @@
-"""Runs a part of the suite on every Python that pyproject.toml promises and that this machine does not have.
+"""Run mypy and part of the test suite on the supported Python versions that this machine lacks.
 
-Enters: builds of CPython that Maven Central holds, `locks/dev.txt`. Leaves: `~/.cache/moorage/python-<version>` with the interpreter and a
-virtual environment for each state of the lock; a build that breaks leaves nothing behind. Then types and tests of this checkout run on it; what
-mypy found of files that did not change since is kept there, too, whatever checkout they are in.
+CPython builds come from Maven Central. `~/.cache/moorage/python-<version>` holds the interpreter, a virtual environment
+keyed by `locks/dev.txt` and a mypy cache shared between checkouts. A failed build leaves nothing behind.
 
-Use: `python3 tools/pythons.py [PYTEST ARGUMENT...]`, by default the tests of `SELECTION`; exit 1 when one fails or cannot be had.
+Usage: `python3 tools/pythons.py [PYTEST ARGUMENT...]` (default: `SELECTION`). Exits with 1 if a check fails or an
+interpreter cannot be installed.
 """
 
 from __future__ import annotations
@@ -29,12 +29,12 @@ INSIDE = Path("org", "bytedeco", "cpython", "linux-x86_64")
 AREAS = ("core", "kube", "apiserver/test_store.py", "apiserver/test_watch.py", "cli/test_online.py", "cli/test_up.py")
 SELECTION = tuple(f"tests/{name}" for name in AREAS)
 CHECKOUT = "moorage-checkout.pth"
-"""Names the sources of the checkout that was checked last; programs that tests start see them, too."""
+"""Points to the sources of the most recently tested checkout, so that subprocesses of tests find them too."""
 
 
 @dataclass(frozen=True)
 class Python:
-    """One interpreter: the artifact's version begins with its own."""
+    """One interpreter. The artifact's version starts with the Python version."""
 
     artifact: str
     sha256: str
@@ -51,7 +51,7 @@ class Python:
 
     @property
     def home(self) -> Path:
-        """Where the interpreter stands."""
+        """The interpreter's directory."""
         return CACHE / f"python-{self.version}"
 
     @property
@@ -61,7 +61,7 @@ class Python:
 
     @property
     def venv(self) -> Path:
-        """The environment of this state of the lock."""
+        """The virtual environment for the current lock file."""
         return self.home / f"venv-{hashlib.sha256(LOCK.read_bytes()).hexdigest()[:12]}"
 
 
@@ -72,7 +72,7 @@ PYTHONS = (
 
 
 def build(python: Python) -> None:
-    """Fetch and unpack an interpreter; its extension modules find the one library that it brings along beside them. Raises Broken."""
+    """Download and unpack an interpreter so that its extension modules find its bundled library. Raises Broken."""
     CACHE.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(dir=CACHE, prefix=".python-") as name:
         folder = Path(name)
@@ -88,7 +88,7 @@ def build(python: Python) -> None:
 
 
 def equip(python: Python) -> None:
-    """Make the virtual environment from the lock, every file's digest checked; older ones go. Raises Broken."""
+    """Create the virtual environment from the lock file, verifying digests, and delete older ones. Raises Broken."""
     for old in python.home.glob("venv-*"):
         shutil.rmtree(old)
     half = python.home / f"half-{os.getpid()}"
@@ -102,7 +102,7 @@ def equip(python: Python) -> None:
 
 
 def check(python: Python, arguments: list[str]) -> bool:
-    """Run types and tests; whether all passed."""
+    """Run mypy and the tests, and return whether both passed."""
     interpreter = str(python.venv / "bin" / "python")
     (python.venv / "lib" / f"python{python.minor}" / "site-packages" / CHECKOUT).write_text(
         f"{ROOT / 'src'}\n{ROOT / 'packages/moorage-auth/src'}\n"
@@ -114,7 +114,7 @@ def check(python: Python, arguments: list[str]) -> bool:
 
 
 def main(arguments: list[str]) -> int:
-    """Each Python in turn; returns the exit status."""
+    """Check each Python version and return the exit status."""
     failed = 0
     for python in PYTHONS:
         label = f"python {python.version}"

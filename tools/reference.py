@@ -1,4 +1,4 @@
-"""The reference pages, made from the code: kinds and fields, reasons, events, commands, metrics."""
+"""Generate the reference pages from the code: kinds and fields, reasons, events, commands and metrics."""
 
 from __future__ import annotations
 
@@ -112,7 +112,7 @@ def _commands() -> Iterator[str]:
 
 
 def _calls(app: Any) -> Iterator[tuple[str, ...]]:
-    """Every command as the words that call it; a group is its commands."""
+    """List every command by its full name, expanding groups into their subcommands."""
     import click
 
     for name in app.list_commands(click.Context(app)):
@@ -121,7 +121,7 @@ def _calls(app: Any) -> Iterator[tuple[str, ...]]:
 
 
 def _all_of(names: dict[str, Any]) -> Iterator[Any]:
-    """What a module declares, tables of it included."""
+    """List a module's declarations, including those inside tables."""
     for value in names.values():
         yield from value.values() if isinstance(value, dict) else (value,)
 
