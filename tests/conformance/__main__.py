@@ -1,6 +1,6 @@
-"""`python -m tests.conformance SERVER [AREA...]`: play scenarios and print what came back, one line a step; for writing scenarios.
+"""`python -m tests.conformance SERVER [AREA...]`: run scenarios and print one line per step, to help write them.
 
-SERVER is `real` (also records), or `ours` (also compares with the record).
+SERVER is `real` (also records the responses) or `ours` (also compares them with the recording).
 """
 
 from __future__ import annotations

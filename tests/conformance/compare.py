@@ -1,7 +1,4 @@
-"""Compares what two servers answered, and knows which differences are agreed.
-
-Enters: two lists of records of one case, `accepted.yaml`. Leaves: `Difference`s. It must not talk to a server.
-"""
+"""Compare two servers' recorded responses offline, allowing the differences listed in `accepted.yaml`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Servers of the suite (one of each for a whole run of one worker), and the table of differences at the end."""
+"""Server fixtures, started once per worker, and the final summary of differences."""
 
 from __future__ import annotations
 

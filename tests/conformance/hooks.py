@@ -1,7 +1,8 @@
-"""An https server that answers admission reviews as a scenario's `hooks` say, and remembers what it was asked.
+"""An HTTPS server that responds to admission reviews as a scenario's `hooks` specify, and records the requests.
 
-Enters: AdmissionReview requests of an API server. Leaves: answers and the list of requests. A hook may hold: allowed (default true), message, code,
-reason, causes, patch (list), patchType, warnings, audit, delay (seconds, cut short at the end), status (of HTTP), raw (text), uid, omit (response fields), turns (a list of hooks, one a call).
+Hook fields: allowed (default true), message, code, reason, causes, patch (list), patchType, warnings, audit, delay
+(seconds, interrupted at shutdown), status (HTTP), raw (text), uid, omit (response fields) and turns (a list of hooks,
+one per call).
 """
 
 from __future__ import annotations

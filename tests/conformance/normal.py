@@ -1,7 +1,7 @@
-"""Takes out of an answer what may differ between two right servers: identities, times, addresses, tokens.
+"""Normalise values that may differ between two correct servers: IDs, times, addresses and tokens.
 
-Enters: decoded answers of one case, in order. Leaves: the same trees with names such as `<uid 1>`: the same thing has the same name
-throughout a case, so "the version did not change" and "the owner is that object" are still compared.
+Each becomes a placeholder such as `<uid 1>`. A value keeps its placeholder throughout a case, so unchanged versions and
+owner references are still compared.
 """
 
 from __future__ import annotations

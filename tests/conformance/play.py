@@ -1,7 +1,4 @@
-"""Plays one case on one server.
-
-Enters: a case and a `Target`. Leaves: one `Record` for each step, normalised. It must not judge.
-"""
+"""Run one case against one server and return a normalised `Record` per step. Comparison happens elsewhere."""
 
 from __future__ import annotations
 

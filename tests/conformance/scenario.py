@@ -1,18 +1,25 @@
-"""Scenario files: what they may say, and how they become steps.
+"""Parse `scenarios/<area>.yaml` into immutable `Area`, `Case` and `Step` values.
 
-Enters: `scenarios/<area>.yaml`. Leaves: frozen `Area`, `Case`, `Step`. It must not talk to a server.
+A file contains `cases`, each with a description (`case`) and `steps`. Each case has its own namespace (`${ns}`) and API
+group (`${group}`). Its `crd`, or list of CRDs, is installed first.
 
-A file holds `cases`, each with a sentence (`case`) and `steps`. A case has a namespace of its own (`${ns}`) and an API group of its own
-(`${group}`); a `crd` (or list of them) is installed before its steps. A step says one of
-  do:    `VERB path`. VERB is GET CREATE POST PUT DELETE, or MERGE JSON STRATEGIC APPLY CBOR for the four patches; `path` is `plural[/name[/sub]]`,
-         in the case's namespace, or an absolute path. CREATE posts to the collection and puts the name into the body.
-  read:  read a watch that an earlier step opened with `watch: name`: `events: N` of them, or to the end with `events: close`
-  hook:  the admission reviews that this webhook has received since it was last asked
-  kubectl: arguments; standard input is `input`
-with: body (apiVersion, kind, name are filled in; `exact: true` sends it as it is), raw (text), type, headers, as, groups, token, manager, force,
-  big (path: length), save (name: path), until (status, says, warns, or path: value; asked again until so), at (compare only this part), only (path, key, values:
-  keep only these members of a list), but (facets that are not compared), each (one step for every item), expect (status the real server
-  must give, guarding the scenario itself).
+A step has one action:
+    do: `VERB path`. VERB is GET, CREATE, POST, PUT or DELETE, or MERGE, JSON, STRATEGIC, APPLY or CBOR for a patch.
+        `path` is absolute, or `plural[/name[/sub]]` in the case's namespace. CREATE posts to the collection and puts
+        the name in the body.
+    read: read a watch opened earlier with `watch: name`. Use `events: N`, or `events: close` to read to the end.
+    hook: get the admission reviews that this webhook received since the last such step.
+    kubectl: run kubectl with these arguments and `input` on stdin.
+
+Options:
+    body: apiVersion, kind and name are filled in unless `exact: true` is set.
+    raw (text), type, headers, as, groups, token, manager, force, big (path: length), save (name: path).
+    until: retry until status, says, warns or `path: value` matches.
+    at: compare only this part.
+    only: keep only the list items selected by path, key and values.
+    but: facets to exclude from the comparison.
+    each: repeat the step for every item.
+    expect: the status that the real server must return, as a check on the scenario itself.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The two servers of the suite, each with a webhook server beside it.
-
-Enters: a folder. Leaves: a `Target` for the time of a `with`.
-"""
+"""Context managers that start the real or the embedded API server together with a webhook server."""
 
 from __future__ import annotations
 

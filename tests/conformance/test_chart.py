@@ -1,6 +1,7 @@
-"""The Helm chart: what people get of it, on a real API server; and that the image's locked environment runs the command.
+"""Test the Helm chart on a real API server, and check that the command runs in the image's locked environment.
 
-The chart is the folder `deploy`: CRDs, RBAC and webhooks are the files that `moorage crds` prints, so they cannot differ.
+The chart is the `deploy` directory. Its CRDs, RBAC and webhooks are the files that `moorage crds` prints, so they
+cannot differ.
 """
 
 from __future__ import annotations

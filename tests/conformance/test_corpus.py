@@ -1,4 +1,4 @@
-"""The corpus of 44 in the order of spec/keystone.md 5.1, one after the other onto one server, as a person would apply the files."""
+"""Apply the 44 files of the admission corpus to one server in order, as a user would."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Both servers play each area now; what the real one answers is recorded anew. Needs tools/conformance.py to have been run."""
+"""Run each area against both servers and re-record the real server's responses. Needs tools/conformance.py."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The embedded server answers each scenario as the real one did when it was recorded. Needs no Go."""
+"""The embedded server's responses match the real server's recorded ones. Does not need Go."""
 
 from __future__ import annotations
 

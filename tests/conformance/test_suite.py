@@ -1,4 +1,4 @@
-"""The suite itself: names stay the same where things are the same, and no difference slips through."""
+"""Tests of the suite itself: equal values get equal placeholders, and no difference is missed."""
 
 from __future__ import annotations
 
@@ -84,7 +84,6 @@ def test_a_missing_step_is_a_difference() -> None:
 
 
 def test_a_500_that_we_answer_with_4xx_is_agreed_and_the_reverse_is_not() -> None:
-    """embedded.md, Points 3."""
     bad, good = {"status": 500, "message": "m"}, {"status": 400, "message": "n"}
     assert [found.accepted != "" for found in compare(case(), [Record("step", bad)], [Record("step", good)])] == [True]
     assert [found.accepted != "" for found in compare(case(), [Record("step", good)], [Record("step", bad)])] == [False]

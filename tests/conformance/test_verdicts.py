@@ -1,4 +1,4 @@
-"""Our kinds on both servers: the definitions are taken, and the whole admission corpus gets the same verdicts."""
+"""Both servers accept Moorage's CRDs and give the same verdicts on the whole admission corpus."""
 
 from __future__ import annotations
 

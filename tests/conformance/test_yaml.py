@@ -1,4 +1,4 @@
-"""Plain words of YAML: ours are what the real kubectl makes of them."""
+"""Moorage parses plain YAML scalars as the real kubectl does."""
 
 from __future__ import annotations
 

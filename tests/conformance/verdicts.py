@@ -1,7 +1,7 @@
-"""Sends the admission corpus to a server on which our kinds and our webhooks are installed.
+"""Send the admission corpus to a server that has Moorage's CRDs and webhooks installed.
 
-Enters: a Target, `tests/cases/*/admission/<case>/given.yaml`. Leaves: a `Verdict` a case: admitted or refused, and the field paths.
-The webhooks are the product's own (moorage.runtime.webhook.review), served by the suite's https server, for both servers alike.
+Each `tests/cases/*/admission/<case>/given.yaml` yields a `Verdict`: admitted or rejected, with field paths. For both
+servers, the suite's HTTPS server runs the product's own webhook code.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Plain HTTPS to one API server: requests as they are written, answers as they come.
-
-Enters: method, path, headers, bytes. Leaves: `Answer`, or an open `Stream` of watch events. It must not interpret.
-"""
+"""A minimal HTTPS client that sends requests verbatim and returns responses and watch events uninterpreted."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The commands of a page, as a reader would type them.
-
-Enters: Markdown. Leaves: one text a command: fenced bash blocks whole, indented blocks line by line; comments dropped.
-"""
+"""Extract commands from Markdown: fenced bash blocks whole and indented blocks line by line, without comments."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""A person who types the commands of a page: a checkout, a shell, the kubeconfig of a running machine.
+"""Run a page's commands as a reader would, with a checkout, a shell and the kubeconfig of a running machine.
 
-Enters: commands as they are written. Leaves: AssertionError with what was printed when one fails. Where kubectl is not installed, what it would apply,
-annotate and delete is done through the API, its other commands are left out, and every other command runs all the same.
+A failed command raises AssertionError with its output. If kubectl is not installed, its apply, annotate and delete
+commands go through the API and its other commands are skipped. Everything else still runs.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""Every command of README, guides and examples is run, in the order of its page, against a live machine with a directory beside it.
+"""Run the commands of the README, guides and examples in page order, against a live machine and an LDAP server.
 
-Paths and the directory's address are mapped. Pages about providers: test_federated_commands.py, about Pocket-ID: test_pocketid_commands.py. What cannot run at all stands in ELSEWHERE with the place
-where it is run.
+Paths and the LDAP address are substituted. test_federated_commands.py and test_pocketid_commands.py cover the
+federation and Pocket-ID pages. ELSEWHERE lists the commands that cannot run here, and where they are run.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ async def _attached(reader: Reader) -> None:
 
 
 async def _keystone_alone(reader: Reader) -> None:
-    """A Keystone that nothing is attached to, and no bind Secret: where docs/guides/ldap.md begins."""
+    """Set up the starting point of docs/guides/ldap.md: a Keystone with no backends and no bind Secret."""
     bind = Key("openstack", "planetexpress-bind")
     async with cloud(reader.up.kubeconfig) as site:
         documents = _documents(reader.up)
@@ -83,7 +83,7 @@ async def test_every_command_of_a_page_works(page: str, reader: Reader) -> None:
 
 
 async def _attached_and_detached(reader: Reader) -> None:
-    """Where docs/guides/ldap.md ends: the backend leaves, and the file that it names was written for its owner alone."""
+    """Check the end of docs/guides/ldap.md: the backend is removed, and the named file is private to its owner."""
     async with cloud(reader.up.kubeconfig) as site:
         await site.gone(BACKEND, example.BACKEND)
         assert await site.domain("planetexpress") is None

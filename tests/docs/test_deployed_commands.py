@@ -1,4 +1,4 @@
-"""Every command of the pages about a deployed Pocket-ID, against `moorage up` with an image of one; every reason has its line."""
+"""Run the commands of the pages on deploying Pocket-ID against `moorage up`, and check that every reason is listed."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Every command of the pages about OpenID Connect and SAML, in the order of its page, against a live machine with providers beside it.
+"""Run the commands of the OpenID Connect and SAML pages in order, against a live machine and tests/fakes/idp.
 
-Between the commands stands what the page tells the reader to do elsewhere: register the service provider, sign in. The providers are tests/fakes/idp.
+Between commands, the tests perform the page's manual steps: registering the service provider and signing in.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""A link of a page to another page, or to a place in it, leads somewhere."""
+"""Links between pages, including anchors, resolve."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Alert rules and dashboard ask for metrics and labels that exist, and say what to do; the guide names every alert."""
+"""Alerts and the dashboard use existing metrics and labels. Every alert says what to do and appears in the guide."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Every command of the pages about Pocket-ID, in the order of its page, against `moorage up` and a fake Pocket-ID that people have used.
+"""Run the commands of the Pocket-ID pages in order, against `moorage up` and a prepopulated fake Pocket-ID.
 
-The address that the pages name is the fake's. Between the commands it is proven what the page says: nothing written at adoption, a token with the stored secret,
-a new secret, a client that is gone.
+The fake's address replaces the documented one. Between commands, the tests check the page's claims: adoption writes
+nothing, the stored secret gets a token, rotation creates a new secret and deletion removes the client.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""The pages about Pocket-ID as identity provider of a Keystone: their commands, then a person who signs in at a fake Pocket-ID and is somebody in Keystone.
+"""Run the commands of the pages on using Pocket-ID with Keystone, then sign a user in through a fake Pocket-ID.
 
-The operator asks the fake over plain HTTP, as inside a cluster; people and the sidecar know it by an https address of its own, which is the issuer.
+The operator reaches the fake over plain HTTP, as inside a cluster. Users and the sidecar use its HTTPS address, which
+is the issuer.
 """
 
 from __future__ import annotations

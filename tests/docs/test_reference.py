@@ -1,4 +1,4 @@
-"""docs/reference is complete, judged by the code that runs and not by the code that writes the pages."""
+"""Check that docs/reference is complete, using the runtime code instead of the page generator."""
 
 from __future__ import annotations
 

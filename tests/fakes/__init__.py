@@ -1,1 +1,1 @@
-"""Stand-ins for what cannot be had from Python and Debian packages. Each says in its name that it is a fake."""
+"""Fakes of services that are not available as Python or Debian packages."""

@@ -1,7 +1,4 @@
-"""A stand-in for a dashboard: a page with a link for each way to sign in, and the address that receives Keystone's token form.
-
-Enters: names and addresses of ways to sign in; a function that says who a token is. Leaves: a served `Dashboard`, the tokens that were posted to it.
-"""
+"""A fake dashboard with a link for each sign-in method. It receives Keystone's token form and records the tokens."""
 
 from __future__ import annotations
 

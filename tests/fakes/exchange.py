@@ -1,7 +1,4 @@
-"""One HTTP exchange with a fake: the request as it came, the answer as it goes.
-
-Enters: method, target, headers, body. Leaves: frozen values; pages that a browser shows.
-"""
+"""Immutable HTTP requests and responses for the fakes, and helpers for HTML pages."""
 
 from __future__ import annotations
 

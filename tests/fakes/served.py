@@ -1,7 +1,4 @@
-"""An https server for a fake, in a thread of the test's own process, so that a test can look into it and change it.
-
-Enters: a function from request to answer, an authority that tests trust. Leaves: a served URL for the time of a `with`. Loopback only.
-"""
+"""Serve a fake over HTTPS on loopback, in a thread of the test process so that tests can inspect and change it."""
 
 from __future__ import annotations
 

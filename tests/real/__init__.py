@@ -1,1 +1,1 @@
-"""Real servers for tests: each on free loopback ports and in a private folder, started and stopped by its own pid."""
+"""Real servers for tests. Each uses free loopback ports and a private directory, and is stopped by PID."""

@@ -1,7 +1,6 @@
-"""Apache with both modules, from rendered files: does it read them, and what does it hand on?
+"""Check that Apache with the OIDC and SAML modules accepts the rendered files, and see what it forwards.
 
-Enters: files of the sidecar, values to write. Leaves: what httpd said, and a backend on a Unix socket that answers with what reached it.
-The sidecar itself is served by tests/e2e/federation/sidecar.py.
+A backend on a Unix socket echoes the requests it receives. tests/e2e/federation/sidecar.py runs the full sidecar.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""A private certificate authority for tests, with server certificates for loopback names.
-
-Enters: names and addresses. Leaves: PEM bytes and files. It must not be used outside tests: keys are unprotected.
-"""
+"""A private CA that issues server certificates for loopback names. For tests only: its keys are unprotected."""
 
 from __future__ import annotations
 

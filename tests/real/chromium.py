@@ -1,7 +1,7 @@
-"""Debian's Chromium without a window, driven by Playwright: what a person's browser does with cookies, redirects and scripts.
+"""Debian's headless Chromium, driven by Playwright, to test real handling of cookies, redirects and scripts.
 
-Enters: addresses. Leaves: pages, screenshots. Certificates are not verified by the browser (a private authority would have to be put into the machine's
-store); who is spoken to is fixed by loopback addresses of the test's own.
+The browser does not verify certificates, because that would require adding a private CA to the machine's trust store.
+It connects to the test's own loopback addresses.
 """
 
 from __future__ import annotations

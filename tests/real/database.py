@@ -1,6 +1,6 @@
-"""What the real database servers have in common: an address, an account for Keystone, a life that can be cut and resumed.
+"""Shared behaviour of the database servers: a free loopback port, an account for Keystone and restarts.
 
-Enters: a folder. Leaves: a `Database` on a free loopback port; `stop` keeps the data and the port for the next `start`.
+`stop` keeps the data and the port for the next `start`.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""A private OpenLDAP directory (Debian's slapd) with plain and TLS listeners.
+"""A private OpenLDAP server (Debian's slapd) with plain and TLS listeners, loaded from an LDIF.
 
-Enters: a folder, an LDIF. Leaves: a served `Directory` that can be stopped, started on the same ports, and have passwords changed.
-Anonymous clients may only log in, as in a company directory. memberOf is filled by the server for groups made while it runs.
+Tests can restart it on the same ports and change passwords. Anonymous clients may only bind, as in a corporate
+directory. The server fills in memberOf for groups created while it runs.
 """
 
 from __future__ import annotations

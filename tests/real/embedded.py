@@ -1,7 +1,4 @@
-"""The embedded API server as a process of its own, in the same shape as the real one.
-
-Enters: a folder. Leaves: a served `Embedded` for the time of a `with`. The child is this module run as a program.
-"""
+"""The embedded API server in a subprocess that runs this module, with the same interface as the real server."""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
 """A private single-member etcd.
 
-Enters: a folder. Leaves: a served `Etcd` for the time of a `with`. Built by tools/conformance.py; Debian's 3.4 lacks progress
-requests, which watches with bookmarks need.
+It is built by tools/conformance.py because Debian's 3.4 lacks progress requests, which watch bookmarks need.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""The real servers as pytest fixtures; a conftest.py of a folder that wants them imports the ones it uses.
+"""Pytest fixtures for the real servers. Each conftest.py imports those it needs.
 
-One of each for a test session, except `directory`, whose passwords tests change: one for each test. A missing program skips nothing: the test fails
-with the sentence that says how to get it.
+All are session-scoped except `directory`, because tests change its passwords. If a program is missing, the test fails
+with installation instructions instead of being skipped.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
-"""An embedded API server in the test's own loop, on a copy of data that was furnished once a process: judging a CRD costs more than a pass does.
+"""An embedded API server in the test's event loop, started from a copy of prepopulated data.
 
-Enters: a folder, what to write first. Leaves: a served API that holds it, and its administrator's client. The client speaks plain HTTP: TLS,
-which each watch begins anew, took half of the processor time of a room's test, and is proven with the server and the client themselves.
+The data is prepared once per process because validating a CRD costs more than a reconcile. The admin client uses plain
+HTTP: with a handshake per watch, TLS took half the CPU time of a controller test. The server's and the client's own
+tests cover TLS.
 """
 
 from __future__ import annotations

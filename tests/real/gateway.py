@@ -1,7 +1,6 @@
-"""A TLS front before a Keystone, as a cloud has one: Debian's Apache with mod_ssl, several servers behind it.
+"""A TLS gateway in front of Keystone replicas, using Debian's Apache with mod_ssl.
 
-Enters: a folder, an authority, the addresses behind. Leaves: a served `https://` URL for the time of a `with`. It sets X-Forwarded-Proto, keeps Host, and
-sends each request to the next server behind (`balance`), which is the hardest a gateway can be to sessions.
+It sets X-Forwarded-Proto, preserves Host and distributes requests round-robin (`balance`), the worst case for sessions.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
-"""A real Keycloak over https on a loopback address, with realms that it imported.
+"""A real Keycloak with imported realms, served over HTTPS on loopback.
 
-Enters: a folder, realms, an authority that tests trust. Leaves: a served `Keycloak` for the time of a `with`. The distribution is fetched and built
-once by tools/keycloak.py; each run has data of its own, copied from a database into which the realms were imported once.
+tools/keycloak.py builds the distribution once. Each run gets its own copy of a database that already has the realms.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
-"""A real Keystone 30 under uWSGI, out of the local image, in a bubblewrap sandbox of the test's own: no node, no API server.
+"""A real Keystone 30 under uWSGI, run from the local image in a bubblewrap sandbox, without a node or API server.
 
-Enters: a folder, domain configuration files. Leaves: a served `Keystone`. The image is built once when it is missing
-(mmdebstrap, a minute); the same folder again is the same Keystone, started anew.
+A missing image is built with mmdebstrap, which takes a minute. Reusing a directory restarts the same Keystone.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""kubectl as people run it: the machine's own (1.32) and the one of the real server's version.
-
-Enters: arguments, a kubeconfig, standard input. Leaves: what it printed. It never touches the person's own ~/.kube.
-"""
+"""Run the machine's kubectl (1.32) or the one matching the real server's version. Never touches ~/.kube."""
 
 from __future__ import annotations
 

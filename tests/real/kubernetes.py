@@ -1,7 +1,7 @@
-"""A real kube-apiserver with etcd and the two controllers that API semantics need (namespaces, garbage collection).
+"""A real kube-apiserver with etcd and the namespace and garbage collection controllers.
 
-Enters: a folder. Leaves: a served `Kubernetes` for the time of a `with`: URL, tokens, a kubeconfig for each user.
-Users: `admin` (system:masters), `alice` and `bob` (no rights until a test grants some).
+Each user has a token and a kubeconfig: `admin` (system:masters), and `alice` and `bob` (no permissions until a test
+grants some).
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""A private MariaDB (Debian's mariadb-server).
-
-Enters: a folder. Leaves: a served `MariaDb` for the time of a `with`, with an empty database and an account for Keystone.
-"""
+"""A private MariaDB (Debian's mariadb-server) with an empty database and an account for Keystone."""
 
 from __future__ import annotations
 

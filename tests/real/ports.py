@@ -1,7 +1,4 @@
-"""Free loopback ports, and proof that a port is held by the process that we started.
-
-Enters: addresses, pids. Leaves: numbers and facts of this machine's /proc. It must not talk to anything on a port.
-"""
+"""Find free loopback ports, and check in /proc that a given process owns a port. Never connects to a port."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""A private PostgreSQL (Debian's postgresql).
-
-Enters: a folder. Leaves: a served `Postgres` for the time of a `with`, with an empty database and an account for Keystone.
-"""
+"""A private PostgreSQL (Debian's postgresql) with an empty database and an account for Keystone."""
 
 from __future__ import annotations
 

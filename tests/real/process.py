@@ -1,7 +1,6 @@
-"""One child process of a test: started, awaited by a condition, stopped by its own pid.
+"""Start a child process, wait for a readiness check and stop it by PID.
 
-Enters: a command, a folder for its log, a question "are you ready?". Leaves: a running `Process`, or `NotReady` with the last
-lines of its log. It never sleeps blindly and never signals a process that it did not start.
+A failed start raises `NotReady` with the end of the log. Only processes started here are signalled.
 """
 
 from __future__ import annotations

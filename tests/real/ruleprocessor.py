@@ -1,6 +1,6 @@
-"""Keystone 30's own rule processor, and its LDAP driver, as one long-lived process, out of the local image, speaking JSON lines.
+"""Run Keystone 30's rule processor and LDAP driver from the local image, to evaluate mappings and domain files.
 
-Enters: mapping rules and claims, files of domains. Leaves: what Keystone says. No server, no database; the process ends with its standard input.
+One long-lived process speaks JSON lines and exits when its stdin closes. It needs no server or database.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""Runs inside the Keystone image: answers, line by line, what Keystone itself says of mapping rules and domain files. Uses Keystone, imports nothing of ours.
+"""Evaluate mapping rules and domain files inside the Keystone image. Imports Keystone, but nothing from Moorage.
 
-A line in is `{"process": [[rules, claims], ...]}`, `{"schema": [rules, ...]}` or `{"domains": [file, ...]}`, a line out the list of answers.
+Each input line is `{"process": [[rules, claims], ...]}`, `{"schema": [rules, ...]}` or `{"domains": [file, ...]}`. Each
+output line is the list of results.
 """
 
 from __future__ import annotations

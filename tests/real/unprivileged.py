@@ -1,7 +1,7 @@
-"""Servers that refuse to run as root, run as the user that Debian made for them.
+"""Run servers that refuse to run as root under their Debian service user.
 
-Enters: an argument vector and a user's name. Leaves: the vector to start instead. As root a user namespace maps us to that user: the files stay ours, so
-the test's own folder (0700) serves, and the process that is started is the server itself. Anybody else runs it as themselves.
+For root, a user namespace maps the caller to that user. File ownership is unchanged, so the test's 0700 directory
+works, and the started process is the server itself. Other users run the command unchanged.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
-"""A fake identity provider: OpenID Connect and SAML 2.0, several realms, a login form, a journal and faults on request.
+"""A fake OpenID Connect and SAML 2.0 provider with realms, a login form, a request log and fault injection.
 
-It follows the documents (OpenID Connect Core 1.0, RFC 7662, SAML 2.0 bindings and profiles) as far as the two Apache modules look, and it can
-do on purpose what a real provider never does: unsigned, wrapped, expired or encrypted assertions. The real one is Keycloak: tests/real/keycloak.py.
+It implements as much of OpenID Connect Core 1.0, RFC 7662 and the SAML 2.0 bindings and profiles as the two Apache
+modules use. It can deliberately send unsigned, wrapped, expired or encrypted assertions. For a real provider, see
+tests/real/keycloak.py.
 """
 
 from tests.fakes.idp.model import Client, Realm, SamlFault, ServiceProvider, User

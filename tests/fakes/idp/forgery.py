@@ -1,7 +1,7 @@
-"""Signature wrapping: a response in which somebody else's assertion rides on a signed one. And signed query strings.
+"""Signature wrapping and signed query strings.
 
-Enters: a response and the signed assertion in it. Leaves: the response, changed in place, with a forged assertion for FORGED. Source: the
-published classification of XML signature wrapping attacks on SAML.
+Wrapping changes a signed response in place to add a forged assertion for FORGED. The variants follow the published
+classification of XML signature wrapping attacks on SAML.
 """
 
 from __future__ import annotations

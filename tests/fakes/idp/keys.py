@@ -1,7 +1,4 @@
-"""Signing keys of a realm: an RSA pair, its JWK, a self-made certificate for SAML.
-
-Enters: nothing, or bytes to sign. Leaves: JWTs, signatures, base64 texts. Keys live in memory and end with the test.
-"""
+"""A realm's in-memory signing keys: an RSA key pair, its JWK and a self-signed certificate for SAML."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""What a fake realm knows: people, clients, service providers, keys, and what it does wrong on request.
-
-Enters: what a test declares. Leaves: values that `oidc.py`, `saml.py` and `server.py` read. It does no I/O.
-"""
+"""The state of a fake realm: users, clients, service providers, keys and injected faults. Does no I/O."""
 
 from __future__ import annotations
 

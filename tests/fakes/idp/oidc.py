@@ -1,6 +1,6 @@
-"""The OpenID Connect half: discovery, authorization code flow, password grant, introspection, user info, logout.
+"""OpenID Connect endpoints: discovery, authorization code flow, password grant, introspection, user info and logout.
 
-Enters: a realm, its issuer URL, a request. Leaves: an answer. Sources: OpenID Connect Core 1.0, Discovery 1.0, RFC 6749, RFC 7662.
+Based on OpenID Connect Core 1.0, Discovery 1.0, RFC 6749 and RFC 7662.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""The SAML 2.0 half: metadata, single sign-on (Redirect in, POST out), single logout, and responses that are wrong on purpose.
+"""SAML 2.0 endpoints: metadata, single sign-on (Redirect in, POST out), single logout and invalid responses.
 
-Enters: a realm, its entityID, a request. Leaves: an answer. Sources: SAML 2.0 Core, Bindings, Profiles 4.1 and 4.4.
+Based on SAML 2.0 Core, Bindings, and Profiles 4.1 and 4.4.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
-"""The fake's addresses: several realms, a journal of what was asked.
+"""Serve the fake identity provider on loopback and log its requests.
 
-Enters: realms, a folder, an authority that tests trust. Leaves: a served `FakeIdp` for the time of a `with`. Realms are under
-`<url>/realms/<name>`, which is the issuer and, with `/saml`, the entityID. It listens on loopback only.
+Each realm is at `<url>/realms/<name>`, which is its issuer. Appending `/saml` gives its entityID.
 """
 
 from __future__ import annotations

@@ -1,7 +1,6 @@
-"""XML signatures and XML encryption, as far as SAML needs them.
+"""Sign and encrypt XML for SAML tests. Nothing is verified here.
 
-Enters: lxml elements, a signing key, a certificate. Leaves: signed or encrypted elements. Sources: XML Signature 1.1 (enveloped, exclusive
-canonicalization, RSA-SHA256), XML Encryption 1.1. It signs for tests only: nothing is verified here.
+Based on XML Signature 1.1 (enveloped, exclusive canonicalization, RSA-SHA256) and XML Encryption 1.1.
 """
 
 from __future__ import annotations

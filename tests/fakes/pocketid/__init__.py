@@ -1,7 +1,7 @@
-"""A fake Pocket-ID: real HTTP, a real token endpoint, bad days on demand.
+"""A fake Pocket-ID with real HTTP, a working token endpoint and fault injection.
 
 with running(Fake(version="2.17.0")) as url: ...          # in the test's process
-python -m tests.fakes.pocketid --port 1411                # a program of its own
+python -m tests.fakes.pocketid --port 1411                # as a separate process
 """
 
 from __future__ import annotations

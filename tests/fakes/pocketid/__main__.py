@@ -1,6 +1,6 @@
-"""`python -m tests.fakes.pocketid`: serve until a signal; the first line on standard output is the URL.
+"""`python -m tests.fakes.pocketid`: print the URL on the first line, then serve until signalled.
 
-Enters: options, the key in FAKE_POCKETID_API_KEY. Leaves: a served URL.
+The API key is read from FAKE_POCKETID_API_KEY.
 """
 
 from __future__ import annotations

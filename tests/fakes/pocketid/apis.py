@@ -1,7 +1,4 @@
-"""APIs, their permissions, and what clients hold on them, as the server keeps them.
-
-Enters: a Call. Leaves: an answer that tells what was applied, which may be less than was sent. Source: spec/pocketid.md 4.8; records 12, 15.
-"""
+"""Handlers for APIs, permissions and client grants. Responses list what was applied, which may be less than sent."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""OIDC clients and their groups, as the server keeps them.
-
-Enters: a Call. Leaves: an answer; rows change at once, so a fault after it loses the answer only. Source: spec/pocketid.md 4.2, 4.5; records 02 to 06, 14, 15.
-"""
+"""Handlers for OIDC clients and their groups. Rows change immediately, so a later fault loses only the response."""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
-"""The fake's clock: that of the machine, off by what a test says, in the zone that a test says.
+"""The fake's clock, with a configurable offset and time zone.
 
-Enters: nanoseconds. Leaves: RFC 3339 in the server's two ways: with fraction and own offset where a row was just made, whole seconds with Z where it was read back.
+Like the server, it has two RFC 3339 formats: fractional seconds and the local offset for a newly created row, and whole
+seconds with Z for a row that is read back.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""The application configuration, its version and its documents about itself.
-
-Enters: a Call. Leaves: an answer. Source: spec/pocketid.md 4.10; records 01, 17, 19.
-"""
+"""Handlers for the application configuration, the version and the server's metadata documents."""
 
 from __future__ import annotations
 

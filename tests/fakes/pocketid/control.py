@@ -1,14 +1,14 @@
-"""Remote control of a fake in another process: `/_fake/journal`, `/_fake/faults`, `/_fake/server`, `/_fake/clients/...`.
+"""A JSON API for controlling a fake in another process. In-process tests use the Fake directly.
 
-Enters: a request below `/_fake/`. Leaves: JSON. In the test's own process, touch the Fake itself.
-
-    GET    /_fake/journal                 {"entries": [{number, method, path, route, who, status, body}]}
+Endpoints:
+    GET    /_fake/journal        {"entries": [{number, method, path, route, who, status, body}]}
     DELETE /_fake/journal
-    POST   /_fake/faults                  members of `Fault`, e.g. {"kind": "drop_after", "method": "POST", "path": "*/secrets"}
+    POST   /_fake/faults         fields of `Fault`, e.g. {"kind": "drop_after", "method": "POST", "path": "*/secrets"}
     DELETE /_fake/faults
-    POST   /_fake/server                  any of version, api_key, clock_offset, forced_prefixes, logos, documents, config, insecure_callbacks, refuse_first
-    POST   /_fake/legacy-secret           {"client", "secret"}
-    POST   /_fake/cimd-client             {"url", "name", "callbacks"}
+    POST   /_fake/server         any of version, api_key, clock_offset, forced_prefixes, logos, documents, config,
+                                 insecure_callbacks, refuse_first
+    POST   /_fake/legacy-secret  {"client", "secret"}
+    POST   /_fake/cimd-client    {"url", "name", "callbacks"}
 """
 
 from __future__ import annotations

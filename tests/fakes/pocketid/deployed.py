@@ -1,8 +1,8 @@
-"""`python -m tests.fakes.pocketid.deployed`: the fake as the program of a pod, set up from the variables that the real server reads.
+"""`python -m tests.fakes.pocketid.deployed`: run the fake in a pod until SIGTERM.
 
-Enters: HOST, PORT, APP_URL, ENCRYPTION_KEY, STATIC_API_KEY; FAKE_POCKETID_VERSION comes with the image. Leaves: a served port until SIGTERM. What it
-holds lies in `data` of the working directory, and is read with the encryption key that it was written with, or not at all.
-Source: spec/pocketid.md 5.3.
+Like the real server, it reads HOST, PORT, APP_URL, ENCRYPTION_KEY and STATIC_API_KEY. The image sets
+FAKE_POCKETID_VERSION. State is stored under `data` in the working directory, and loads only with the encryption key it
+was written with.
 """
 
 from __future__ import annotations

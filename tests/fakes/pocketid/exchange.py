@@ -1,7 +1,4 @@
-"""One exchange with the fake: a request as it came, the answer as it goes, and what a handler may touch.
-
-Enters: method, raw target, headers, body. Leaves: frozen values. Knows no noun.
-"""
+"""Immutable requests, responses and handler context, independent of any resource type."""
 
 from __future__ import annotations
 

@@ -1,10 +1,10 @@
-"""The fake Pocket-ID: its state, its switches, and what a test may do to it behind the API's back.
+"""The fake Pocket-ID's state and options, and methods that let tests bypass its API.
 
     fake = Fake(version="2.14.0")
     with running(fake) as url: ...
 
-Enters: switches. Leaves: one object that the handlers share. It reproduces what a server 2.14 answered (records/pocketid) and, by version, what is known of newer
-ones. It is a fake: no passkeys, no e-mail, no LDAP, no device flow, no SCIM synchronisation.
+It reproduces responses recorded from Pocket-ID 2.14 and, depending on the version, the known behaviour of newer
+releases. It has no passkeys, email, LDAP, device flow or SCIM synchronisation.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Bad days on demand: which request gets what instead of, before, or after its answer. And the journal of every request.
+"""Fault injection and the request log.
 
-Enters: rules of a test. Leaves: the rule for a request, each used as often as it says. Source: spec/pocketid.md 5.7.
+A fault acts before, after or instead of the response to matching requests, a set number of times.
 """
 
 from __future__ import annotations

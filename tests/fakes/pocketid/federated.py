@@ -1,7 +1,6 @@
-"""Assertions of another issuer in place of a secret.
+"""Authenticate a client with another issuer's assertion instead of a secret.
 
-Enters: a client, one of its identities, a token. Leaves: nothing, or a Refusal. Keys come from the identity itself, from its `jwks`, or from its issuer; addresses
-of this machine are not refused. Source: spec/pocketid.md 4.11; records 23.
+Keys come from the federated identity itself, its `jwks` or its issuer. Local addresses are allowed.
 """
 
 from __future__ import annotations

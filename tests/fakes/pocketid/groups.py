@@ -1,7 +1,4 @@
-"""User groups and custom claims, as the server keeps them.
-
-Enters: a Call. Leaves: an answer. Source: spec/pocketid.md 4.6; records 06, 10.
-"""
+"""Handlers for user groups and custom claims."""
 
 from __future__ import annotations
 

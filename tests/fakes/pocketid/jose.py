@@ -1,7 +1,4 @@
-"""Tokens: what the server signs, and how it checks an assertion of somebody else.
-
-Enters: claims, or a token and keys. Leaves: a token, or claims; a Refusal when it does not hold. RS256 and ES256.
-"""
+"""Sign tokens and verify other issuers' assertions (RS256 and ES256)."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Public keys in a federated identity, as a newer server takes them [read, not verified: spec/pocketid.md 1.3, 4.12].
+"""Validate and re-encode the public keys of a federated identity, as newer Pocket-ID versions do.
 
-Enters: an entry of a write. Leaves: its keys re-encoded (known members only, in the server's order), or None for keys that are refused.
+Only known fields are kept, in the server's order. This behaviour has not been verified on a real server.
 """
 
 from __future__ import annotations

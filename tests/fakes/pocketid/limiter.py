@@ -1,7 +1,4 @@
-"""Requests a second, as the server bounds them when it does: 100 a second with 300 at once, logins by code one in ten seconds with five at once.
-
-Enters: a monotonic clock. Leaves: yes or no.
-"""
+"""The server's optional rate limits: 100 requests per second (burst 300) and one code login per 10 s (burst 5)."""
 
 from __future__ import annotations
 

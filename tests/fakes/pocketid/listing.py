@@ -1,7 +1,4 @@
-"""Lists as the server pages, sorts and searches them.
-
-Enters: rows in order of creation, the query. Leaves: one page. `search` is a LIKE with its wildcards, letter case of ASCII aside. Source: spec 4.1; records 05.
-"""
+"""Pagination, sorting and search. `search` behaves like SQL LIKE, with wildcards and ignoring ASCII case."""
 
 from __future__ import annotations
 

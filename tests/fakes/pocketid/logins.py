@@ -1,7 +1,4 @@
-"""The authorization endpoint and its interactions: how a user of a browser, or of a test, gets a code.
-
-Enters: a Call with a session, or none. Leaves: redirects. Source: spec/pocketid.md 5.5; records 16, 24, 25.
-"""
+"""The authorization endpoint and the interactions through which a browser or a test gets a code."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""Logos: what the server downloads is told by a table, what people upload is kept.
+"""Store uploaded logos and simulate logo downloads, without using the network.
 
-Enters: a Call. Leaves: an answer, or the refusal of a download, after the row is committed. No network: addresses that are not public are refused by their text,
-everything else by `fake.logos` (URL -> `ok`, `missing`, `slow`, `private`, `type`, `large`). Source: spec/pocketid.md 4.4; records 09.
+Non-public addresses are rejected from the URL alone. For others, `fake.logos` maps the URL to `ok`, `missing`, `slow`,
+`private`, `type` or `large`. A download fails after the row has been committed.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""What the fake Pocket-ID holds: rows in order of creation, in memory.
+"""The fake's mutable in-memory rows, in creation order.
 
-Enters: nothing. Leaves: mutable rows. Of a secret only a hash and its first four characters are kept. Times are nanoseconds since 1970.
+Only a secret's hash and first four characters are stored. Times are nanoseconds since the Unix epoch.
 """
 
 from __future__ import annotations

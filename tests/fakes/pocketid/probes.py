@@ -1,6 +1,7 @@
-"""What an application does with a client: ask for a token with its secret, send a user through the browser flow. By plain HTTP, against any Pocket-ID.
+"""Use a client as an application would: request a token with its secret, or send a user through the browser flow.
 
-Enters: an address, an API key where a user has to be logged in. Leaves: what the token endpoint said. The proof that a stored secret works, and a retired one not.
+Tests use this to check that a stored secret works and a retired one does not. It works over plain HTTP against any
+Pocket-ID. Logging a user in requires an API key.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""JSON as the server reads it, and what it says to input that it refuses.
+"""Parse JSON as Pocket-ID does, with the same errors for invalid input.
 
-Enters: a body and its content type. Leaves: typed members, or a Problem. Member names match without regard to case, the last of several wins, null is as left out,
-bytes after the value are ignored, 60.0 is no integer. Source: spec/pocketid.md 4.1, records 01.
+Field names are case-insensitive, the last duplicate wins, null means omitted, trailing bytes are ignored and 60.0 is
+not an integer.
 """
 
 from __future__ import annotations

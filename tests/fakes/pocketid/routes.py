@@ -1,7 +1,4 @@
-"""Which path meets which handler, and who may ask.
-
-Enters: a method and a decoded path. Leaves: a route and the path's parameters. A client's id may come as `~` and the base64url of an URL. Source: spec/pocketid.md 4.
-"""
+"""Routes and their access rules. A client ID may be given as `~` followed by a base64url-encoded URL."""
 
 from __future__ import annotations
 

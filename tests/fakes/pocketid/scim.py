@@ -1,7 +1,4 @@
-"""SCIM providers, as the server keeps them.
-
-Enters: a Call. Leaves: an answer; the token stands in it in clear, the client is an empty shell. Source: spec/pocketid.md 4.9; records 13.
-"""
+"""Handlers for SCIM providers. Like the server's, responses contain the plaintext token and an empty client."""
 
 from __future__ import annotations
 

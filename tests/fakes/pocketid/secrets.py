@@ -1,6 +1,6 @@
-"""Client secrets, as the server keeps them: a hash, four characters, twenty a client.
+"""Handlers for client secrets, at most twenty per client.
 
-Enters: a Call. Leaves: an answer; a value is seen in the answer to its creation only. Source: spec/pocketid.md 4.3; records 07, 22.
+Only a hash and four characters are stored, so the value appears only in the response that creates it.
 """
 
 from __future__ import annotations

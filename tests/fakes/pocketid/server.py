@@ -1,7 +1,4 @@
-"""The fake over real HTTP: from bytes on a connection to a handler and back, faults and journal included.
-
-Enters: a Fake, a port. Leaves: a served URL for the time of a `with`. Loopback only. `/_fake/...` is the remote control of a fake in another process.
-"""
+"""Serve the fake over HTTP on loopback, with fault injection, request logging and the `/_fake/...` control API."""
 
 from __future__ import annotations
 

@@ -1,8 +1,4 @@
-"""Rows as the API shows them.
-
-Enters: rows, the store, the clock. Leaves: JSON objects with the server's own member names. Groups, members and permissions come in no stable order, as they do
-from the server. Source: spec/pocketid.md 4.2 to 4.9.
-"""
+"""Serialize rows as the API does. As on the real server, groups, members and permissions have no stable order."""
 
 from __future__ import annotations
 

@@ -1,7 +1,6 @@
-"""The token endpoint and its neighbours: who authenticates with what, and what he gets.
+"""The token endpoint and related OAuth endpoints.
 
-Enters: a Call with a form. Leaves: OAuth answers. Any active secret of a client authenticates; so does an assertion of an issuer that the client names.
-Source: spec/pocketid.md 4.11; records 08, 12, 16, 22, 23.
+A client authenticates with any of its active secrets, or with an assertion from an issuer that it trusts.
 """
 
 from __future__ import annotations

@@ -1,7 +1,4 @@
-"""Which URLs the server stores, and which redirect_uri a stored pattern accepts.
-
-Enters: texts. Leaves: yes or no. Source: spec/pocketid.md 4.2; records 02 (launchURL), 04 (callback URLs), 24 (matching).
-"""
+"""Validate launch and callback URLs, and match a redirect_uri against stored patterns, as the server does."""
 
 from __future__ import annotations
 

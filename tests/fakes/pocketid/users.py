@@ -1,7 +1,4 @@
-"""Users, login codes and API keys, as the server keeps them.
-
-Enters: a Call. Leaves: an answer. Source: spec/pocketid.md 4.7, 5.4; records 11, 17.
-"""
+"""Handlers for users, login codes and API keys."""
 
 from __future__ import annotations
 
