@@ -6,6 +6,7 @@ import asyncio
 import re
 import ssl
 from collections.abc import Callable, Sequence
+from contextlib import AsyncExitStack
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Final, Self
@@ -130,6 +131,6 @@ class Calls:
         return ssl.create_default_context()
 
     async def close(self) -> None:
-        while self._servers:
-            _, server = self._servers.popitem()
-            await server.close()
+        async with AsyncExitStack() as stack:  # closes the rest even if this task is cancelled
+            while self._servers:
+                stack.push_async_callback(self._servers.popitem()[1].close)

@@ -275,7 +275,8 @@ class Client:
                 yield line
 
     async def _call(self, request: Request, fence: Fence = UNFENCED) -> Any:
-        fence.check()
+        if fence.left() <= 0:
+            fence.check()  # report the lost lease, not a connection timeout; otherwise the transport checks on sending
         self.calls[request.method, request.resource] += 1
         return await self._transport.json(request, fence)
 
