@@ -1,7 +1,7 @@
-"""A Pocket-ID that people have used for a while, and `moorage up` beside it.
+"""A prepopulated fake Pocket-ID next to `moorage up`.
 
-Enters: a fake, a folder. Leaves: a furnished server: clients of every sort, groups, APIs, people, a directory's objects, secrets in use. Every text that must
-never be printed stands in SECRETS.
+It has clients of every type, groups, APIs, users, LDAP-managed objects and secrets in use. SECRETS lists the values
+that must never be printed.
 """
 
 from __future__ import annotations

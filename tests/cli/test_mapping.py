@@ -1,4 +1,4 @@
-"""`moorage mapping test` says before any user does what a mapping will do, and keeps the contract of spec/cli.md."""
+"""`moorage mapping test` predicts the result of a mapping, with the expected output and exit codes."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ ISSUER = "https://idp.example.org/realms/corp"
 
 @pytest.fixture
 def seed(tmp_path: Path) -> Path:
-    """The seed's OIDC example, as a manifest."""
+    """An example OIDC backend manifest."""
     path = tmp_path / "backend.yaml"
     path.write_text(yaml.safe_dump(yaml.safe_load(SEED.read_text())["object"]))
     return path

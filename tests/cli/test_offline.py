@@ -1,4 +1,4 @@
-"""lint, render, explain and crds work on files alone and keep the contract of spec/cli.md."""
+"""lint, render, explain and crds work on files alone, with the expected output and exit codes."""
 
 from __future__ import annotations
 
@@ -148,7 +148,6 @@ def test_crds_prints_what_a_cluster_needs_in_order(moorage: Run) -> None:
 
 
 def test_every_command_has_help_with_an_example(moorage: Run) -> None:
-    """Contract: spec/cli.md."""
     from moorage.cli import COMMANDS
 
     for name in COMMANDS:
@@ -172,7 +171,7 @@ def test_usage_errors_are_exit_2(moorage: Run) -> None:
 
 
 def test_a_condition_that_a_kind_never_has_is_refused_at_once(moorage: Run) -> None:
-    """S25: it waited the whole time. No server is asked; upper and lower case do not matter, as for kubectl."""
+    """Regression: this used to wait for the full timeout. No server is contacted, and case is ignored as in kubectl."""
     done = moorage("wait", "Keystone", "x", "--for", "Banana", "--kubeconfig", "none.yaml")
     assert done.returncode == 2
     assert "error: --for Banana: a Keystone has no such condition. It has BootstrapReady, " in done.stderr
@@ -261,7 +260,7 @@ def test_a_description_holds_no_control_character(moorage: Run, text: str) -> No
     ],
 )
 def test_an_address_that_will_hardly_work_is_warned_about(moorage: Run, url: str, why: str) -> None:
-    """The seed fixes the scheme only; the warning does not repeat the address, which may hold a password."""
+    """Only the scheme is enforced. The warning omits the address, which may contain a password."""
     done = moorage("lint", "-", given=changed(ldap={**BACKEND["spec"]["ldap"], "url": url}))
     assert done.returncode == 0
     assert why in done.stdout

@@ -1,4 +1,4 @@
-"""`moorage pocketid` when something is missing or wrong: what is said, with what to do, and the exit code of spec/cli.md."""
+"""Error messages, suggested fixes and exit codes of `moorage pocketid`."""
 
 from __future__ import annotations
 

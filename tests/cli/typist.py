@@ -1,7 +1,6 @@
-"""`moorage ARGS` as a person types it, without reading moorage anew for each call: a process that has read it forks, and the child becomes the command.
+"""Run `moorage ARGS` quickly by forking a process that has already imported moorage.
 
-Enters: words, standard input, a folder, an environment. Leaves: exit code and what was printed. It must not be used for what is tested of a start
-itself (tests/cli/test_startup.py) nor for commands that go on (`up`, `run`).
+Do not use this to test startup itself (tests/cli/test_startup.py) or for long-running commands (`up`, `run`).
 """
 
 from __future__ import annotations

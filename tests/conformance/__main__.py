@@ -21,7 +21,7 @@ BORING = {"managedFields", "creationTimestamp", "uid", "apiVersion", "kind", "na
 
 
 def line(facets: dict[str, Any]) -> str:
-    """One answer in one line."""
+    """Format a response as one line."""
     status, words = facets.get("status", facets.get("exit", "")), facets.get("warnings", "")
     for name in ("message", "events", "output", "errors", "object"):
         if facets.get(name) and (name != "object" or not str(status).startswith("2")):

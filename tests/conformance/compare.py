@@ -37,9 +37,7 @@ def _leaves(real: Any, ours: Any, path: str) -> Iterator[tuple[str, Any, Any]]:
         for key in sorted({*real, *ours}, key=str):
             yield from _leaves(real.get(key, ABSENT), ours.get(key, ABSENT), f"{path}.{key}" if path else str(key))
     elif isinstance(real, list) and isinstance(ours, list) and len(real) == len(ours):
-        if path.endswith(
-            "managedFields"
-        ):  # ordered by time: two entries change places where a second ends between them
+        if path.endswith("managedFields"):  # ordered by time, so two entries can swap at a second boundary
             real, ours = sorted(real, key=_writer), sorted(ours, key=_writer)
         for index, (one, other) in enumerate(zip(real, ours, strict=True)):
             yield from _leaves(one, other, f"{path}[{index}]")
@@ -92,7 +90,7 @@ def agreements() -> list[Mapping[str, str]]:
 
 
 def unused(found: Sequence[Difference]) -> list[str]:
-    """The entries that none of these differences needs, by what they say."""
+    """Describe the entries that match none of these differences."""
     needed = {difference.entry for difference in found}
     return [f"{e['where']} | {e['facet']} | {e['because']}" for at, e in enumerate(agreements()) if at not in needed]
 
@@ -117,7 +115,7 @@ def _like(text: str, pattern: str) -> bool:
 
 
 def recorded(case: Case) -> list[Record] | None:
-    """What the real server answered when it was last asked; None when this case has never been recorded."""
+    """Return the real server's recorded responses, or None if the case has not been recorded."""
     path = RECORDED / f"{case.area}.jsonl"
     if not path.exists():
         return None
@@ -127,7 +125,7 @@ def recorded(case: Case) -> list[Record] | None:
 
 
 def record(area: str, cases: Mapping[str, Sequence[Record]]) -> None:
-    """Write down what the real server answered to all cases of an area."""
+    """Save the real server's responses for all cases of an area."""
     RECORDED.mkdir(exist_ok=True)
     lines = [
         json.dumps({"case": case, "step": entry.step, "facets": dict(entry.facets)}, sort_keys=True, ensure_ascii=False)

@@ -36,7 +36,7 @@ class Normaliser:
         self._aged: list[int] = []
 
     def expect(self, body: Any, raw: str = "") -> None:
-        """A request that lets the server choose a name: that name is random wherever it stands from now on."""
+        """Note a request for a server-generated name, so that the name is treated as random from now on."""
         meta = body.get("metadata") if isinstance(body, dict) else None
         stems = [meta.get("generateName")] if isinstance(meta, dict) else re.findall(r'"generateName":"([^"]+)"', raw)
         self._stems += [stem for stem in stems if isinstance(stem, str) and stem and stem not in self._stems]
@@ -54,7 +54,7 @@ class Normaliser:
         return text if len(text) <= LONG else f"<{len(text)} characters>"
 
     def _version(self, thing: str, version: str) -> str:
-        """Numbered for each object, so that one write more or less is told once, not of every later object."""
+        """Number versions per object, so that an extra write is reported once instead of for every later object."""
         known = self._versions.setdefault(thing, {})
         return known.setdefault(version, f"<version {len(known) + 1}>")
 
@@ -80,7 +80,7 @@ class Normaliser:
         return self._uids[uid]
 
     def tree(self, value: Any) -> Any:
-        """A whole answer."""
+        """Normalise a whole response."""
         self._learn(value)
         return self._walk(value)
 
@@ -108,7 +108,7 @@ class Normaliser:
         return out
 
     def _table(self, table: dict[str, Any]) -> None:
-        """Ages are not compared; of a watch only the first table says which columns they are."""
+        """Ignore ages. In a watch, only the first table defines the columns."""
         if columns := table.get("columnDefinitions"):
             self._aged = [i for i, column in enumerate(columns) if column.get("name") in _TIMED]
         for row in table.get("rows") or []:
@@ -117,7 +117,7 @@ class Normaliser:
                     row["cells"][i] = "<age>"
 
     def terminal(self, text: str) -> str:
-        """What a command printed: ages and the width of columns are not compared."""
+        """Normalise command output, ignoring ages and column widths."""
         text = _DIFFED.sub("<time>", re.sub(r"/tmp/(LIVE|MERGED)-\d+", r"/tmp/\1", text))
         text = _PRINTED.sub(lambda m: f"{m[1]}<version>", _LONG_TIME.sub("<time>", text))
         lines = [re.sub(r" {2,}|\t+", "  ", line.rstrip()) for line in _AGE.sub("<age>", self.text(text)).splitlines()]

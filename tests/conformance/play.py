@@ -42,14 +42,14 @@ class Target:
 
 @dataclass(frozen=True)
 class Record:
-    """What one step came to, normalised: the facets that are compared."""
+    """The normalised result of one step: the facets to compare."""
 
     step: str
     facets: Mapping[str, Any]
 
 
 class Unplayable(Exception):
-    """What a case needs before its first step was refused."""
+    """The server rejected a case's setup."""
 
 
 class Player:
@@ -74,7 +74,7 @@ class Player:
         self._left: list[str] = []
 
     def play(self) -> Iterator[Record]:
-        """All steps in order; the case's own namespace and kinds are made before, cluster-wide objects removed after."""
+        """Create the case's namespace and CRDs, run its steps, then remove its cluster-scoped objects."""
         try:
             self._prepare()
             for step in self.case.steps:
@@ -129,7 +129,7 @@ class Player:
     # -- one step ---------------------------------------------------------------------------------
 
     def _tried(self, step: Step) -> dict[str, Any]:
-        """A server that breaks off or says nothing is an answer, too."""
+        """Treat a dropped connection or a timeout as a result."""
         try:
             return self._step(step)
         except (http.client.HTTPException, OSError, subprocess.TimeoutExpired) as error:
@@ -184,10 +184,10 @@ class Player:
         return self._facets(answer, step)
 
     def _await_cache(self, path: str) -> None:
-        """Until the watch cache has the object as it is stored, or lacks it as well.
+        """Wait until the watch cache matches storage for this object, including its absence.
 
-        kube-apiserver tries a change on its cached copy first, and again on the stored one if they differ. What the first
-        try brought about stays: its warnings are in the answer, and webhooks were called for it.
+        kube-apiserver tries a change on its cached copy first, and retries on the stored one if they differ. The first
+        attempt still calls webhooks and adds warnings to the response.
         """
 
         def version(query: str) -> object:
@@ -285,7 +285,7 @@ class Player:
 
 
 def transcript(case: Case, target: Target) -> list[Record]:
-    """All steps of a case; one record that says so when it cannot even begin."""
+    """Run all steps of a case. If setup fails, return a single record of the failure."""
     try:
         return list(Player(case, target).play())
     except Unplayable as error:
@@ -320,7 +320,7 @@ _OBJECT = re.compile(r'"\{(?=\\"apiVersion\\").*\}"')
 
 
 def failure(status: Mapping[str, Any]) -> dict[str, Any]:
-    """The facets of a Status that says no. Causes are sorted and left out of the message: Go's order of them is random."""
+    """The facets of a failure Status. Causes are sorted and removed from the message because Go orders them randomly."""
     details = dict(status.get("details") or {})
     causes = details.pop("causes", None) or []
     message = str(status.get("message", ""))

@@ -65,7 +65,7 @@ _CLUSTER = {
 
 @dataclass(frozen=True)
 class Place:
-    """Where a plural lives: URL prefix, kind, scope."""
+    """A resource's URL prefix, kind and scope."""
 
     prefix: str
     kind: str
@@ -137,7 +137,7 @@ class Area:
 
 
 def fill(value: Any, variables: Mapping[str, Any]) -> Any:
-    """Replace `${name.path}` in all strings (keys too) of a tree; unknown names stay as they stand."""
+    """Replace `${name.path}` in all strings of a tree, including keys. Unknown names are left unchanged."""
     if isinstance(value, dict):
         return {fill(key, variables): fill(item, variables) for key, item in value.items()}
     if isinstance(value, list):

@@ -29,7 +29,7 @@ def corpus() -> Iterator[tuple[int, str, dict[str, Any]]]:
 
 
 def test_files_are_admitted_and_refused_without_a_server() -> None:
-    """What was admitted is the sibling of what comes later; three are valid, 41 are refused with the asserted words."""
+    """Admitted objects are siblings of later ones. Three files are valid, and 41 fail with the expected messages."""
     result = lint([(f"{number:02}", 1, obj) for number, _, obj in corpus()], (), ADMISSIONS)
     for number, words, _ in corpus():
         errors = [item.message for item in result.findings if item.file == f"{number:02}" and item.severity == "error"]

@@ -20,7 +20,7 @@ AREAS = areas()
 def test_both_servers_answer_alike(
     area: Area, real: Target, ours: Target, record_property: Callable[[str, object], None]
 ) -> None:
-    """All cases of one area, on the real server and on ours; the record is renewed on the way."""
+    """Run an area's cases on both servers and update the recording."""
     truth: dict[str, list[Record]] = {}
     found: list[Difference] = []
     for case in area.cases:

@@ -26,7 +26,7 @@ def facets(real: dict[str, Any], ours: dict[str, Any], **said: Any) -> list[str]
 
 
 def test_an_unchanged_version_keeps_its_name_and_a_new_one_gets_another() -> None:
-    """So that a write that changes nothing is told from one that does."""
+    """This distinguishes a no-op write from a real change."""
     normal = Normaliser({})
     first, same, later = (normal.tree(thing("a", 1, version)) for version in ("7", "7", "9"))
     assert first == same
@@ -114,13 +114,13 @@ def test_cases_do_not_share_namespaces() -> None:
 
 @pytest.mark.parametrize("area", areas(), ids=lambda area: area.name)
 def test_every_case_is_recorded_step_for_step(area: Any) -> None:
-    """A scenario that was changed is recorded anew (`make conformance`) in the same commit."""
+    """A changed scenario must be re-recorded (`make conformance`) in the same commit."""
     for case in area.cases:
         assert [record.step for record in recorded(case) or []] == [step.name for step in case.steps], case.id
 
 
 def test_an_agreement_that_no_difference_needs_is_named() -> None:
-    """So that accepted.yaml says what is, not what was."""
+    """This keeps stale entries out of accepted.yaml."""
     entries = agreements()
     needed = [Difference("a", "c", "s", "f", "1", "2", entry["because"], at) for at, entry in enumerate(entries)]
     assert unused(needed) == []

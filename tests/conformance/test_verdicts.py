@@ -28,7 +28,7 @@ def real_court(real: Target) -> Iterator[Court]:
 
 @pytest.mark.parametrize("folder", FOLDERS, ids=BY_NAME)
 def test_the_embedded_server_judges_as_recorded(folder: Path, our_court: Court) -> None:
-    """Admitted or refused, with the same status and the same field paths as the real server said."""
+    """The verdict, status and field paths match the real server's."""
     truth = verdicts.recorded().get(name_of(folder))
     assert truth, f"{name_of(folder)} has never been recorded; run `make conformance`"
     found = our_court.judge(folder)
@@ -37,7 +37,7 @@ def test_the_embedded_server_judges_as_recorded(folder: Path, our_court: Court) 
 
 @pytest.mark.parametrize("folder", FOLDERS, ids=BY_NAME)
 def test_the_record_agrees_with_the_golden_verdict(folder: Path) -> None:
-    """What the real server admits and refuses is what the case's `want` says, field by field."""
+    """The real server's verdict matches the case's `want`, field by field."""
     truth = verdicts.recorded()[name_of(folder)]
     want = plain(folder / "want" / "verdict.yaml")
     assert (truth.status >= 300) == bool(want["errors"]), truth.message

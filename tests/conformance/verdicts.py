@@ -45,7 +45,7 @@ HOOKS = "/apis/admissionregistration.k8s.io/v1"
 
 @dataclass(frozen=True)
 class Verdict:
-    """What a server said of one object."""
+    """A server's admission result for one object."""
 
     status: int
     fields: tuple[str, ...]
@@ -78,7 +78,7 @@ class Court:
     def siblings(
         self, resource: ResourceType, namespace: str, _shared: Collection[str] | None = None
     ) -> Sequence[JsonObject]:
-        """What the webhook knows of other objects: all of the namespace, asked of the same server, by a connection of its own."""
+        """List the namespace's other objects for the webhook, over a separate connection to the same server."""
         wire = Wire(self.target.access)
         try:
             return list(wire.ask(Request("GET", resource.path(namespace), {})).body["items"])
@@ -103,7 +103,7 @@ class Court:
         poll(self._at_work, what="webhooks at work")
 
     def _at_work(self) -> bool:
-        """A refusal that only the validating webhook can give has come, and the mutating one was asked."""
+        """Check that the validating webhook has rejected a request and the mutating webhook has been called."""
         probe = copy.deepcopy(_refused_by_webhook())
         probe["metadata"] = {"name": "probe", "namespace": "default"}
         path = self._resources[probe["kind"]].path("default") + "?dryRun=All"
@@ -159,7 +159,7 @@ class Court:
             item["metadata"].setdefault("finalizers", []).append(HOLD)
         path = resource.path(item["metadata"]["namespace"])
         self.must("POST", path, item)
-        if deleted:  # a real server lets nobody write that time, so the object is deleted and held
+        if deleted:  # clients cannot set deletionTimestamp, so the object is deleted and held
             self.must("DELETE", f"{path}/{item['metadata']['name']}")
 
     def _send(self, item: JsonObject, resource: ResourceType, *, replaces: bool) -> Answer:
@@ -212,13 +212,13 @@ def court(target: Target) -> Iterator[Court]:
 
 @cache
 def recorded() -> dict[str, Verdict]:
-    """What the real server said when it was last asked; a thousand tests ask."""
+    """The real server's recorded verdicts, shared by about a thousand tests."""
     found = json.loads(RECORDED.read_text())
     return {name: Verdict(item["status"], tuple(item["fields"]), item["message"]) for name, item in found.items()}
 
 
 def record(verdicts: dict[str, Verdict]) -> None:
-    """Write down what the real server said."""
+    """Save the real server's verdicts."""
     shown = {name: {"status": v.status, "fields": list(v.fields), "message": v.message} for name, v in verdicts.items()}
     RECORDED.parent.mkdir(exist_ok=True)
     RECORDED.write_text(json.dumps(shown, indent=1, sort_keys=True, ensure_ascii=False) + "\n")

@@ -11,10 +11,10 @@ from typing import Any
 from urllib.parse import urlsplit
 
 PATIENCE = 20.0
-"""Seconds that any answer may take."""
+"""Response timeout in seconds."""
 
 QUIET = 15.0
-"""Seconds after which a watch that says nothing counts as silent."""
+"""Seconds without events after which a watch counts as silent."""
 
 
 @dataclass(frozen=True)
@@ -34,7 +34,7 @@ class Access:
 
 @dataclass(frozen=True)
 class Request:
-    """One request; `token` "" is the administrator, None is nobody."""
+    """One request. A `token` of "" means the administrator, and None means anonymous."""
 
     method: str
     path: str
@@ -77,7 +77,7 @@ class Stream:
             connection.sock.settimeout(QUIET)
 
     def events(self, count: int | None) -> list[Any]:
-        """The next `count` events, or all up to the end; silence ends with the word `quiet`."""
+        """Read the next `count` events, or all until the watch closes. A timeout appends `quiet`."""
         found: list[Any] = []
         while count is None or len(found) < count:
             try:
@@ -116,7 +116,7 @@ class Wire:
         return connection.getresponse()
 
     def ask(self, request: Request) -> Answer:
-        """Send and read the whole answer; a kept connection that the server closed is opened again once."""
+        """Send a request and read the response, reconnecting once if the server closed a keep-alive connection."""
         admin = request.token == ""
         for attempt in (1, 2):
             connection = self._kept.pop(admin, None) or self._access.connect(as_admin=admin)
@@ -139,7 +139,7 @@ class Wire:
         )
 
     def open(self, request: Request) -> Stream | Answer:
-        """Open a watch; an answer other than 200 comes back whole."""
+        """Open a watch, or return the full response if its status is not 200."""
         connection = self._access.connect(as_admin=request.token == "")
         response = self._send(connection, request)
         if response.status == 200:

@@ -54,7 +54,7 @@ ELSEWHERE = {
 
 
 def copy(folder: Path) -> Path:
-    """What of this repository the commands name."""
+    """Copy the repository files that the commands use."""
     checkout = folder / "checkout"
     shutil.copytree(ROOT / "examples", checkout / "examples")
     shutil.copytree(ROOT / "deploy" / "monitoring", checkout / "deploy" / "monitoring")
@@ -74,7 +74,7 @@ class Lone:
 
 @dataclass
 class Reader:
-    """What is exported stays; `environment` is what the page takes for granted, `places` what its addresses are here."""
+    """A shell whose exports persist. `environment` has the variables a page assumes, and `places` maps its addresses."""
 
     up: Machine | Lone
     checkout: Path
@@ -118,7 +118,7 @@ class Reader:
         return command
 
     async def _stand_in(self, words: list[str]) -> None:
-        """What kubectl would apply, create, annotate, delete and wait for, and values of Secrets that a page exports; whatever else it would only show."""
+        """Emulate kubectl apply, create, annotate, delete, wait and exports of Secret values. Skip display commands."""
         async with cloud(self.up.kubeconfig) as site:
             match words:
                 case ["kubectl", "apply", "-f", named]:
@@ -149,7 +149,7 @@ class Reader:
                     self.exported.append(f"export {variable.partition('=')[0]}={shlex.quote(text)}")
 
     def _values(self, words: list[str]) -> dict[str, str]:
-        """What `--from-literal` and `--from-file` give."""
+        """Collect the values of `--from-literal` and `--from-file`."""
         found = {}
         for word in words:
             option, key, value = word.split("=", 2)

@@ -30,7 +30,7 @@ def reader(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Reader]:
 
 @pytest.mark.parametrize("page", DEPLOYED)
 async def test_every_command_of_a_page_works(page: str, reader: Reader) -> None:
-    """In order, each exits 0; the page before may have been run, or not. What it made goes again."""
+    """Each command exits with 0, whether or not the previous page was run. Created objects are deleted afterwards."""
     written = [command for command in commands(page) if not command.startswith("moorage up ")]
     assert len(written) >= 3
     for command in written:
@@ -44,7 +44,7 @@ async def test_every_command_of_a_page_works(page: str, reader: Reader) -> None:
 
 
 def test_every_reason_has_its_line_in_the_guide() -> None:
-    """What is the matter, and what to do."""
+    """The guide gives the cause and the fix."""
     lines = [
         line.split("|")[1].strip() for line in (ROOT / DEPLOYED[0]).read_text().splitlines() if line.startswith("| ")
     ]

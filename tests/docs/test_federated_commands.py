@@ -27,7 +27,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 OIDC, SAML = "docs/guides/oidc.md", "docs/guides/saml.md"
 ENDS = {OIDC: ACME, SAML: CORP}
-"""Pages that end with a detach, and of what."""
+"""Pages that finish by detaching a backend, and that backend."""
 
 
 @pytest.fixture(scope="module")
@@ -74,7 +74,7 @@ def _adapt(folder: Path, documents: list[JsonObject]) -> None:
 
 @pytest.mark.parametrize("page", FEDERATED)
 async def test_every_command_of_a_page_works(page: str, running: Federated, reader: Reader) -> None:
-    """In order, each exits 0, and people sign in where the page says that they can."""
+    """Each command exits with 0, and users can sign in where the page says they can."""
     reader.environment = {**reader.environment, "TOKEN": running.idp.token(ACME, "alice", "cli")}
     async with client(running) as on:
         for command in commands(page):
@@ -87,7 +87,7 @@ async def test_every_command_of_a_page_works(page: str, running: Federated, read
 
 
 async def _meanwhile(command: str, running: Federated, on: Cloud) -> None:
-    """What the reader does elsewhere after this command."""
+    """Perform the manual steps that follow this command."""
     assert running.site is not None
     match command.split():
         case ["moorage", "wait", _, name, *_]:

@@ -17,14 +17,14 @@ _HEADING = re.compile(r"^#+ (.*)$", re.MULTILINE)
 
 
 def _anchors(text: str) -> set[str]:
-    """As a forge makes them: lower case, blanks to dashes, other signs left out."""
+    """Derive anchors as Git hosts do: lowercase, spaces to dashes and other punctuation removed."""
     heads = _HEADING.findall(text)
     return {re.sub(r"[^\w\- ]", "", head.lower()).strip().replace(" ", "-") for head in heads}
 
 
 @pytest.mark.parametrize("page", PAGES)
 def test_a_link_leads_somewhere(page: str) -> None:
-    """Files exist, anchors are headings; addresses elsewhere are not asked for."""
+    """Files exist and anchors match headings. External URLs are not checked."""
     here = ROOT / page
     lost = []
     for target in _LINK.findall(_CODE.sub(lambda code: "x" * len(code[0]), here.read_text())):

@@ -40,7 +40,7 @@ _NAME = re.compile(r"\b[a-z_][a-z0-9_]*\b(?!\s*\()", re.IGNORECASE)
 
 
 def expressions() -> Iterator[tuple[str, str]]:
-    """Who asks, and what."""
+    """List each expression with its source."""
     yield from ((name, rule["expr"]) for name, rule in ALERTS.items())
     yield from ((panel["title"], target["expr"]) for panel in PANELS for target in panel["targets"])
 
@@ -82,7 +82,7 @@ def test_an_expression_asks_for_series_and_labels_that_exist(who: str, expressio
 
 
 def test_every_number_of_ours_is_shown_or_watched() -> None:
-    """What nobody looks at need not be measured."""
+    """Every metric is used by the dashboard or an alert."""
     ours = {name for name in registered() if name.startswith(("keystone_operator_", "moorage_", "pocketid_operator_"))}
     ours = {name for name in ours if not name.endswith(("_sum", "_count"))}
     assert ours <= {name for _, expression in EXPRESSIONS for name in parts(expression)[0]}

@@ -44,7 +44,7 @@ def reader(fake: Fake, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Rea
     folder = tmp_path_factory.mktemp("pocketid-reader")
     with running(fake) as url, pocketid_site.machine(folder, {"RESYNC_INTERVAL": "2s"}) as kubeconfig:
         pocketid_site.furnished(fake, url)
-        for id in ("closed", "old", "bidi"):  # what cannot be declared
+        for id in ("closed", "old", "bidi"):  # clients that a manifest cannot express
             fake.store.delete_client(id)
         fake.store.providers.clear()
         checkout = copy(folder)
@@ -82,7 +82,7 @@ async def test_every_command_of_a_page_works(page: str, reader: Reader, fake: Fa
 
 
 async def credentials(reader: Reader, name: str) -> dict[str, str]:
-    """What the application reads."""
+    """The credentials that the application reads."""
     async with Client(load_kubeconfig(reader.up.kubeconfig)) as client:
         found = await client.get(SECRETS, Key("pocket-id", f"{name}-oidc-credentials"))
     return {key: base64.b64decode(text).decode() for key, text in found["data"].items()}
@@ -97,7 +97,7 @@ async def changed(reader: Reader, before: dict[str, str]) -> dict[str, str]:
 
 
 def test_every_reason_has_its_line_in_the_guide() -> None:
-    """Those of deployed instances stand in the guide about them."""
+    """Reasons for deployed instances are in their own guide."""
     page = (ROOT / NOT_READY).read_text()
     reasons = {reason for report in (clients, groups, apis, users) for reason in report.REASONS["Ready"]}
     lines = {

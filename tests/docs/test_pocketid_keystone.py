@@ -127,7 +127,7 @@ async def test_a_person_of_pocket_id_is_somebody_in_keystone(stand: Stand, reade
 
 
 def _person(fake: Fake, name: str, *groups: str) -> str:
-    """Somebody who registered with a passkey; the id."""
+    """Create a user as if registered with a passkey, and return the ID."""
     settings = {
         "username": name,
         "email": f"{name}@example.org",
@@ -144,7 +144,7 @@ def _person(fake: Fake, name: str, *groups: str) -> str:
 
 
 async def _roles(stand: Stand, user: str) -> tuple[str, str, list[str]]:
-    """Who a person is in Keystone after a browser login: name, domain, roles on it; all empty when there is no token."""
+    """Return the user's Keystone name, domain and domain roles after a browser login, all empty without a token."""
     site = stand.machine.site
     assert site is not None
     visitor = site.visitor()
@@ -163,7 +163,7 @@ def _websso() -> str:
 
 
 async def _scoped(stand: Stand, token: str) -> JsonObject:
-    """The token scoped to the domain, as Keystone tells it."""
+    """Return Keystone's description of the domain-scoped token."""
     identity = {"methods": ["token"], "token": {"id": token}}
     auth = {"auth": {"identity": identity, "scope": {"domain": {"name": NAME}}}}
     site = stand.machine.site

@@ -28,7 +28,7 @@ ANSWERS = {
     "Condition": 2,
     "Pending": 0,
 }
-"""Calls that carry a reason which people see, and which positional argument it is. The code of a Fault is seen by nobody: its sentence is."""
+"""Calls that take a user-visible reason, and its argument position. For a Fault, users see the message, not the code."""
 
 
 def page(name: str) -> str:
@@ -48,7 +48,7 @@ def _fields(node: dict[str, Any], path: str) -> Iterator[str]:
 
 @pytest.mark.parametrize("kind", KINDS, ids=lambda kind: kind.kind)
 def test_every_field_of_a_kind_is_described(kind: Any) -> None:
-    """Each path stands in the page of its kind, and no field is without a sentence."""
+    """Every field path appears on its kind's page with a description."""
     schema, text = kind.schema(), page(f"{kind.kind.lower()}.md")
     fields = [path for part in ("spec", "status") for path in _fields(schema["properties"][part], part)]
     assert len(fields) > 20
@@ -58,14 +58,14 @@ def test_every_field_of_a_kind_is_described(kind: Any) -> None:
 
 
 def _reasons(folder: Path) -> Iterator[tuple[str, str]]:
-    """Every reason that stands as a literal in a call of ANSWERS or in an event's tuple, with its place."""
+    """Find every literal reason in a call listed in ANSWERS or in an event tuple, with its location."""
     for path in folder.rglob("*.py"):
         for node in ast.walk(ast.parse(path.read_text())):
             yield from ((found, f"{path.name}:{node.lineno}") for value in _given(node) for found in _literals(value))
 
 
 def _given(node: ast.AST) -> list[ast.expr]:
-    """The expressions that stand for a reason."""
+    """The expressions used as reasons."""
     if isinstance(node, ast.Tuple) and len(node.elts) == 3 and {*_literals(node.elts[0])} & {"Normal", "Warning"}:
         return [node.elts[1]]
     if not isinstance(node, ast.Call):

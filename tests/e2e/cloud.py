@@ -1,6 +1,6 @@
-"""What a test asks of an API server and of the Keystone on it, as an administrator and as a user of the directory.
+"""A test client for an API server and its Keystone, acting as an administrator or a directory user.
 
-Enters: a kubeconfig. Leaves: objects, tokens, and waits that end with a condition (woken by watches, never by a clock).
+Waits are driven by watches, not timers.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""examples/keystone-ldap, adapted to a directory on free ports and to a namespace of the test's own.
+"""examples/keystone-ldap, adapted to the test's LDAP ports and namespace.
 
-Enters: a Directory, a namespace, changes. Leaves: manifests. It must not invent fields: what people copy is what is tested.
+Do not add fields here: the tests must cover what users copy.
 """
 
 from __future__ import annotations

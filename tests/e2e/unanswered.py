@@ -1,6 +1,6 @@
-"""Federated backends whose provider nobody asks: endpoints are declared, or the metadata stands inline. For what needs no login of a person.
+"""Federated backends for tests that need no login, and checks of the sidecar from outside.
 
-Enters: a Cloud. Leaves: manifests, and what can be seen of the sidecar from outside.
+They use explicit endpoints or inline metadata, so the provider is never contacted.
 """
 
 from __future__ import annotations

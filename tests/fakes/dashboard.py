@@ -23,7 +23,7 @@ h1 { margin-top: 0; font-size: 1.4rem } a { display: block; margin: .6rem 0; pad
 
 @dataclass
 class Dashboard:
-    """What is served; `origin` is what Keystone must trust, `tokens` is what it has posted, `describe` gives lines about a token."""
+    """Keystone must trust `origin`. `tokens` holds the posted tokens, and `describe` returns lines about a token."""
 
     url: str = ""
     ways: Mapping[str, str] = field(default_factory=dict)

@@ -46,7 +46,7 @@ class Request:
 
 @dataclass(frozen=True)
 class Answer:
-    """An answer; a dict as body goes out as JSON."""
+    """A response. A dict body is sent as JSON."""
 
     status: int
     body: str | dict[str, Any] = ""
@@ -69,7 +69,7 @@ def redirect(url: str, **query: str) -> Answer:
 
 
 def hidden(fields: Mapping[str, str]) -> str:
-    """Form inputs that nobody sees."""
+    """Hidden form inputs."""
     return "".join(
         f'<input type="hidden" name="{html.escape(name)}" value="{html.escape(value)}">'
         for name, value in fields.items()

@@ -14,7 +14,7 @@ from tests.fakes.exchange import Answer, Request
 from tests.real.certificates import Authority
 
 LOOK = 0.05
-"""Seconds between two looks whether to end."""
+"""Seconds between checks for shutdown."""
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):
@@ -43,7 +43,7 @@ class _Server(http.server.ThreadingHTTPServer):
     daemon_threads = True
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """A client that goes away in the middle is no news."""
+        """Ignore clients that disconnect mid-request."""
 
 
 @contextmanager
@@ -56,7 +56,7 @@ def served(
     context.load_cert_chain(*authority.issue(folder, name, (host,)))
     handler = type("Handler", (_Handler,), {"answer": staticmethod(answer)})
     server = _Server((host, port), handler)
-    # The handshake is left to each connection's own thread: one that never ends it must not hold up the others.
+    # Each connection's thread does its own TLS handshake, so that a stalled one does not block the others.
     server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
     thread = threading.Thread(target=server.serve_forever, args=(LOOK,), daemon=True)
     thread.start()

@@ -88,7 +88,7 @@ def written(folder: Path, files: Mapping[str, bytes]) -> None:
 
 
 def asked(folder: Path, *words: str, address: str = "127.0.0.1") -> subprocess.CompletedProcess[str]:
-    """What the program says about the files of `folder` when it is run with these words."""
+    """Run the program with these arguments on the files in `folder`, and return its output."""
     run = folder / "run"
     run.mkdir(exist_ok=True)
     argv = [*sandbox(folder, run, address), program(HTTPD, "apache2-bin"), "-f", f"{CONFIG}/httpd-base.conf", *words]

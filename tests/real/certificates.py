@@ -46,7 +46,7 @@ def _certificate(subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePri
 
 @dataclass(frozen=True)
 class Authority:
-    """A certificate authority made when it is constructed."""
+    """A newly generated certificate authority."""
 
     name: str = "Moorage test authority"
     _key: ec.EllipticCurvePrivateKey = field(default_factory=lambda: ec.generate_private_key(ec.SECP256R1()))

@@ -43,7 +43,7 @@ async def chromium() -> AsyncIterator[Browser]:
 
 @contextlib.asynccontextmanager
 async def profile(browser: Browser) -> AsyncIterator[Page]:
-    """A page of a person who was never here."""
+    """Open a page in a fresh browser profile."""
     context = await browser.new_context(ignore_https_errors=True, viewport={"width": 1000, "height": 720})
     try:
         page = await context.new_page()

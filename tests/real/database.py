@@ -35,15 +35,15 @@ class Database(ABC):
 
     @abstractmethod
     def prepare(self) -> None:
-        """Make the data folder."""
+        """Create the data directory."""
 
     @abstractmethod
     def sql(self, text: str) -> str:
-        """What statements answer to the owner of the server, by its socket: rows as lines, cells apart by tabs."""
+        """Run statements as the server's owner over its socket, and return tab-separated rows."""
 
     @abstractmethod
     def set_password(self, password: str) -> None:
-        """Give USER another password; connections that stand go on."""
+        """Change USER's password. Existing connections stay open."""
 
     @abstractmethod
     def _argv(self) -> list[str]:
@@ -51,7 +51,7 @@ class Database(ABC):
 
     @abstractmethod
     def _first_words(self) -> Sequence[str]:
-        """Statements that make database and account."""
+        """Statements that create the database and the account."""
 
     def create(self) -> None:
         """Serve for the first time."""
@@ -61,7 +61,7 @@ class Database(ABC):
             self.sql(statement)
 
     def start(self) -> None:
-        """Serve; ready means that our own process holds the port and answers a question."""
+        """Start the server and wait until it owns the port and responds to a query."""
         self.process = Command(self.engine, self._argv(), self.folder, stop_signal=self.stop_signal).start()
         self.process.wait_until(self._answers, limit=60)
 
@@ -75,12 +75,12 @@ class Database(ABC):
         return True
 
     def stop(self) -> None:
-        """End it in order; what was written stays."""
+        """Shut down cleanly, keeping the data."""
         if self.process is not None:
             self.process.stop()
             self.process = None
 
 
 def asked(argv: Sequence[str], text: str) -> str:
-    """What a command-line client prints."""
+    """Run a command-line client and return its output."""
     return subprocess.run(argv, input=text, check=True, capture_output=True, text=True).stdout

@@ -98,7 +98,7 @@ class Directory:
             return probe.connect_ex(("127.0.0.1", self.port)) == 0
 
     def stop(self) -> None:
-        """End it; the data stays for the next `start`."""
+        """Stop the server, keeping the data for the next `start`."""
         if self.process:
             self.process.stop()
             self.process = None
@@ -120,7 +120,7 @@ class Directory:
                 connection.socket.close()
 
     def takes(self, dn: str, password: str) -> bool:
-        """Whether this login is right; raises LDAPException when nobody answers."""
+        """Return whether the credentials are valid. Raises LDAPException if the server is unreachable."""
         try:
             with self.connection(dn, password):
                 return True
@@ -161,7 +161,10 @@ def slapd(folder: Path, ldif: Path = EXAMPLE, suffix: str = "dc=planetexpress,dc
 
 @contextmanager
 def corp(folder: Path, *, users: int = 3) -> Iterator[Directory]:
-    """A directory below CORP: `users` people u0, u1, ... (password `<uid>-password`) in ou=people, nobody in ou=empty."""
+    """A directory under CORP with `users` users u0, u1, ... in ou=people and none in ou=empty.
+
+    Each password is `<uid>-password`.
+    """
     folder.mkdir(parents=True, exist_ok=True)
     tree = folder / "tree.ldif"
     tree.write_text(_people(users))

@@ -25,7 +25,7 @@ from moorage.kube.config import Connection
 from moorage.kube.credentials import Fixed, bearer
 
 Furnish = Callable[[Client], Awaitable[None]]
-"""Writes the same whoever calls it, and returns when its kinds are served."""
+"""Writes the same data for every caller, and returns once its kinds are served."""
 
 _KEPT: dict[Furnish, Path] = {}
 _ADMIN = User("moorage-admin", ("system:masters", AUTHENTICATED))
@@ -34,7 +34,7 @@ _ADMIN = User("moorage-admin", ("system:masters", AUTHENTICATED))
 
 @asynccontextmanager
 async def plainly(server: Server) -> AsyncIterator[Connection]:
-    """A second door of a started server: without TLS, for the administrator alone."""
+    """Add a plain HTTP listener to a running server, for the administrator only."""
     password = secrets.token_urlsafe()
 
     async def app(request: web.BaseRequest) -> web.StreamResponse:
@@ -67,14 +67,14 @@ async def api_server(folder: Path) -> AsyncIterator[Client]:
 
 @asynccontextmanager
 async def furnished(folder: Path, furnish: Furnish) -> AsyncIterator[Client]:
-    """A server that `furnish` has written to."""
+    """A server prepopulated by `furnish`."""
     if furnish not in _KEPT:
         kept = Path(mkdtemp(prefix="furnished-"))
         atexit.register(shutil.rmtree, kept, ignore_errors=True)
         async with api_server(kept) as client:
             await furnish(client)
         _KEPT[furnish] = kept
-    unneeded = shutil.ignore_patterns("store.reserve")  # room for the day on which the disk is full: taken anew
+    unneeded = shutil.ignore_patterns("store.reserve")  # space reserved for a full disk; it is recreated
     shutil.copytree(_KEPT[furnish] / "data", folder / "data", ignore=unneeded)
     async with api_server(folder) as client:
         yield client

@@ -37,7 +37,7 @@ QUICK = "-XX:TieredStopAtLevel=1 -XX:-UseG1GC -XX:+UseSerialGC -XX:+UnlockDiagno
 DATABASE = Path("data", "h2", "keycloakdb.mv.db")
 """Of `--db=dev-file`, in its folder."""
 PATIENCE = 480.0
-"""Seconds until it must answer; 20 on a quiet machine."""
+"""Startup timeout in seconds. Startup takes 20 s on an idle machine."""
 
 
 @dataclass
@@ -52,7 +52,7 @@ class Keycloak:
     process: Process | None = None
 
     def start(self) -> None:
-        """Serve; returns when it answers."""
+        """Start the server and wait until it responds."""
         where = urlsplit(self.url)
         host, port = where.hostname or "", where.port or 443
         self.process = process = self.command.start()
@@ -61,7 +61,7 @@ class Keycloak:
         )
 
     def stop(self) -> None:
-        """End it."""
+        """Stop the server."""
         if self.process is not None:
             self.process.stop()
             self.process = None
@@ -238,7 +238,7 @@ def _home(folder: Path) -> Path:
 
 
 def _imported(realms: Sequence[dict[str, Any]]) -> Path:
-    """A database with these realms, made once: tables and key pairs take Keycloak 40 seconds of CPU, and come to the same each time."""
+    """A cached database with these realms. Creating its tables and key pairs takes Keycloak 40 s of CPU."""
     digest = hashlib.sha256(json.dumps([VERSION, ADMIN, ADMIN_PASSWORD, realms]).encode()).hexdigest()[:12]
     kept = CACHE / f"keycloak-{digest}.mv.db"
     with kept.with_suffix(".lock").open("w") as lock:
@@ -294,7 +294,7 @@ def _serving(
 
 
 async def redirect(served: Keycloak, realms: Sequence[dict[str, Any]]) -> None:
-    """Tell it where its clients' people come back to: the addresses are another run's each time, the database is not."""
+    """Set the clients' redirect URIs, which change on every run while the database is cached."""
     for path, uris in _redirects(realms):
         (client,) = await served.manage("GET", path)
         changed = {**client, "redirectUris": uris}

@@ -71,11 +71,11 @@ class Keystone:
 
     @property
     def socket(self) -> Path:
-        """The Unix socket that it answers on as well, for a sidecar."""
+        """The additional Unix socket for a sidecar."""
         return self.folder / "run" / "keystone.sock"
 
     def reload(self) -> None:
-        """Start the workers anew, so that they read the domain files again; returns when none of before is left and it answers."""
+        """Restart the workers to reread the domain files. Waits until the old ones have exited and Keystone responds."""
         master = children(self.process.pid)[0]
         before = set(children(master))
         os.kill(master, signal.SIGHUP)
@@ -156,9 +156,10 @@ def keystone(
     public: Path | None = None,
     **environment: str,
 ) -> Iterator[Keystone]:
-    """Serve a Keystone from `folder`; put domain files into `<folder>/etc/domains` before, or use `reload`.
+    """Serve a Keystone from `folder`. Put domain files in `<folder>/etc/domains` first, or call `reload`.
 
-    A request lasts `longest` seconds at most. `public` is a folder of authorities that stands for the image's own. `conf` are further lines of keystone.conf, sections and all; files that they name belong into `<folder>/etc`.
+    `longest` is the request timeout in seconds. `public` is a CA directory that replaces the image's. `conf` adds lines
+    to keystone.conf, including section headers. Files that they name belong in `<folder>/etc`.
     """
     folder.mkdir(parents=True, exist_ok=True)
     root, port = image(), free_port()

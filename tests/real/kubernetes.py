@@ -37,7 +37,7 @@ class Kubernetes:
 
     @property
     def trust(self) -> ssl.SSLContext:
-        """A client context that trusts the server's authority; without one, its self-made certificate."""
+        """A client context that trusts the server's CA, or its self-signed certificate if it has no CA."""
         if self.ca:
             return ssl.create_default_context(cadata=self.ca.decode())
         context = ssl.create_default_context()
@@ -50,7 +50,7 @@ class Kubernetes:
 
 
 def write_kubeconfig(path: Path, url: str, token: str) -> Path:
-    """Write a kubeconfig that skips the check of the server's self-made certificate."""
+    """Write a kubeconfig that skips verification of the server's self-signed certificate."""
     config = {
         "apiVersion": "v1",
         "kind": "Config",

@@ -10,7 +10,7 @@ from pathlib import Path
 
 
 def free_port(host: str = "127.0.0.1") -> int:
-    """A TCP port that nobody listens on now; another process may take it, so check with `holds` after the start."""
+    """Find a free TCP port. Another process may take it, so check with `holds` after starting the server."""
     with socket.socket() as probe:
         probe.bind((host, 0))
         return int(probe.getsockname()[1])

@@ -42,7 +42,7 @@ class Process:
         return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:])
 
     def wait_until(self, ready: Callable[[], bool], *, limit: float = 60.0) -> None:
-        """Ask until the answer is yes; raises NotReady when the process ends first or the limit (seconds) is over."""
+        """Poll until the check passes. Raises NotReady if the process exits or the limit (seconds) is reached."""
         deadline = time.monotonic() + limit
         while not ready():
             try:
@@ -54,7 +54,7 @@ class Process:
             raise NotReady(f"{self.name} ended with {code}\n{self.tail()}")
 
     def stop(self) -> int:
-        """End the child; returns its exit code (negative for a signal)."""
+        """Stop the child and return its exit code (negative for a signal)."""
         if self.child.poll() is None:
             self.child.send_signal(self.stop_signal)
             try:
@@ -66,7 +66,7 @@ class Process:
 
 @dataclass(frozen=True)
 class Command:
-    """What to start: `argv` in `folder`, its output into `folder/<name>.log`."""
+    """Runs `argv` in `folder`, logging to `folder/<name>.log`."""
 
     name: str
     argv: Sequence[str]
@@ -89,7 +89,7 @@ class Command:
 def running(
     command: Command, *, port: int = 0, ready: Callable[[], bool] = lambda: True, limit: float = 60.0
 ) -> Iterator[Process]:
-    """Run the command for the time of a `with`: ready means that it holds `port` (0 for none) and `ready` says so."""
+    """Run the command for the duration of the block, waiting until it owns `port` (0 for none) and `ready` is true."""
     process = command.start()
     try:
         process.wait_until(lambda: (not port or holds(process.pid, port)) and ready(), limit=limit)
@@ -99,7 +99,7 @@ def running(
 
 
 def poll(question: Callable[[], bool], *, what: str, limit: float = 30.0) -> None:
-    """Ask until yes; for conditions of a server that no process of ours stands for. Raises TimeoutError."""
+    """Poll until the check passes, when there is no child process to monitor. Raises TimeoutError."""
     deadline = time.monotonic() + limit
     while not question():
         if time.monotonic() > deadline:

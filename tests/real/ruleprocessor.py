@@ -48,7 +48,7 @@ class RuleProcessor:
 
 @contextmanager
 def rule_processor() -> Iterator[RuleProcessor]:
-    """Start the process; it ends with the `with`."""
+    """Run the process for the duration of the block."""
     root = image()
     command = [
         *("bwrap", "--ro-bind", str(root.root), "/", "--proc", "/proc", "--dev", "/dev", "--tmpfs", "/tmp"),

@@ -18,7 +18,7 @@ from oslo_config import cfg
 
 
 def processed(rules: Any, claims: Any) -> Any:
-    """What RuleProcessor returns, or the class and the text of what it raises."""
+    """Return RuleProcessor's result, or the class and message of its exception."""
     try:
         return utils.RuleProcessor("oracle", rules).process(claims)
     except Exception as error:  # noqa: BLE001  (whatever Keystone raises is the answer)

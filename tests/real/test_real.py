@@ -32,7 +32,7 @@ FRY = "uid=fry,ou=people,dc=planetexpress,dc=com"
 
 
 def test_a_port_of_another_process_is_not_ours(tmp_path: Path) -> None:
-    """`holds` tells who listens, so that a test never talks to a stranger."""
+    """`holds` identifies the listener, so that a test never talks to an unrelated process."""
     with socket.socket() as listener:
         listener.bind(("127.0.0.1", 0))
         listener.listen()
@@ -52,7 +52,7 @@ def test_a_server_that_dies_at_start_says_its_last_words(tmp_path: Path) -> None
 
 @pytest.mark.e2e
 def test_a_directory_takes_logins_and_new_passwords(directory: Directory) -> None:
-    """The example's people can log in; a changed password counts at once; a stopped directory answers nobody, a started one again."""
+    """The example users can log in, password changes apply immediately, and the server can be stopped and restarted."""
     assert directory.takes(FRY, "fry")
     directory.set_password(FRY, "slurm")
     assert not directory.takes(FRY, "fry")
@@ -98,7 +98,6 @@ def test_a_keystone_gives_its_administrator_a_token(real_keystone: Keystone) -> 
 
 @pytest.mark.conformance
 def test_etcd_is_healthy(real_etcd: Etcd) -> None:
-    """It answers on its own port."""
     with urllib.request.urlopen(f"{real_etcd.url}/version", timeout=5) as answer:
         assert json.load(answer)["etcdserver"] == "3.5.21"
 

@@ -14,7 +14,7 @@ from pathlib import Path
 
 
 class ServerMissing(Exception):
-    """A program is not installed; says which Debian package has it."""
+    """A program is not installed. The message names its Debian package."""
 
 
 def program(path: Path, package: str) -> str:

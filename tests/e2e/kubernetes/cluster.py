@@ -1,8 +1,8 @@
-"""A cluster for the operator: real kube-apiserver and controllers, our node as kubelet, replicas of `moorage run` as processes.
+"""A test cluster: a real kube-apiserver and controllers, Moorage's node as kubelet and `moorage run` replicas.
 
-Enters: a folder. Leaves: a `Cluster` for the time of a `with`. Each replica acts as the ServiceAccount of `moorage crds` by a
-token of its own, so that missing rights show, and so that the audit log tells the replicas apart. Replicas see the Services by
-name through a hosts file of their own (bubblewrap), as a cluster's DNS would; a forwarder stands for the webhook's Service.
+Each replica is a process with its own token for the ServiceAccount from `moorage crds`, which exposes missing
+permissions and distinguishes replicas in the audit log. A private hosts file (bubblewrap) replaces cluster DNS, and a
+forwarder replaces the webhook's Service.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""Our node as the kubelet of a real kube-apiserver, which has none: a program that runs until SIGTERM.
+"""Run Moorage's node as the kubelet of a real kube-apiserver until SIGTERM, then clean up.
 
-Enters: kubeconfig, data folder, further images as NAME=FOLDER. Leaves: nothing when it was told to stop. The manifests are the operator's, unchanged.
+Takes a kubeconfig, a data directory and extra images as NAME=FOLDER. Runs the operator's manifests unchanged.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""`moorage up` as a process on a folder of the test's own, with a real directory beside it.
+"""Run `moorage up` in a test directory, next to a real LDAP server.
 
-Enters: a folder. Leaves: a running machine that can be stopped, killed and started again on the same data. At the end nothing
-that was started here is left: pods that a killed machine left behind are ended by a last life of it.
+Tests can stop, kill and restart it on the same data. If a killed machine left pods running, teardown starts it once
+more to stop them.
 """
 
 from __future__ import annotations

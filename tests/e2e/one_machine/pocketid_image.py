@@ -1,6 +1,6 @@
-"""The fake Pocket-ID as images for one-machine mode: folders with an `image.toml`, as anybody would bring the real one.
+"""Package the fake Pocket-ID as a one-machine image: a directory with an `image.toml`, as for the real server.
 
-Enters: a folder, a version. Leaves: the folder of a recipe. The fake's sources stand in the recipe, what they import is laid in by uv from our locks.
+The recipe contains the fake's sources, and uv installs their dependencies from the lock files.
 """
 
 from __future__ import annotations

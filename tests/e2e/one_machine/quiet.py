@@ -1,7 +1,6 @@
-"""Looks for secrets and open doors: in everything that a running machine says, shows or listens on.
+"""Look for leaked secrets and exposed ports in a running machine's output, objects and listeners.
 
-Enters: a Machine, a Cloud. Leaves: texts by place, secret values by name, addresses. It must not print what it finds: a place
-and the name of a secret are enough.
+Report only the location and the secret's name, never its value.
 """
 
 from __future__ import annotations

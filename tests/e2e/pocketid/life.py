@@ -1,6 +1,6 @@
-"""The stages of a client's life, each with its login; a life ends with nothing left at Pocket-ID.
+"""The stages of a client's lifecycle, each checked with a login, ending with nothing left in Pocket-ID.
 
-Enters: a Site, a way to kill the operator and start it again. Leaves: assertions. Where the operator runs makes no difference.
+The caller supplies a way to kill and restart the operator, so the stages work wherever it runs.
 """
 
 from __future__ import annotations

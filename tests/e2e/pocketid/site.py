@@ -1,6 +1,6 @@
-"""examples/pocketid-client at a fake Pocket-ID that is a process of its own; what an administrator and an application do there.
+"""examples/pocketid-client against a fake Pocket-ID process, with administrator and application actions.
 
-Enters: a kubeconfig, a served Pocket-ID. Leaves: a Site. It must not invent fields: what people copy is what is tested.
+Do not add fields here: the tests must cover what users copy.
 """
 
 from __future__ import annotations

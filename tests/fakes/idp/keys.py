@@ -52,7 +52,7 @@ class SigningKey:
         return f"{head}.{b64url(self.sign(head.encode()))}"
 
     def certificate(self, days: int = 30) -> str:
-        """A self-made certificate as the base64 of its DER; it ended already when `days` is negative."""
+        """A self-signed certificate as base64 DER, already expired if `days` is negative."""
         name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, f"fake-idp-{self.kid}")])
         now = datetime.now(UTC)
         builder = (
@@ -77,5 +77,8 @@ def _pair(_number: int) -> rsa.RSAPrivateKey:
 
 
 def kept() -> SigningKey:
-    """A key of one of four pairs of this process, in turn: to make a pair takes longer than most tests, and where nobody forges it need not be new."""
+    """Reuse one of four cached key pairs in turn.
+
+    Generating a pair takes longer than most tests, and only forgery tests need a new one.
+    """
     return SigningKey(private=_pair(next(_TURN) % 4))

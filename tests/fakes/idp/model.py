@@ -18,7 +18,7 @@ POST = "urn:oasis:names:tc:SAML:2.0:bindings:HTTP-POST"
 
 @dataclass(frozen=True)
 class User:
-    """A person; the password is `<name>-pw`."""
+    """A user whose password is `<name>-pw`."""
 
     name: str
     groups: tuple[str, ...] = ()
@@ -79,7 +79,7 @@ class ServiceProvider:
 
 
 class SamlFault(Enum):
-    """What is wrong with the next responses, or unusual about them."""
+    """A defect or unusual feature to put in the next responses."""
 
     NONE = "signed as it should be"
     UNSIGNED = "neither response nor assertion is signed"
@@ -116,7 +116,7 @@ class Realm:
     fault: SamlFault = SamlFault.NONE
     down: bool = False
     answers: threading.Event = field(default_factory=_set)
-    """Cleared: requests are taken and not answered, until it is set again."""
+    """While this is cleared, requests are accepted but get no response."""
     lifetime: float = 300.0
     revoked: set[str] = field(default_factory=set)
     codes: dict[str, dict[str, Any]] = field(default_factory=dict)
@@ -126,7 +126,7 @@ class Realm:
         self.key = SigningKey()
 
     def user(self, name: str, password: str) -> User | None:
-        """The person that these words prove, if any."""
+        """Return the user with these credentials, if any."""
         return next((item for item in self.users if (item.name, item.password) == (name, password)), None)
 
     def client(self, id: str, secret: str | None = None) -> Client | None:

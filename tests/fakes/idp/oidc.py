@@ -83,13 +83,13 @@ def _times(realm: Realm, issuer: str) -> dict[str, Any]:
 
 
 def access_token(realm: Realm, issuer: str, client: Client, user: User) -> str:
-    """A bearer token of a person by way of a client."""
+    """Issue a bearer token for a user and a client."""
     claims = {**_times(realm, issuer), **user.claims, "aud": [client.id, *client.audience], "azp": client.id}
     return realm.key.jwt({**claims, "jti": secrets.token_hex(8), "typ": "Bearer", "scope": "openid email profile"})
 
 
 def _claims(realm: Realm, text: str) -> dict[str, Any] | None:
-    """The claims of a token of ours that still counts."""
+    """Return the claims of a valid token issued here."""
     try:
         head, body, _ = text.split(".")
         claims: dict[str, Any] = json.loads(base64.urlsafe_b64decode(body + "=="))
@@ -101,7 +101,7 @@ def _claims(realm: Realm, text: str) -> dict[str, Any] | None:
 
 
 def introspect(realm: Realm, request: Request) -> Answer:
-    """RFC 7662: active only for the audience that asks."""
+    """RFC 7662 introspection. A token is active only if the caller is its audience."""
     client = realm.client(*request.credentials)
     if client is None:
         return Answer(401, {"error": "invalid_client"})
@@ -112,7 +112,7 @@ def introspect(realm: Realm, request: Request) -> Answer:
 
 
 def userinfo(realm: Realm, request: Request) -> Answer:
-    """The person of a bearer token."""
+    """Describe the bearer token's user."""
     claims = _claims(realm, request.bearer)
     if claims is None:
         return Answer(401, {"error": "invalid_token"})
@@ -120,6 +120,6 @@ def userinfo(realm: Realm, request: Request) -> Answer:
 
 
 def logout(request: Request) -> Answer:
-    """Ends nothing, for there is no session here; sends the browser back."""
+    """Redirect the browser back. The fake has no session to close."""
     back = request.query.get("post_logout_redirect_uri", "")
     return redirect(back) if back else Answer(200, "<p>Signed out.</p>")

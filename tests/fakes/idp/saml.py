@@ -71,7 +71,7 @@ def _at(minutes: float) -> str:
 
 
 def assertion(realm: Realm, entity: str, provider: ServiceProvider, user: User, request_id: str) -> etree._Element:
-    """An unsigned assertion about a person, with the realm's fault in it where it belongs there."""
+    """Build an unsigned assertion for a user, applying the realm's fault if relevant."""
     fault = realm.fault
     begin = 60 if fault is SamlFault.EARLY else -5
     end = -60 if fault is SamlFault.EXPIRED else 120 if fault is SamlFault.EARLY else 5
@@ -99,7 +99,7 @@ def assertion(realm: Realm, entity: str, provider: ServiceProvider, user: User, 
 
 
 def response(realm: Realm, entity: str, provider: ServiceProvider, user: User, request_id: str) -> bytes:
-    """A Response for a person; the assertion is signed, unless the realm's fault says otherwise."""
+    """Build a Response for a user. The assertion is signed unless the realm's fault prevents it."""
     fault = realm.fault
     answers = "" if fault is SamlFault.UNSOLICITED else f' InResponseTo="{request_id}"'
     made = etree.fromstring(
@@ -121,7 +121,7 @@ def response(realm: Realm, entity: str, provider: ServiceProvider, user: User, r
 
 
 def logout(realm: Realm, entity: str, request: Request) -> Answer:
-    """Answer a LogoutRequest by a signed LogoutResponse, of the POST binding where the service provider has one."""
+    """Reply with a signed LogoutResponse, using the POST binding if the service provider has one."""
     message = _message(request.query["SAMLRequest"])
     issuer = message.findtext(f"{{{A}}}Issuer", "")
     provider = next(item for item in realm.providers if item.entity_id == issuer)

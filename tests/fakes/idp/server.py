@@ -18,12 +18,12 @@ from tests.fakes.served import served
 from tests.real.certificates import Authority
 
 SILENCE = 120.0
-"""Seconds after which a realm that was told to keep silent answers all the same."""
+"""Seconds after which a paused realm responds anyway."""
 
 
 @dataclass
 class FakeIdp:
-    """What is served; `journal` holds `METHOD path` of each request."""
+    """A running provider. `journal` holds `METHOD path` for each request."""
 
     url: str
     realms: dict[str, Realm]
@@ -46,18 +46,18 @@ class FakeIdp:
         return saml.metadata(self.realms[name], self.entity(name), **how)
 
     def token(self, realm: str, user: str, client: str) -> str:
-        """A bearer token of a person, without asking over the wire."""
+        """Issue a bearer token for a user without an HTTP request."""
         found = self.realms[realm]
         person = next(item for item in found.users if item.name == user)
         held = next(item for item in found.clients if item.id == client)
         return oidc.access_token(found, self.issuer(realm), held, person)
 
     def asked(self, method: str, end: str) -> int:
-        """How often a path with this end was asked for."""
+        """Count the requests whose path has this suffix."""
         return sum(line.startswith(f"{method} ") and line.endswith(end) for line in self.journal)
 
     def answer(self, request: Request) -> Answer:
-        """What a realm says."""
+        """Handle a request to a realm."""
         self.journal.append(f"{request.method} {request.path}")
         _, head, name, action = (*request.path.split("/", 3), "", "", "")[:4]
         realm = self.realms.get(name)

@@ -74,7 +74,7 @@ def delete(call: Call) -> Answer:
 
 
 def set_permissions(call: Call) -> Answer:
-    """Ids are kept by key; what goes takes its grants with it. New ones come in no order."""
+    """Permissions keep their IDs by key. Removing one removes its grants, and new ones are unordered."""
     wanted = as_members(call.json()).objects("permissions") or []
     rows = [tuple(item.text(name) or "" for name in ("key", "name", "description")) for item in wanted]
     _judge(rows)
@@ -97,7 +97,7 @@ def set_permissions(call: Call) -> Answer:
 
 
 def _judge(rows: list[tuple[str, ...]]) -> None:
-    """Lengths of every entry first, then keys; the former are told without their entry's number."""
+    """Validate all lengths first, then keys. Length errors omit the entry's index."""
     faults = Faults()
     for key, name, description in rows:
         bounded(faults, "key", key, (1, 128))

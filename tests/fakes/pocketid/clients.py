@@ -35,7 +35,7 @@ def found(call: Call) -> Client:
 
 
 def written(call: Call, body: Members, faults: Faults) -> dict[str, Any]:
-    """The settings that a write says, everything left out at its default; what is wrong goes into `faults`."""
+    """Parse the settings of a write, defaulting omitted fields and adding errors to `faults`."""
     name, description = body.text("name") or "", body.text("description") or ""
     public = body.flag("isPublic")
     settings = {
@@ -75,7 +75,7 @@ def _check_urls(settings: dict[str, Any], faults: Faults) -> None:
 
 
 def _identity(call: Call, item: Members) -> dict[str, Any]:
-    """An entry as it is kept: unknown members dropped, nothing judged but the keys of a newer server."""
+    """Drop an entry's unknown fields. Only keys are validated, and only by newer servers."""
     named = {name: item.text(name) or "" for name in ("issuer", "subject", "audience", "jwks")}
     keys = known_keys(item) if call.fake.level >= (2, 15) else []
     return named | {"replayProtection": item.flag("replayProtection"), "publicKeys": keys}
@@ -154,7 +154,7 @@ def refresh(call: Call) -> Answer:
 
 
 def apply_document(client: Client, document: dict[str, Any]) -> None:
-    """What a metadata document owns of its client."""
+    """Set the client fields that a metadata document controls."""
     client.settings |= {
         "name": document.get("client_name", client.id)[:50],
         "callbackURLs": list(document.get("redirect_uris", ())),

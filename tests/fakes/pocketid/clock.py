@@ -30,7 +30,7 @@ class Clock:
         return self._last
 
     def fresh(self, moment: int) -> str:
-        """As an answer shows a row that was just made."""
+        """Format a timestamp for a newly created row."""
         seconds, rest = divmod(moment, SECOND)
         local = datetime.fromtimestamp(seconds, UTC).astimezone(self.zone)
         fraction = f".{rest:09}".rstrip("0")
@@ -42,5 +42,5 @@ class Clock:
         )
 
     def stored(self, moment: int) -> str:
-        """As an answer shows a row that was read back."""
+        """Format a timestamp for a row that was read back."""
         return datetime.fromtimestamp(moment // SECOND, UTC).strftime("%Y-%m-%dT%H:%M:%SZ")

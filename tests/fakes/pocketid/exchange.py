@@ -40,7 +40,7 @@ class Request:
 
 @dataclass(frozen=True)
 class Answer:
-    """An answer; anything but bytes or None goes out as JSON."""
+    """A response. Any body other than bytes or None is sent as JSON."""
 
     status: int = 200
     body: Any = None
@@ -54,7 +54,7 @@ class Answer:
 
 
 def json_answer(body: Any, status: int = 200) -> Answer:
-    """An answer of the API."""
+    """An API response."""
     return Answer(status, body, {"Content-Type": "application/json; charset=utf-8"} | API_HEADERS)
 
 
@@ -62,7 +62,7 @@ NOTHING = Answer(204, None, API_HEADERS)
 
 
 def see(location: str, status: int = 302, headers: Mapping[str, str] | None = None) -> Answer:
-    """A redirect; 302 has a page for people."""
+    """A redirect. A 302 includes an HTML body."""
     page = {} if status == 303 else {"Content-Type": "text/html; charset=utf-8"}
     body = None if status == 303 else f'<a href="{location}">Found</a>.\n\n'.encode()
     return Answer(status, body, {"Location": location, **page, **(headers or {})})
@@ -70,7 +70,7 @@ def see(location: str, status: int = 302, headers: Mapping[str, str] | None = No
 
 @dataclass(frozen=True)
 class Call:
-    """What a handler gets: the request, the path's parameters, who asks, and the fake."""
+    """A handler's input: the request, path parameters, caller and fake."""
 
     fake: Fake
     request: Request

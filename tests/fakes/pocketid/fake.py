@@ -40,10 +40,10 @@ class Fake:
     """One server.
 
     Args:
-        version: what it says it is; what it can do follows, the newest when that cannot be read.
-        level: what it can do, when it is not what it says.
-        zone_minutes: its time zone.
-        limited: the rate limiter is on.
+        version: the reported version, which also selects features (the newest if it cannot be parsed).
+        level: the feature level, if different from `version`.
+        zone_minutes: the time zone offset.
+        limited: whether the rate limiter is on.
     """
 
     def __init__(
@@ -66,17 +66,17 @@ class Fake:
         self.ui_config_disabled = False
         self.insecure_callbacks = True
         self.logos: dict[str, str] = {}
-        """What a download of a URL comes to; see `logos`."""
+        """The download result for each URL; see `logos`."""
         self.downloads: list[str] = []
         """URLs that the server was told to download."""
         self.documents: dict[str, dict[str, Any]] = {}
         """Client metadata documents by URL."""
         self.told: dict[str, list[str]] = {}
-        """Every secret that was ever sent or told, by client: for proofs that what was retired fails. The store holds hashes only."""
+        """Every secret received or returned, by client, to check that retired ones fail. The store has only hashes."""
         self.forced_prefixes: deque[str] = deque()
         """How the next generated secrets begin."""
         self.refuse_first = 0
-        """Requests with the static key that are still answered 401, as parallel first ones may be."""
+        """The number of static-key requests still to reject with 401, as can happen to concurrent first requests."""
         self.interactions: dict[str, Interaction] = {}
         self.pushed: dict[str, Mapping[str, str]] = {}
         self._suffix = new_id()[:6]
@@ -93,10 +93,10 @@ class Fake:
         """The configuration's keys at this version."""
         return tuple(DEFAULTS) + (("autoCreateOidcClientSecret",) if self.level >= (2, 17) else ())
 
-    # --- who asks
+    # --- authentication
 
     def identify(self, request: Request) -> tuple[User | None, str]:
-        """Who asks, and by what: `static`, `key`, `session`; (None, "") for nobody."""
+        """Return the caller and the method (`static`, `key` or `session`), or (None, "") if unauthenticated."""
         key = request.headers.get("x-api-key", "")
         if key and key == self.api_key:
             if self.refuse_first:
@@ -109,7 +109,7 @@ class Fake:
         return self._by_session(request.bearer)
 
     def _static_owner(self) -> User:
-        """Made at the first use of the key."""
+        """The key's owner, created on first use."""
         if STATIC_OWNER not in self.store.users:
             named = {"username": f"static-api-user-{self._suffix}", "firstName": "Static API User", "lastName": ""}
             settings = named | {
@@ -162,7 +162,7 @@ class Fake:
         return token
 
     def authenticates(self, client: str, value: str) -> bool:
-        """Whether the value is an active secret of the client, asked without a request."""
+        """Return whether the value is an active secret of the client, without an HTTP request."""
         held = self.store.clients.get(client)
         now = self.clock.now()
         return held is not None and any(item.digest == digest(value) and item.active(now) for item in held.secrets)

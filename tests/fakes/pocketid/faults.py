@@ -64,7 +64,7 @@ class Fault:
         return True
 
     async def before(self) -> Answer | None:
-        """What happens before the request is served; an answer takes its place."""
+        """Apply the fault before the request is handled. A returned response replaces the handler's."""
         self.loop = asyncio.get_running_loop()
         self.reached.set()
         match self.kind:
@@ -105,7 +105,7 @@ class Faults:
 
 @dataclass(frozen=True)
 class Entry:
-    """One request: who asked (`static`, `key`, `session`, ``), which route, what came of it. Bodies as hashes only."""
+    """One logged request: caller (`static`, `key`, `session` or empty), route and result. Bodies are only hashed."""
 
     number: int
     method: str

@@ -22,7 +22,7 @@ _TIMEOUT = aiohttp.ClientTimeout(total=10)
 
 
 async def asserted(fake: Fake, client: Client, identity: dict[str, Any], token: str) -> None:
-    """Whether the token speaks for the client: signature, subject, audience, end, and not a second time."""
+    """Check a client assertion's signature, subject, audience and expiry, and reject replays."""
     claims = verify(token, identity["publicKeys"] or await _keys(identity))
     audience = claims.get("aud")
     heard = audience if isinstance(audience, list) else [audience]

@@ -20,7 +20,7 @@ class _Bucket:
 
 
 class Limiter:
-    """Off unless asked for. `clock` tells seconds; a test lets it stand."""
+    """Disabled by default. `clock` returns seconds, and tests can freeze it."""
 
     def __init__(self, on: bool = False) -> None:
         self.on = on

@@ -18,7 +18,7 @@ def page(
     columns: Mapping[str, Callable[[T], Any]],
     shown: Callable[[T], Any],
 ) -> dict[str, Any]:
-    """One page; one beyond the end is the last."""
+    """Return one page, or the last page if the number is too high."""
     number, limit, column, down = _wanted(query)
     text = query.get("search", "")
     found = [row for row in rows if not text or any(like(text, item) for item in searched(row))]

@@ -52,7 +52,7 @@ def _asked(call: Call) -> Mapping[str, str]:
 
 
 def _client(call: Call, id: str) -> Client | None:
-    """A client of the store; one of a metadata document is made at its first authorization, if its URL may."""
+    """Look up a client. A metadata document's client is created on first authorization, if its URL is allowed."""
     client = call.store.clients.get(id)
     document = call.fake.documents.get(id)
     if client is None and document is not None and call.fake.config["cimdUrlAllowlist"] != "[]":
@@ -63,7 +63,7 @@ def _client(call: Call, id: str) -> Client | None:
 
 
 def _problem(call: Call, client: Client, asked: Mapping[str, str]) -> str:
-    """What is wrong with a request whose redirect_uri is right."""
+    """Validate a request whose redirect_uri has been accepted."""
     redirect, settings = asked.get("redirect_uri", ""), client.settings
     if len(asked.get("state", "")) < 8:
         return "invalid_state"
@@ -104,7 +104,7 @@ def scopes_of(asked: Mapping[str, str]) -> tuple[str, ...]:
 
 
 def _steps(client: Client, user: User, scopes: tuple[str, ...], done: set[str]) -> list[str]:
-    """What the user still has to do."""
+    """The user's remaining interaction steps."""
     needed = []
     if client.settings["requiresReauthentication"] and "reauthenticate" not in done:
         needed.append("reauthenticate")
@@ -153,7 +153,7 @@ async def push(call: Call) -> Answer:
 
 
 def preview(call: Call) -> Answer:
-    """What a user would get from a client."""
+    """Preview what a client would issue for a user."""
     client: Client = one_of(call.store.clients, call.params["id"], "OIDC client")
     user = call.store.users.get(call.params["u"])
     if user is None:

@@ -82,7 +82,7 @@ def read(call: Call) -> Answer:
 
 
 def upload(call: Call) -> Answer:
-    """The name's extension alone tells the type."""
+    """The file extension alone determines the type."""
     part = _part(call)
     client = _client(call)
     if part is None:

@@ -15,12 +15,12 @@ STATIC_OWNER = "00000000-0000-0000-0000-000000000000"
 
 
 def new_id() -> str:
-    """A UUID as the server makes them."""
+    """A UUID in the server's format."""
     return str(uuid.uuid4())
 
 
 def digest(text: str) -> str:
-    """What is kept of a secret, a key, a code."""
+    """The stored hash of a secret, key or code."""
     return hashlib.sha256(text.encode()).hexdigest()
 
 
@@ -110,7 +110,7 @@ class Api:
 
 @dataclass
 class Grant:
-    """What a client holds on an API, by flow: whether at all, and which permissions."""
+    """A client's access and permissions on an API, per flow."""
 
     user: bool = False
     client: bool = False

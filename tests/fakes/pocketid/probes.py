@@ -22,7 +22,7 @@ SCOPES = "openid profile email groups"
 
 @dataclass(frozen=True)
 class Said:
-    """An answer of the token endpoint."""
+    """A response from the token endpoint."""
 
     status: int
     body: Mapping[str, Any]
@@ -34,20 +34,20 @@ class Said:
 
 @dataclass(frozen=True)
 class Browser:
-    """A user that is logged in: his session, which goes with every request."""
+    """A logged-in user whose session is sent with every request."""
 
     http: aiohttp.ClientSession
     url: str
     session: str
 
     async def get(self, path: str) -> str:
-        """Where a request is sent to; "" when it is answered in place."""
+        """Return the redirect target, or "" if there is no redirect."""
         headers = {"Authorization": f"Bearer {self.session}"}
         async with self.http.get(self.url + path, headers=headers, allow_redirects=False) as answer:
             return answer.headers.get("Location", "")
 
     async def agree(self, interaction: str) -> str:
-        """Give consent; the path that goes on."""
+        """Give consent and return the next path."""
         headers = {"Authorization": f"Bearer {self.session}"}
         path = f"{self.url}/api/oidc/interactions/{interaction}/complete"
         async with self.http.post(path, headers=headers, json={"step": "consent"}) as answer:
@@ -61,7 +61,7 @@ async def ask_token(
     basic: tuple[str, str] | None = None,
     path: str = "/api/oidc/token",
 ) -> Said:
-    """One request to the token endpoint, or to a neighbour of it; `basic` is client id and secret for a header, form-encoded as RFC 6749 says."""
+    """Call the token endpoint or a related one. `basic` is the client ID and secret, form-encoded per RFC 6749."""
     headers = {"Content-Type": "application/x-www-form-urlencoded"}
     if basic:
         text = ":".join(map(quote_plus, basic))
@@ -88,10 +88,10 @@ async def log_in(http: aiohttp.ClientSession, url: str, api_key: str, user: str)
 
 
 async def authorize(browser: Browser, client: str, redirect: str, secret: str = "", **asked: str) -> Mapping[str, str]:
-    """Send the user through; the parameters at the callback, or {"refused": where he ended instead}.
+    """Run the authorization flow and return the callback's parameters, or {"refused": final location}.
 
     Args:
-        secret: the request is pushed first (RFC 9126), as the client with this secret.
+        secret: push the request first (RFC 9126), authenticating the client with this secret.
     """
     wanted = {
         "client_id": client,
@@ -121,7 +121,7 @@ async def _push(browser: Browser, client: str, secret: str, wanted: Mapping[str,
 async def code_form(
     browser: Browser, client: str, redirect: str, pkce: bool = True, pushed_with: str = ""
 ) -> Mapping[str, str]:
-    """The user's part of the flow: the form that turns his code into tokens, or the error at the callback, or {"refused": ...}."""
+    """Run the user's part of the flow. Return the code exchange form, the callback's error or {"refused": ...}."""
     verifier = secrets.token_urlsafe(40)
     hashed = base64.urlsafe_b64encode(hashlib.sha256(verifier.encode()).digest()).decode().rstrip("=")
     proof = {"code_challenge": hashed, "code_challenge_method": "S256"} if pkce else {}

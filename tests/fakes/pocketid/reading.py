@@ -12,7 +12,7 @@ from typing import Any
 
 
 class Problem(Exception):
-    """An answer with the error envelope."""
+    """An error response in the server's envelope."""
 
     def __init__(self, status: int, code: str, text: str = "", **details: Any) -> None:
         self.status, self.code, self.text, self.details = status, code, text or code.replace("_", " "), details

@@ -16,7 +16,7 @@ _OIDC, _GROUP, _USER, _API = "/api/oidc/clients", "/api/user-groups", "/api/user
 
 
 class Who(Enum):
-    """Who may ask."""
+    """The access level that a route requires."""
 
     ANYBODY = "anybody"
     USER = "user"
@@ -114,7 +114,7 @@ _COMPILED = [(route, route.pattern) for route in TABLE]
 
 
 def route_of(method: str, path: str) -> tuple[Route, dict[str, str]] | None:
-    """The route; HEAD goes where GET goes."""
+    """Find the route, treating HEAD as GET."""
     wanted = "GET" if method == "HEAD" else method
     for route, pattern in _COMPILED:
         if route.method == wanted and (found := pattern.fullmatch(path)):

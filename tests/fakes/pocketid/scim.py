@@ -59,6 +59,6 @@ def delete(call: Call) -> Answer:
 
 
 def sync(call: Call) -> Answer:
-    """The fake has nobody to synchronise with."""
+    """The fake does not synchronise."""
     _found(call)
     raise Problem(500, "internal_error")

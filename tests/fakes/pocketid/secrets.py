@@ -55,7 +55,7 @@ def _moment(text: str) -> float:
 
 
 def minted(call: Call, client: Client, value: str | None, expires: str | None) -> dict[str, Any]:
-    """Add a secret; as the server tells it, this once."""
+    """Add a secret and return the only response that reveals it."""
     value = value or generated(call)
     secret = Secret(digest(value), value[:4], call.now, expires)
     client.secrets.append(secret)

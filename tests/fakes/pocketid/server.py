@@ -26,7 +26,7 @@ NO_ROUTE = Answer(404, b"404 page not found", {"Content-Type": "text/plain"})
 
 
 async def answered(fake: Fake, request: Request) -> tuple[Answer, Fault | None]:
-    """The answer to one request, and the fault that struck it."""
+    """Handle one request and return the response with any injected fault."""
     if request.path.startswith(PREFIX):
         return controlled(fake, request), None
     fault = fake.faults.strike(request)

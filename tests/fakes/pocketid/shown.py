@@ -15,7 +15,7 @@ WRITE = (
 
 
 class Shown:
-    """Everything that an answer can hold. `level` is the server's version as numbers: newer ones show more."""
+    """Serializers for responses. `level` is the numeric server version; newer versions return more fields."""
 
     def __init__(self, store: Store, clock: Clock, level: tuple[int, int], seed: int = 0) -> None:
         self.store, self.clock, self.level = store, clock, level
@@ -29,7 +29,7 @@ class Shown:
     # --- clients
 
     def meta(self, client: Client) -> dict[str, Any]:
-        """What anybody may see of a client."""
+        """A client's public metadata."""
         settings = client.settings
         return {
             "id": client.id, "name": settings["name"], "description": settings["description"],
@@ -53,7 +53,7 @@ class Shown:
         }
 
     def client(self, client: Client, groups_fresh: bool = False) -> dict[str, Any]:
-        """With its groups; in the answer to a write their times are not their own."""
+        """A client with its groups. In the response to a write, the groups' timestamps are not the stored ones."""
         moment = self.clock.fresh(self.clock.now()) if groups_fresh else ""
         groups = [self.group_inside(self.store.groups[id], moment) for id in self.shuffled(client.groups)]
         return self._client(client) | {"allowedUserGroups": groups}
@@ -135,7 +135,7 @@ class Shown:
         }  # fmt: skip
 
     def cimd_access(self, api: Api, client: Client) -> dict[str, Any]:
-        """What the API's switch gives the client."""
+        """The access that the API's CIMD setting gives the client."""
         given = api.cimd and client.type == "cimd"
         ids = [item.id for item in api.permissions if item.cimd] if given else []
         return {"cimdGrantedAccess": given, "cimdGrantedPermissionIds": ids}

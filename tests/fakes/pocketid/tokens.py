@@ -87,7 +87,7 @@ async def token(call: Call) -> Answer:
         return refuse(problem)
 
 
-# --- who asks
+# --- client authentication
 
 
 async def authenticated(call: Call, form: Mapping[str, str]) -> Client:
@@ -140,7 +140,7 @@ def _credentials(call: Call, form: Mapping[str, str]) -> tuple[str, str]:
     return unquote_plus(name), unquote_plus(secret)
 
 
-# --- what he gets
+# --- issuing tokens
 
 
 def _client_credentials(call: Call, client: Client, form: Mapping[str, str]) -> dict[str, Any]:
@@ -228,13 +228,13 @@ def _half(access: str) -> str:
 
 
 def challenge_of(verifier: str, method: str) -> str:
-    """What a PKCE verifier answers to."""
+    """The PKCE challenge for a verifier."""
     hashed = base64.urlsafe_b64encode(hashlib.sha256(verifier.encode()).digest()).decode().rstrip("=")
     return hashed if method == "S256" else verifier
 
 
 def user_claims(call: Call, user: User, scopes: tuple[str, ...]) -> dict[str, Any]:
-    """What the scopes tell of a user. Claims of the user win over those of groups."""
+    """The user's claims for these scopes. User claims override group claims."""
     settings, groups = user.settings, call.store.groups_of(user.id)
     told: dict[str, Any] = {"sub": user.id}
     if "profile" in scopes:

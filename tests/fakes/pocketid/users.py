@@ -36,7 +36,7 @@ def found(call: Call) -> User:
 
 
 def written(call: Call, body: Members, faults: Faults) -> dict[str, Any]:
-    """The settings that a write says; what it leaves out is reset."""
+    """Parse the settings of a write. Omitted fields are reset."""
     settings: dict[str, Any] = {
         name: unicodedata.normalize("NFC", body.text(name) or "")
         for name in ("username", "firstName", "lastName", "displayName")

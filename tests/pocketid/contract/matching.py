@@ -1,7 +1,7 @@
-"""Whether an answer is the recorded one, names of ids, times and secrets aside.
+"""Compare a response with a recorded one, binding placeholders for IDs, times and secrets.
 
-Enters: a recorded value with its placeholders, an answer's value. Leaves: differences as sentences; names that got a value on the way. The placeholders are those of
-recorded/ (README of records/pocketid): `<id1>`, `<time sec Z>`, `<secret1: 32 letters and digits>`, `<prefix of secret1>`, `<text>` and so on.
+Placeholders in recorded/ include `<id1>`, `<time sec Z>`, `<secret1: 32 letters and digits>`, `<prefix of secret1>` and
+`<text>`.
 """
 
 from __future__ import annotations

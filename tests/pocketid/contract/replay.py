@@ -1,7 +1,7 @@
-"""One recorded file played against a fresh fake, over real HTTP.
+"""Replay a file from recorded/ against a fresh fake over HTTP, reporting differences as `file n: message`.
 
-Enters: lines of recorded/. Leaves: differences, each as `file n: sentence`. What the records leave unsaid (who `other key` is, what was set up between two lines) is
-told by the files' own scripts: `before(file, n)` runs ahead of a line, `fact(file, n)` in place of one that sums up several exchanges.
+Per-file scripts supply what the recording omits, such as the owner of `other key` or setup between lines. `before(file,
+n)` runs before a line, and `fact(file, n)` replaces a line that summarises several exchanges.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
-"""An API server with a PocketIDInstance to deploy, and a hand that plays the kubelet: the pod is a fake Pocket-ID at the Service's name.
+"""A PocketIDInstance on an embedded or real API server, with a simulated kubelet.
 
-Enters: a client of a server, embedded or real, and a folder. Leaves: a Scene. No sleeps: whoever writes waits until the cache holds the answer.
-The pod does what the real server does with its variables: it takes the API key, and with another encryption key it would not read its data.
+The pod is a fake Pocket-ID at the Service's name. Like the real server, it takes the API key from its environment and
+cannot read its data with a different encryption key. Writes wait for the cache to catch up instead of sleeping.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
-"""A namespace on the embedded API server with a PocketIDInstance that a fake Pocket-ID stands behind.
+"""A namespace on the embedded API server with a PocketIDInstance backed by a fake Pocket-ID.
 
-Enters: a folder. Leaves: a Scene. What the instance's room would say is written by hand, so that these tests see one room alone.
+The instance's status is written directly, so that these tests exercise a single controller.
 """
 
 from __future__ import annotations

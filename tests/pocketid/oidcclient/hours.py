@@ -1,7 +1,7 @@
-"""The runtime on a clock of its own: real controllers on the embedded API server, whose queues wait in seconds that a test lets pass.
+"""Real controllers on the embedded API server, with a simulated clock that tests advance.
 
-Enters: a scene. Leaves: Hours. Time passes for the operator, its queues and the server alike, and only between passes: what a pass does over the
-wires takes none of it. No jitter, so that a test can count.
+The operator, its queues and the server share the clock. It advances only between reconciles, so requests take no time.
+Jitter is off so that counts are exact.
 """
 
 from __future__ import annotations

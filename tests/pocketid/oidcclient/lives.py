@@ -1,7 +1,4 @@
-"""What a client is going through when an operator dies or an answer is lost; what must be the same in the end.
-
-Enters: a scene. Leaves: steps to begin with, the state to compare.
-"""
+"""Client scenarios to interrupt with a crash or a lost response, and the final state to compare."""
 
 from __future__ import annotations
 
@@ -172,10 +169,10 @@ async def locked_out_never(here: Scene) -> None:
 
 
 async def state(here: Scene) -> Any:
-    """What must be the same in the end.
+    """The final state to compare.
 
-    Secrets are counted by their values: a declared one whose revision was not recorded yet is pushed once more, and of two that cannot be told
-    apart both stay (seed 004, Client Secret).
+    Secrets are counted by value, because a declared secret whose revision was not yet recorded is pushed again, and two
+    indistinguishable secrets are both kept.
     """
     if await here.stored() is None:
         return at_the_server(here.fake)  # the Secret follows its owner in its own time

@@ -1,9 +1,8 @@
-"""The proof that ends every scenario: what is stored logs in, a machine's way and a browser's; what was retired does not.
+"""The final check of every scenario: stored credentials work for machine and browser logins, and retired ones fail.
 
-Enters: a scene as a test left it. Leaves: assertions, over real HTTP at the token endpoint. The server's faults are lifted first, and a process
-that just started makes of every client what it can; one more pass then writes nothing, to Kubernetes or to Pocket-ID. Only then are secrets
-tried: the stored one must authenticate, and of a client that is Ready no other does, unless an overlap keeps it, or the secret is managed
-elsewhere. Source: issue 5, Done when 2; spec/pocketid.md 4.11, 5.5, 9.
+First, faults are cleared and a newly started operator converges every client. One more reconcile must then write
+nothing to Kubernetes or Pocket-ID. Finally, secrets are tried at the token endpoint over HTTP. The stored one must
+authenticate. For a Ready client no other may, unless it is within a rotation overlap or managed externally.
 """
 
 from __future__ import annotations

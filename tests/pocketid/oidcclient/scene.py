@@ -1,7 +1,6 @@
-"""A namespace on the embedded API server, a fake Pocket-ID over real HTTP, an instance that attaches it.
+"""A namespace on the embedded API server with an instance attached to a fake Pocket-ID over HTTP.
 
-Enters: a folder. Leaves: a Scene. The rooms of the instance and of clients are walked; groups and APIs are made by hand, so that these tests
-see the client's controller alone.
+Only the instance and clients are reconciled. Groups and APIs are created directly, to isolate the client controller.
 """
 
 from __future__ import annotations
@@ -56,7 +55,7 @@ class Scene:
     ahead: timedelta = timedelta(0)
     stopped: datetime | None = None
     spares: frozenset[str] = frozenset()
-    """Secrets that stay valid although nothing declares it, since nobody can tell them from the stored one (seed 004, Client Secret)."""
+    """Undeclared secrets that stay valid because they are indistinguishable from the stored one."""
 
     # --- time
 

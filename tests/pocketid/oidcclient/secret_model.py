@@ -1,7 +1,6 @@
-"""A server of client secrets and a credentials Secret, small enough to crash anywhere. Its rules are those of spec/pocketid.md 4.3.
+"""A small model of Pocket-ID's client secrets and the credentials Secret, for simulating a crash after any write.
 
-Enters: what the server holds, what is declared. Leaves: the world after one pass, whole or ended by a crash after its n-th write. It knows every
-value, so that a test can ask whether the stored one authenticates.
+The model knows every value, so tests can check whether the stored secret authenticates.
 """
 
 from __future__ import annotations

@@ -1,6 +1,7 @@
-"""A namespace, or a folder of files, is deleted all at once: what is at the server goes, then the API key and the instance; it always ends.
+"""Deleting a namespace or a directory of manifests at once always completes (ADR 0018).
 
-Source: ADR 0018; spec/pocketid.md 3.13. The rooms of instance, client and group are walked, with real finalizers of the embedded API server.
+Objects in Pocket-ID are deleted first, then the API key and the instance. The instance, client and group controllers
+run with real finalizers on the embedded API server.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""When a client secret is rotated: one test for each behaviour of spec/pocketid.md 7.1, R, and the days on which clocks change."""
+"""The rules for when a client secret is rotated, including across daylight saving changes."""
 
 from __future__ import annotations
 

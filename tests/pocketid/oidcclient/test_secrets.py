@@ -1,4 +1,4 @@
-"""Which secret is the stored one, which may go, and when: one test for each behaviour of spec/pocketid.md 7.1, S."""
+"""The rules for identifying the stored client secret and for deleting the others."""
 
 from __future__ import annotations
 
