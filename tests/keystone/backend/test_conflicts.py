@@ -54,8 +54,8 @@ async def test_a_newcomer_with_the_issuer_of_a_sibling_is_told_whose_it_is(here:
     obj, told = await look(here)
     assert conditions(obj)["ConfigProjected"] == "False/WaitingForProjection"
     assert said(obj, "ConfigProjected") == (
-        "backend corp-ldap takes priority and is served: spec.oidc.issuer is the remote id of backend corp-ldap already (scheme and trailing slash do"
-        " not count). Change this backend, or delete one of them"
+        "backend corp-ldap takes priority and is served: spec.oidc.issuer is the remote id of backend corp-ldap already (scheme and trailing slash are"
+        " ignored). Change this backend, or delete one of them"
     )
     assert said(obj, "ConfigProjected") in [event.message for event in told if event.reason == "IdentityBackendSkipped"]
     assert here.stub.federated.providers["acme"]["enabled"] is True

@@ -251,7 +251,7 @@ async def test_a_role_that_everybody_has_is_asked_for_once(
 def _forget_look(world: Any) -> None:
     from moorage.keystone.backend.caches import caches_of
 
-    caches_of(world).looks.forget(KEY)
+    caches_of(world).objects.forget(KEY)
 
 
 async def test_a_thousand_role_assignments_are_seen_with_forty_requests(here: Scene) -> None:

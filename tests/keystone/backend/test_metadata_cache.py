@@ -108,7 +108,7 @@ class Scene:
 
 def _steady(http: Sessions) -> None:
     """Backoff and lifetime without chance."""
-    cache_of(http)._chance = lambda: 0.0
+    cache_of(http)._jitter = lambda: 0.0
 
 
 def _backend(
@@ -384,7 +384,7 @@ async def test_fetched_metadata_ends_with_its_valid_until(here: Scene) -> None:
     here.later(timedelta(seconds=5))
     found = fault(here.lookup(saml()))
     assert found.reason == "MetadataRefused"
-    assert "ended at 2030-06-01T13:00:00Z (validUntil)" in found.message
+    assert "expired at 2030-06-01T13:00:00Z (validUntil)" in found.message
 
 
 @pytest.mark.parametrize(("text", "seconds"), [("PT10M", 600.0), ("PT1S", 60.0), ("P7D", 3600.0)])
@@ -509,7 +509,7 @@ async def test_backends_of_one_age_are_not_fetched_at_one_moment() -> None:
     """Up to a tenth of the lifetime is left to chance."""
     scene = Scene(Provider(discovered()))
     chances = iter([0.0, 1.0])
-    cache_of(scene.http)._chance = lambda: next(chances)
+    cache_of(scene.http)._jitter = lambda: next(chances)
     await scene.pass_(oidc("a"))
     await scene.pass_(oidc("b", providerMetadataURL="https://idp.example.org/b"))
     entries = cache_of(scene.http)._entries

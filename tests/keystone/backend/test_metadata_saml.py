@@ -123,7 +123,7 @@ def test_no_encoding_hides_a_document(content: bytes | str, says: str) -> None:
 @pytest.mark.case("B41")
 @pytest.mark.parametrize(
     ("found", "says"),
-    [(f"{ENTITY}/", "the slash"), (ENTITY.upper(), "letter case"), (f" {ENTITY}", "blanks"), ("https://evil.example", ""), ("", "")],
+    [(f"{ENTITY}/", "the slash"), (ENTITY.upper(), "letter case"), (f" {ENTITY}", "whitespace"), ("https://evil.example", ""), ("", "")],
 )  # fmt: skip
 def test_the_entity_id_must_be_equal_exactly(found: str, says: str) -> None:
     """The document's own is not repeated."""
@@ -146,8 +146,8 @@ def test_the_entity_id_must_be_equal_exactly(found: str, says: str) -> None:
         (descriptor(f"<md:Extensions>{descriptor()}</md:Extensions>{provider()}"), "a nested descriptor"),
         (descriptor(f'<x xmlns="urn:x"><md:EntitiesDescriptor/></x>{provider()}'), "a nested descriptor"),
         (descriptor(""), "SAML 2.0 IDPSSODescriptor, but has none"),
-        (descriptor(provider() + provider()), "it holds 2"),
-        (descriptor(provider(protocol="urn:oasis:names:tc:SAML:1.1:protocol")), "it holds none"),
+        (descriptor(provider() + provider()), "but has 2"),
+        (descriptor(provider(protocol="urn:oasis:names:tc:SAML:1.1:protocol")), "but has none"),
         (descriptor(provider(key_descriptor(certificate()))), "no SingleSignOnService"),
         (descriptor(provider(key_descriptor(certificate()), sign_on(binding=f"{PLAIN}:SOAP"))), "no SingleSignOnService"),
         (descriptor(provider(key_descriptor(certificate()), sign_on("javascript:alert(1)"))), "no SingleSignOnService"),

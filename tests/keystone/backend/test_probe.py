@@ -195,7 +195,7 @@ def test_the_target_searches_as_keystone_does() -> None:
     found = target_of(ldap, extra, BindCredentials("cn=svc", "s3cret"), None)
     assert found.query == "(&(a=b)(objectClass=person)(uid=*))"
     assert (found.urls, found.start_tls, found.verify, found.subtree) == (("ldap://a", "ldap://b"), True, False, True)
-    assert found.authority == "corp-ca"
+    assert found.ca_secret == "corp-ca"
     assert "s3cret" not in repr(found)
     plain = target_of(ldap, {}, BindCredentials("cn=svc", "s3cret"), None)
     assert (plain.start_tls, plain.verify, plain.subtree) == (False, True, False)

@@ -51,7 +51,7 @@ def test_each_entry_says_what_it_did() -> None:
     found = try_backend(spec_of(rules), {"preferred_username": "alice", "groups": ["dev", "ops"]}).mapped
     assert [(entry.matched, entry.why) for entry in found.rules[0].remote] == [
         (True, "gives {0}"),
-        (True, "gives {1}; the whitelist takes out 1 of 2 values"),
+        (True, "gives {1}; the whitelist removes 1 of 2 values"),
         (False, "the claim is absent"),
     ]
     assert found.failure
