@@ -71,7 +71,7 @@ def _given(node: ast.AST) -> list[ast.expr]:
     if not isinstance(node, ast.Call):
         return []
     called = getattr(node.func, "id", getattr(node.func, "attr", ""))
-    if called == "Left":  # carries the code of a Fault
+    if called == "ExcludedBackend":  # carries the code of a Fault
         return []
     place = ANSWERS.get(called)
     given = [node.args[place]] if place is not None and len(node.args) > place else []
