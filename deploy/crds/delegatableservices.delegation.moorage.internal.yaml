@@ -184,8 +184,7 @@ spec:
                 type: array
                 items:
                   type: object
-                  description: 'metav1.Condition as a status holds it: `conditions: tuple[StoredCondition, ...]`, a list map
-                    by type.'
+                  description: One aspect of the resource's current state.
                   properties:
                     type:
                       type: string
@@ -216,7 +215,7 @@ spec:
                       pattern: ^[A-Za-z]([A-Za-z0-9_,:]*[A-Za-z0-9_])?$
                     message:
                       type: string
-                      description: The details of the transition, for people; may be empty.
+                      description: A human-readable explanation. May be empty.
                       maxLength: 32768
                   required:
                   - type
@@ -224,7 +223,7 @@ spec:
                   - lastTransitionTime
                   - reason
                   - message
-                description: What is known about the resource; Ready sums it up.
+                description: The resource's current state. Ready summarizes the other conditions.
                 x-kubernetes-list-type: map
                 x-kubernetes-list-map-keys:
                 - type

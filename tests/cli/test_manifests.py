@@ -84,7 +84,7 @@ def test_a_document_that_is_no_object_is_named_by_its_number(tmp_path, text, why
 def test_missing_files_empty_folders_and_binary_are_said_to_be_so(tmp_path):
     with pytest.raises(InputError, match="no such file"):
         read([str(tmp_path / "none.yaml")])
-    with pytest.raises(InputError, match=r"holds no \*.yaml"):
+    with pytest.raises(InputError, match=r"contains no \*.yaml"):
         read([str(tmp_path)])
     (tmp_path / "x.yaml").write_bytes(b"\xff\xfe\x00")
     with pytest.raises(InputError, match="not UTF-8"):

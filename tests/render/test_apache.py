@@ -124,7 +124,7 @@ def test_what_cannot_be_written_is_refused(value: str) -> None:
 
 def test_a_variable_is_refused_where_it_would_be_expanded() -> None:
     """A directive that gets the raw line expands twice, so only `exact` takes `${`."""
-    with pytest.raises(UnsafeText, match=r"holds \$\{"):
+    with pytest.raises(UnsafeText, match=r"contains \$\{"):
         directive("Require", "claim", "aud:${PATH}")
     with pytest.raises(UnsafeText):
         section("Location", "/${PATH}", ())

@@ -13,6 +13,8 @@ from moorage.keystone.backend.ldap.options import KNOWN, WRITABLE, unreadable
 from moorage.keystone.backend.ldap.syntax import is_dn
 from moorage.render.ini import render_ini
 
+pytestmark = pytest.mark.e2e
+
 VALUES = (
     "", " ", "x", "abc", "0", "1", "-1", "-2", "+5", " 7 ", "1_0", "1__0", "٣", "1.5", "1e3", "nan", "-inf", "0x10", "9" * 5000, "true", "True", "YES", "on",
     "Off", "no ", "t", "y", "none", "None", "null", "yeſ", "$x", "'1'", '"1"', "one", "ONE", "sub", "base", "never", "always", "default", "demand",

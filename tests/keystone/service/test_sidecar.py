@@ -27,6 +27,8 @@ from yarl import URL
 from moorage.keystone.backend.federation.sidecar import spellings
 from moorage.keystone.service.federation.projection import Federation, SidecarSettings, project_all
 
+pytestmark = pytest.mark.e2e
+
 GATEWAY, SIDECAR = "127.0.55.40", free_address(5050)
 DASHBOARD = "https://dash.example.test/auth/websso/"
 PENDING = "HTTP_X_BADGE_NUMBER"

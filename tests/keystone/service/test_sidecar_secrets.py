@@ -30,6 +30,8 @@ from moorage.keystone.backend.oidc import metadata as metadata_oidc
 from moorage.keystone.service.backends import AttachedBackend
 from moorage.keystone.service.federation.projection import SidecarSettings, project_all
 
+pytestmark = pytest.mark.e2e
+
 GATEWAY, SIDECAR, PROVIDER = "127.0.56.40", "127.0.56.50", "127.0.56.10"
 ALL = string.ascii_letters + string.digits + string.punctuation + " "
 SECRETS = {

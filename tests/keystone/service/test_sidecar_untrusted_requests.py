@@ -14,6 +14,8 @@ from tests.e2e.federation.site import ACME, CORP, REDIRECT
 from tests.keystone.service.test_sidecar import Stand, direct, forged, stand
 from yarl import URL
 
+pytestmark = pytest.mark.e2e
+
 __all__ = ["stand"]
 SINK = "127.0.55.9"
 METHODS = ("GET", "POST", "HEAD", "PUT")

@@ -223,5 +223,5 @@ async def _observe_server(ctx: ReconcileContext, state: ClientState, remote: Poc
 def _enqueue_instance_on_failure(ctx: ReconcileContext, state: ClientState) -> ClientState:
     """Let the instance poll an unreachable server for all clients. Its recovery enqueues them again."""
     if isinstance(state.lookup, Unknown) and state.lookup.after is None and state.instance is not None:
-        ctx.wake(INSTANCE.resource, state.instance.key)
+        ctx.enqueue(INSTANCE.resource, state.instance.key)
     return state

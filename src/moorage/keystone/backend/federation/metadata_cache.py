@@ -195,8 +195,8 @@ def _next(entry: _Entry, now: datetime) -> float:
 
 
 def _enqueue(ctx: ReconcileContext, keys: tuple[Key, Key], after: float) -> None:
-    ctx.wake(KIND.resource, keys[0], after)
-    ctx.wake(KEYSTONE.resource, keys[1], after)
+    ctx.enqueue(KIND.resource, keys[0], after)
+    ctx.enqueue(KEYSTONE.resource, keys[1], after)
 
 
 _CACHES: WeakKeyDictionary[Sessions, MetadataCache] = WeakKeyDictionary()

@@ -130,8 +130,8 @@ async def _probe(
     backend = candidate.backend
 
     def wake() -> None:
-        ctx.wake(KIND.resource, backend.key)
-        ctx.wake(KEYSTONE.resource, _keystone_key(backend))
+        ctx.enqueue(KIND.resource, backend.key)
+        ctx.enqueue(KEYSTONE.resource, _keystone_key(backend))
 
     return await probes.check(backend.key, target, ctx.now, wake if candidate.replaces else None)
 

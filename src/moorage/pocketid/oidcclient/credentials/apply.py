@@ -156,7 +156,7 @@ async def _write(ctx: ReconcileContext, state: ClientState, manifest: JsonObject
         ctx.cache.writing.discard((SECRETS, key))
     now = ctx.cache.get(SECRETS, key)
     if now is None or now["metadata"]["resourceVersion"] != result["metadata"]["resourceVersion"]:
-        ctx.wake(KIND.resource, state.key)  # changed concurrently
+        ctx.enqueue(KIND.resource, state.key)  # changed concurrently
     before = state.secrets
     created = before.fresh if before is not None else None
     state = state.after(credentials=replace(state.credentials, live=result))
