@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import click
 import pytest
 
 from moorage.cli import status
@@ -46,7 +45,7 @@ def test_a_full_disk_is_a_warning_and_an_exit_code(
 ) -> None:
     """Beside what the resources say, which JSON on standard output does not notice."""
     monkeypatch.setattr(status, "with_client", lambda *_: ([], full))
-    with pytest.raises(click.exceptions.Exit) as ended:
-        status.command()
-    assert ended.value.exit_code == code
+    with pytest.raises(SystemExit) as ended:
+        status.command([])
+    assert ended.value.code == code
     assert capsys.readouterr().err == (f"warning: {full}\n" if full else "")

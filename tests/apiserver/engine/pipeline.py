@@ -21,6 +21,7 @@ from moorage.apiserver.builtin import (
 from moorage.apiserver.patch import PatchError, json_patch, merge_patch, strategic_merge
 from moorage.core.meta import JsonObject, ResourceType
 from moorage.schema import FieldError, Structural
+from moorage.schema.patch.types import builtin_definitions
 
 DATA = Path(__file__).parents[3] / "src/moorage/apiserver/data"
 NOW = "2020-01-01T00:00:00Z"
@@ -36,8 +37,9 @@ class Refused(Exception):
 
 @cache
 def records(name: str) -> JsonObject:
-    loaded: JsonObject = json.loads((DATA / f"{name}.json").read_text())
-    return {key: _opened(key, value) for key, value in loaded.items()} if name == "schemas" else loaded
+    if name == "schemas":
+        return {key: _opened(key, value) for key, value in builtin_definitions().items()}
+    return json.loads((DATA / f"{name}.json").read_text())
 
 
 def _opened(name: str, schema: JsonObject) -> JsonObject:
