@@ -275,8 +275,7 @@ class Client:
                 yield line
 
     async def _call(self, request: Request, fence: Fence = UNFENCED) -> Any:
-        if fence.left() <= 0:
-            fence.check()  # report the lost lease, not a connection timeout; otherwise the transport checks on sending
+        fence.check()
         self.calls[request.method, request.resource] += 1
         return await self._transport.json(request, fence)
 

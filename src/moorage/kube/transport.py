@@ -146,7 +146,7 @@ class Transport:
         timeout = exact_timeout(max(0.001, min(self.limits.timeout, fence.left())), self.limits.connect)
         status = 0
         try:
-            async with self._send(request, credential, timeout, encoding="gzip", fence=fence.check) as raw:
+            async with self._send(request, credential, timeout, encoding="gzip") as raw:
                 response = await read_response(raw)
             status = response.status
         finally:
@@ -196,7 +196,6 @@ class Transport:
         timeout: aiohttp.ClientTimeout,
         *,
         encoding: str = "identity",
-        fence: Callable[[], None] | None = None,
     ) -> AbstractAsyncContextManager[aiohttp.ClientResponse]:
         if self._endpoint is None:
             raise ConnectionFailed(self.connection.server, "the client is closed")
@@ -214,7 +213,6 @@ class Transport:
             tls=self._context(credential),
             server_name=self.connection.tls.server_name,
             timeout=timeout,
-            fence=fence,
         )
 
     def _observe(self, method: str, status: int) -> None:
