@@ -1,1 +1,0 @@
-"""Tests of the code that all OpenStack services share."""
