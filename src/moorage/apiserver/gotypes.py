@@ -22,7 +22,7 @@ def first_mismatch(
 ) -> str:
     """Return the first mismatch in schema order, or "". `restored` selects the wording used after a strategic merge."""
     kind = (schema.get("x-kubernetes-group-version-kind") or [{"kind": obj.get("kind", "")}])[0]["kind"]
-    return (_Restore if restored else _Walk)(definitions).visit(schema, obj, kind, "")
+    return (_Restore if restored else _Traversal)(definitions).visit(schema, obj, kind, "")
 
 
 _HALF: Final = {"int32": 2**31, "int64": 2**63}
@@ -45,7 +45,7 @@ def go_print(value: Any) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
-class _Walk:
+class _Traversal:
     def __init__(self, definitions: Mapping[str, JsonObject]) -> None:
         self._definitions = definitions
 
@@ -131,7 +131,7 @@ class _Walk:
         return f"json: cannot unmarshal {go_type(value)} into Go struct field {struct}.{path} of type {want}"
 
 
-class _Restore(_Walk):
+class _Restore(_Traversal):
     def _wrong(self, value: Any, struct: str, path: str, want: str) -> str:  # noqa: ARG002 - the base's signature
         given = {bool: "bool", int: "int64", float: "float64", str: "string", list: "slice", dict: "map"}[type(value)]
         if want.startswith("[]"):

@@ -115,7 +115,7 @@ def _index(items: list[Any], segment: str, *, last: int = -1) -> int:
     return index
 
 
-def _look(document: Any, segments: list[str]) -> Any:
+def _lookup(document: Any, segments: list[str]) -> Any:
     parent, name = _parent(document, segments)
     return parent[_index(parent, name)] if isinstance(parent, list) else parent[name]
 
@@ -156,18 +156,18 @@ def _move(document: Any, op: dict[str, Any]) -> Any:
     source, target = _pointer(op, "from"), _pointer(op)
     if target[: len(source)] == source and target != source:
         raise _Refused("a value cannot move into itself")
-    value = _look(document, source)
+    value = _lookup(document, source)
     return _put(_drop(document, source), target, value)
 
 
 def _copy(document: Any, op: dict[str, Any]) -> Any:
-    return _put(document, _pointer(op), copied(_look(document, _pointer(op, "from"))))
+    return _put(document, _pointer(op), copied(_lookup(document, _pointer(op, "from"))))
 
 
 def _test(document: Any, op: dict[str, Any]) -> Any:
     wanted = op.get("value")
     try:
-        found = _look(document, _pointer(op))
+        found = _lookup(document, _pointer(op))
     except KeyError:
         found = None
     if found != wanted or isinstance(found, bool) != isinstance(wanted, bool):

@@ -18,7 +18,7 @@ def paths(served: ServedType) -> dict[str, str]:
     return {name: given.get(name, default) for name, default in _DEFAULTS.items()}
 
 
-def walk(obj: Any, path: str) -> Any:
+def value_at(obj: Any, path: str) -> Any:
     """The value at a simple path such as `.spec.replicas`; None where there is none."""
     for part in filter(None, path.split(".")):
         obj = obj.get(part) if isinstance(obj, dict) else None
@@ -32,7 +32,7 @@ def scale_errors(served: ServedType, obj: JsonObject) -> list[FieldError]:
     found = []
     for name in ("specReplicasPath", "statusReplicasPath"):
         path = paths(served)[name]
-        value = walk(obj, path)
+        value = value_at(obj, path)
         if isinstance(value, bool) or not isinstance(value, int):
             continue
         if value < 0:

@@ -21,7 +21,7 @@ def has_controls(text: str) -> bool:
     return _CONTROLS.search(text) is not None
 
 
-def has_unseen(text: str) -> bool:
+def has_invisible(text: str) -> bool:
     return _INVISIBLE.search(text) is not None
 
 

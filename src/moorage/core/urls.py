@@ -6,7 +6,7 @@ import re
 from typing import Final
 from urllib.parse import urlsplit
 
-from .invisible import has_unseen
+from .invisible import has_invisible
 
 _SCHEMES: Final = ("http://", "https://")
 _JOINERS: Final = "\u200c\u200d"
@@ -23,7 +23,7 @@ def url_fault(url: str) -> str:
     """Return why a URL is invalid or unsafe, or ""."""
     if not url.startswith(_SCHEMES):
         return "must start with http:// or https://"
-    if has_unseen(url) or any(char.isspace() or char in _JOINERS for char in url):
+    if has_invisible(url) or any(char.isspace() or char in _JOINERS for char in url):
         return "must not contain a space or a control character: remove or percent-encode it"
     if "\\" in url:
         return "must not contain a backslash: browsers read it as a slash"

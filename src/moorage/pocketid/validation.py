@@ -12,7 +12,7 @@ from typing import Any, Final, TypeAlias
 
 from pydantic import ValidationError
 
-from moorage.core.invisible import has_controls, has_unseen
+from moorage.core.invisible import has_controls, has_invisible
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.runtime.parsing import field_problems
 from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid
@@ -85,7 +85,7 @@ def same_instance_siblings(review: Review) -> Iterator[JsonObject]:
 
 
 def one_line(path: str, value: str | None) -> Iterator[FieldError]:
-    if value is not None and has_unseen(value):
+    if value is not None and has_invisible(value):
         yield invalid(path, value, "must not contain control characters or line breaks; remove them")
 
 

@@ -15,7 +15,7 @@ _CREATING: Final = "ContainerCreating"
 """This state has a message only when a volume cannot be mounted."""
 
 
-def troubles(pods: Iterable[JsonObject], clean: Callable[[str], str]) -> dict[str, str]:
+def failure_messages(pods: Iterable[JsonObject], clean: Callable[[str], str]) -> dict[str, str]:
     """Return the newest failing pod's message for each Job name. `clean` shortens and redacts it."""
     found = dict[str, str]()
     for pod in sorted(pods, key=lambda item: str(item["metadata"].get("creationTimestamp", "")), reverse=True):

@@ -13,7 +13,7 @@ from hypothesis import settings
 from hypothesis import strategies as st
 from oslo_config import cfg
 
-from moorage.core.invisible import has_unseen
+from moorage.core.invisible import has_invisible
 from moorage.keystone.backend.ldap.options import KNOWN
 from moorage.keystone.backend.ldap.variant import ca_key, conf_key
 from moorage.keystone.backend.render import Fault, Projected, project
@@ -101,7 +101,7 @@ def read_back(file: Path) -> Any:
     return conf
 
 
-SEEN = st.characters(exclude_categories=("Cc", "Cs", "Zl", "Zp")).filter(lambda char: not has_unseen(char))
+SEEN = st.characters(exclude_categories=("Cc", "Cs", "Zl", "Zp")).filter(lambda char: not has_invisible(char))
 ONE_LINE = st.text(SEEN, min_size=1, max_size=30)
 """What people do not see, such as a soft hyphen, is refused."""
 TRICKY = st.text(st.sampled_from("\"'$%\\ #;=[]{}aé:"), min_size=1, max_size=12)

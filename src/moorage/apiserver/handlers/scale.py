@@ -14,7 +14,7 @@ from moorage.apiserver.patch import PatchError, json_patch, merge_patch
 from moorage.apiserver.registry import key_of_target
 from moorage.apiserver.request import Request, Response
 from moorage.apiserver.resource_info import ServedType
-from moorage.apiserver.scalepaths import paths, walk
+from moorage.apiserver.scalepaths import paths, value_at
 from moorage.apiserver.storage.watch_cache import encode
 from moorage.apiserver.write import Edit, write_object
 from moorage.core.meta import JsonObject, Key, ResourceType
@@ -29,7 +29,7 @@ def scale_of(served: ServedType, obj: JsonObject) -> JsonObject:
     meta = obj["metadata"]
     wanted = ("name", "namespace", "uid", "resourceVersion", "creationTimestamp")
     places = paths(served)
-    status: JsonObject = {"replicas": walk(obj, places["statusReplicasPath"]) or 0}
+    status: JsonObject = {"replicas": value_at(obj, places["statusReplicasPath"]) or 0}
     selector = _selector(served, obj, places)
     if selector:
         status["selector"] = selector
@@ -37,14 +37,14 @@ def scale_of(served: ServedType, obj: JsonObject) -> JsonObject:
         "kind": "Scale",
         "apiVersion": "autoscaling/v1",
         "metadata": {name: meta[name] for name in wanted if name in meta},
-        "spec": {} if (replicas := walk(obj, places["specReplicasPath"])) is None else {"replicas": replicas},
+        "spec": {} if (replicas := value_at(obj, places["specReplicasPath"])) is None else {"replicas": replicas},
         "status": status,
     }
 
 
 def _selector(served: ServedType, obj: JsonObject, places: dict[str, str]) -> str:
     if served.custom:
-        found = walk(obj, places["labelSelectorPath"]) if places["labelSelectorPath"] else ""
+        found = value_at(obj, places["labelSelectorPath"]) if places["labelSelectorPath"] else ""
         return found if isinstance(found, str) else ""
     return text_of(obj["spec"].get("selector"))
 

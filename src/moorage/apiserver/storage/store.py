@@ -29,7 +29,7 @@ _RESTORE = "Restore the data directory from a backup, or move the whole director
 _BATCH = 1024
 _SLOW = 0.003
 """The commit time in seconds above which it pays to wait for a larger batch."""
-_PATIENCE = 8
+_MAX_WAIT = 8
 """The longest wait for a batch to fill, in commit times."""
 _GAP = 1.0
 """The idle time, in commit times, after which a batch is flushed. A record that misses it waits one commit anyway."""
@@ -95,7 +95,7 @@ class Store:
         self._path, self._committed = path, committed
         self._queue: queue.SimpleQueue[list[Record] | Callable[[sqlite3.Connection], None] | None] = queue.SimpleQueue()
         self._gathered: list[Record] = []
-        self._seen = self._expected = self._handed = 0
+        self._seen = self._expected = self._in_flight = 0
         self._until = self._due = 0.0
         self._timer: asyncio.TimerHandle | None = None
         self._took: deque[float] = deque(maxlen=16)
@@ -201,26 +201,26 @@ class Store:
         loop = asyncio.get_running_loop()
         if self._quickest >= _SLOW:
             if len(self._gathered) == 1:
-                self._until = loop.time() + _PATIENCE * self._quickest
-            self._consider(loop)
+                self._until = loop.time() + _MAX_WAIT * self._quickest
+            self._schedule_flush(loop)
         elif len(self._gathered) == 1:
-            loop.call_soon(self._hand_over)
+            loop.call_soon(self._flush)
 
-    def _consider(self, loop: asyncio.AbstractEventLoop) -> None:
+    def _schedule_flush(self, loop: asyncio.AbstractEventLoop) -> None:
         """Flush once the batch is as large as the last one, or else set a timer. A running commit checks when it
         finishes.
         """
-        if self._handed:
+        if self._in_flight:
             return
         many = len(self._gathered)
         if 0 < self._expected <= many or many >= _BATCH or loop.time() >= self._until:
-            loop.call_soon(self._hand_over_if_idle)
+            loop.call_soon(self._flush_if_idle)
         elif self._timer is None:
             self._seen = many
             self._due = loop.time() + self._quickest * _GAP
-            self._timer = loop.call_at(self._due, self._look)
+            self._timer = loop.call_at(self._due, self._on_timer)
 
-    def _look(self) -> None:
+    def _on_timer(self) -> None:
         """Flush if no record has arrived since the timer was set. A late timer does not count, as requests may be
         unread.
         """
@@ -228,28 +228,28 @@ class Store:
         loop = asyncio.get_running_loop()
         was_asleep = loop.time() - self._due > self._quickest / 2
         if len(self._gathered) == self._seen and not was_asleep:
-            self._hand_over_if_idle()
+            self._flush_if_idle()
         elif self._gathered:
-            self._consider(loop)
+            self._schedule_flush(loop)
 
-    def _hand_over_if_idle(self) -> None:
-        if not self._handed:
-            self._hand_over()
+    def _flush_if_idle(self) -> None:
+        if not self._in_flight:
+            self._flush()
 
-    def _hand_over(self) -> None:
+    def _flush(self) -> None:
         batch, self._gathered = self._gathered, []
         if batch:
-            self._handed += len(batch)
+            self._in_flight += len(batch)
             self._queue.put(batch)
 
     def _finished(self, batch: list[Record], refused: WriteRefused | None) -> None:
         """Report a finished commit. Its writers and those already waiting predict the size of the next batch."""
         loop = asyncio.get_running_loop()
-        self._handed -= len(batch)
+        self._in_flight -= len(batch)
         self._expected = len(batch) + len(self._gathered)
         if self._gathered:
-            self._until = loop.time() + _PATIENCE * self._quickest
-            loop.call_soon(self._hand_over if self._quickest < _SLOW else partial(self._consider, loop))
+            self._until = loop.time() + _MAX_WAIT * self._quickest
+            loop.call_soon(self._flush if self._quickest < _SLOW else partial(self._schedule_flush, loop))
         self._committed(batch, refused)
 
     async def compact(self, revision: int) -> None:
@@ -312,7 +312,7 @@ class Store:
             else:
                 loop.call_soon_threadsafe(_settle, done, None)
 
-        self._hand_over()
+        self._flush()
         self._queue.put(job)
         await done
 
@@ -352,7 +352,7 @@ class Store:
     def close(self) -> None:
         """Flush queued records, stop the writer and close the file."""
         if self._thread is not None:
-            self._hand_over()
+            self._flush()
             self._queue.put(None)
             self._thread.join()
             self._thread = None

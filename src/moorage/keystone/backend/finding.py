@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final, TypeAlias
 
-from moorage.core.invisible import has_unseen
+from moorage.core.invisible import has_invisible
 from moorage.openstack.types import SecretRef
 from moorage.schema.fielderror import FieldError, invalid
 
@@ -16,7 +16,7 @@ _NOT_CONTROL: Final = "must not contain newline or carriage-return or any other 
 
 def control_characters(path: str, value: str | None) -> Iterator[FieldError]:
     """A rendered value must be a single line of text."""
-    if value is not None and has_unseen(value):
+    if value is not None and has_invisible(value):
         yield invalid(path, value, _NOT_CONTROL)
 
 

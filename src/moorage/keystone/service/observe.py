@@ -214,7 +214,7 @@ async def _read_pod_failures(ctx: ReconcileContext, key: Key, inputs: Inputs) ->
 
 def redacted_failures(pods: Iterable[JsonObject], secrets: Sequence[str]) -> dict[str, str]:
     """Return the newest pod failure message of each Job, and of the API under `SERVING`, with secrets masked."""
-    return pod_failures.troubles(pods, lambda text: redact(text, secrets))
+    return pod_failures.failure_messages(pods, lambda text: redact(text, secrets))
 
 
 def _measure(state: KeystoneState) -> None:

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from moorage.core.invisible import has_unseen
+from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject
 from moorage.pocketid.types.api import KIND, PocketIDAPI
 from moorage.pocketid.validation import Check, Finding, admission, limit, one_line, same_instance_siblings, selector
@@ -27,7 +27,7 @@ def normalized(resource: str) -> str:
 
 def audience(api: PocketIDAPI, _review: Review) -> Iterator[Finding]:
     resource = api.spec.resource
-    if has_unseen(resource) or any(char.isspace() for char in resource):
+    if has_invisible(resource) or any(char.isspace() for char in resource):
         yield invalid("spec.resource", resource, "must not contain whitespace or control characters")
     elif not normalized(resource):
         yield invalid("spec.resource", resource, "must not consist only of slashes")

@@ -9,7 +9,7 @@ from urllib.parse import urlsplit
 
 from moorage.core import cron, names
 from moorage.core.errors import InputError
-from moorage.core.invisible import has_unseen
+from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.pocketid.tenancy.selection import same_instance
 from moorage.pocketid.types.client_secret import SecretKeys
@@ -92,7 +92,7 @@ def _fetched_urls(spec: Spec) -> dict[str, tuple[str | None, str]]:
 
 
 def _callback(path: str, url: str) -> Iterator[Finding]:
-    if has_unseen(url) or any(map(str.isspace, url)):
+    if has_invisible(url) or any(map(str.isspace, url)):
         yield invalid(path, url, "must not contain whitespace or control characters")
     elif _SCRIPT.match(url):
         yield _no_script(path, url)

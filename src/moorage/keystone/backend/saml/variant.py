@@ -132,8 +132,8 @@ def pair_of(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Pair | Fa
     found = read_pair(data)
     if not isinstance(found, str):
         return found
-    anew = "delete the Secret to generate a new pair, then register the new SP metadata at the identity provider"
-    fix = anew if result else "put a PEM certificate and its RSA key there"
+    regenerate = "delete the Secret to generate a new pair, then register the new SP metadata at the identity provider"
+    fix = regenerate if result else "put a PEM certificate and its RSA key there"
     return Fault("KeyPairUnavailable", f"key pair Secret {name}: {found}; {fix}")
 
 

@@ -9,7 +9,7 @@ from typing import Any, Final
 from pydantic import ValidationError
 
 from moorage.core import names
-from moorage.core.invisible import has_unseen
+from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
 from moorage.pocketid.types.instance import SETTINGS_BLOCKS, PocketIDInstance, Spec
@@ -69,7 +69,7 @@ def _variables(spec: Spec) -> Iterator[Finding]:
             yield invalid(
                 "spec.webauthn", key, "must be the name of a setting, such as userVerification or USER_VERIFICATION"
             )
-        if has_unseen(value):
+        if has_invisible(value):
             yield invalid(f"spec.webauthn[{key}]", value, "must not contain control characters")
 
 

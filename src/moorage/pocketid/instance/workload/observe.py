@@ -17,7 +17,7 @@ from moorage.pocketid.lifecycle.client_factory import data_text
 from moorage.pocketid.settings import settings
 from moorage.pocketid.types.instance import KEY_SUFFIX, PocketIDInstance
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.pod_failures import SERVING, troubles
+from moorage.runtime.pod_failures import SERVING, failure_messages
 from moorage.runtime.projection import rolled_out
 
 from .children import DATA, ENCRYPTION_KEY, SETTINGS, name_of, selector
@@ -86,7 +86,7 @@ async def _pod_failure(ctx: ReconcileContext, instance: PocketIDInstance) -> str
     """Return a failing pod's last output, with the instance's secrets redacted."""
     chosen = ",".join(f"{name}={value}" for name, value in selector(instance.metadata.name).items())
     found = await ctx.client.list(PODS, instance.metadata.namespace, labels=chosen)
-    return troubles(found.items, lambda text: redact(text, _secret_values(ctx, instance))).get(SERVING, "")
+    return failure_messages(found.items, lambda text: redact(text, _secret_values(ctx, instance))).get(SERVING, "")
 
 
 def _secret_values(ctx: ReconcileContext, instance: PocketIDInstance) -> Iterator[str]:
