@@ -89,7 +89,7 @@ async def test_where_a_sync_is_slow_a_late_look_is_none(hub: WatchCache) -> None
     assert kept._timer is not None
     kept._timer.cancel()
     kept._due -= 9.0
-    kept._look()
+    kept._on_timer()
     assert kept._timer is not None
     second = asyncio.ensure_future(hub.write("things", "second", thing("s"), 0))
     await asyncio.gather(first, second)
@@ -100,7 +100,7 @@ async def test_where_a_sync_is_slow_a_record_waits_for_others_only_so_long(
     hub: WatchCache, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Writers that never end do not keep the first one waiting for ever."""
-    monkeypatch.setattr("moorage.apiserver.storage.store._PATIENCE", 0)
+    monkeypatch.setattr("moorage.apiserver.storage.store._MAX_WAIT", 0)
     hub.store._took.extend([1.0] * 16)
     hub.store._quickest = 1.0
     first, *others = await a_turn_apart(hub, 2)

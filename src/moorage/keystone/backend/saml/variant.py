@@ -126,14 +126,14 @@ def pair_of(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Pair | Fa
 
     name = pair_secret(backend)
     data = inputs.secrets.get(name)
-    result = not (backend.spec.saml and backend.spec.saml.sp and backend.spec.saml.sp.certificate_secret_ref)
+    generated = not (backend.spec.saml and backend.spec.saml.sp and backend.spec.saml.sp.certificate_secret_ref)
     if data is None:
-        return Fault("KeyPairUnavailable", f"key pair Secret {name} does not exist", pending=result)
+        return Fault("KeyPairUnavailable", f"key pair Secret {name} does not exist", pending=generated)
     found = read_pair(data)
     if not isinstance(found, str):
         return found
     regenerate = "delete the Secret to generate a new pair, then register the new SP metadata at the identity provider"
-    fix = regenerate if result else "put a PEM certificate and its RSA key there"
+    fix = regenerate if generated else "put a PEM certificate and its RSA key there"
     return Fault("KeyPairUnavailable", f"key pair Secret {name}: {found}; {fix}")
 
 
