@@ -216,7 +216,7 @@ async def test_a_host_path_shows_neither_moorage_s_data_nor_the_kernel_s_folders
     volumes = [{"name": "v", "hostPath": {"path": str((machine.data / place).resolve())}}]
     container = {"volumeMounts": [{"name": "v", "mountPath": "/v"}]}
     await machine.client.create(PODS, pod("looks", "/bin/true", container=container, volumes=volumes))
-    found = await machine.until(PODS, "looks", lambda item: "is not given to pods" in json.dumps(item.get("status")))
+    found = await machine.until(PODS, "looks", lambda item: "cannot be mounted" in json.dumps(item.get("status")))
     assert found["status"]["phase"] == "Pending"
 
 
