@@ -90,7 +90,7 @@ def test_a_500_that_we_answer_with_4xx_is_agreed_and_the_reverse_is_not() -> Non
 
 
 def test_every_agreed_difference_says_why() -> None:
-    """With the place in the spec or a whole sentence."""
+    """Each entry needs a full explanation."""
     assert all(len(entry["because"]) > 30 for entry in agreements())
 
 

@@ -179,7 +179,7 @@ async def test_a_faulty_value_lengthens_no_overlap(here: Scene, spec: dict[str, 
 async def test_a_declaration_that_is_taken_away_within_an_overlap_ends_what_it_replaced(
     here: Scene, spec: dict[str, Any]
 ) -> None:
-    """The declared value stays until something else replaces it (seed 004); the one before it does not."""
+    """The declared value stays until something else replaces it; the one before it does not."""
     await replaced(here, **spec)
     await here.edit(clientSecretRef=None)
     await here.settle()
