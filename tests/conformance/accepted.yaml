@@ -4,7 +4,7 @@
   facet: status
   real: '{*"status": 500*'
   ours: '{*"status": 4??*'
-  because: "embedded.md, Points 3: where Kubernetes answers 500 to bad input, we answer the fitting 4xx"
+  because: "where Kubernetes answers 500 to bad input, we answer the fitting 4xx"
 - where: "*"
   facet: "events *columnDefinitions[?].description"
   because: "records/kubernetes/README.md: descriptions of built-in types are not part of the data"
@@ -17,11 +17,11 @@
 - where: "*"
   facet: "object *userInfo.username"
   real: admin
-  because: "embedded.md, Points 1: the administrator of the printed kubeconfig has our own name"
+  because: "the administrator of the printed kubeconfig has our own name"
 - where: "*"
   facet: "object *userInfo.uid"
   real: admin
-  because: "embedded.md, Points 1: the administrator is a client certificate, which has no uid"
+  because: "the administrator is a client certificate, which has no uid"
 - where: "*"
   facet: "*message*"
   real: "*pkg/runtime/scheme.go*"
@@ -36,13 +36,13 @@
   because: "kube-root-ca.crt is made by a controller of Kubernetes and by our server itself, which manages no fields"
 - where: "definitions/several versions/*"
   facet: status
-  because: "embedded.md, CRDs: several versions refused with a clear message"
+  because: "several versions refused with a clear message"
 - where: "watches/a watch tells what happens/*ahead of the server"
   facet: status
-  because: "embedded.md, Points 2: a resourceVersion ahead of the server is 504 with cause ResourceVersionTooLarge; Kubernetes lets a watch wait in silence"
+  because: "a resourceVersion ahead of the server is 504 with cause ResourceVersionTooLarge; Kubernetes lets a watch wait in silence"
 - where: "services/Endpoints/*a loopback address"
   facet: status
-  because: "embedded.md, Node: pods of one-machine mode have loopback addresses"
+  because: "pods of one-machine mode have loopback addresses"
 - where: "auth/health and version/*GET /version"
   facet: "object gitVersion"
   real: "v1.36.3"
@@ -53,18 +53,18 @@
   because: "records/kubernetes/README.md: descriptions of built-in types are not part of the data"
 - where: "kubectl/kubectl asks/*describe ns*"
   facet: output
-  because: "embedded.md, Resources: quotas and limit ranges are not served, so kubectl does not speak of them"
+  because: "quotas and limit ranges are not served, so kubectl does not speak of them"
 - where: "discovery/aggregated discovery/*GET /api"
   facet: "object [4].subresources"
-  because: "embedded.md, first paragraph: no proxying; the subresource proxy of Services is not served"
+  because: "no proxying; the subresource proxy of Services is not served"
 - where: "*endpoints*"
   facet: warnings
   real: "*v1 Endpoints is deprecated*"
   ours: "<absent>"
-  because: "embedded.md, Resources: EndpointSlices, to which the warning sends people, are not served"
+  because: "EndpointSlices, to which the warning sends people, are not served"
 - where: "definitions/schemas that are refused/*[37]"
   facet: "*cause*"
-  because: "embedded.md, Points 5: Kubernetes' static cost estimate at CRD creation, its second complaint here, is not made"
+  because: "Kubernetes' static cost estimate at CRD creation, its second complaint here, is not made"
 - where: "services/PersistentVolumeClaims/*d-5 [5]"
   facet: warnings
   real: '*fractional byte value*is invalid*'
