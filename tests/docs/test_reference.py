@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -10,7 +11,7 @@ from typing import Any
 import click
 import pytest
 
-from moorage.app.systems import KINDS
+from moorage.app.systems import CONTROLLERS, KINDS
 from moorage.cli import build
 from moorage.runtime.metrics import Metrics
 
@@ -99,7 +100,8 @@ def test_every_reason_and_event_in_the_code_is_listed(folder: str) -> None:
 @pytest.mark.parametrize("kind", KINDS, ids=lambda kind: kind.kind)
 def test_every_declared_condition_has_all_its_reasons(kind: Any) -> None:
     """The report module's own tables."""
-    report = pytest.importorskip(f"{kind.model.__module__.rpartition('.')[0]}.report", reason="a kind without a room")
+    (controller,) = (spec for spec in CONTROLLERS if spec.kind is kind)
+    report = sys.modules[controller.report.__module__]
     text = page(f"{kind.kind.lower()}.md")
     words = [*report.REASONS, *(reason for reasons in report.REASONS.values() for reason in reasons), *report.EVENTS]
     assert [word for word in words if word not in text] == []

@@ -251,6 +251,7 @@ def test_folders_are_made_below_a_root_and_never_through_a_link(tmp_path: Path) 
 
 
 @as_root
+@pytest.mark.e2e
 def test_a_tree_is_given_away_without_following_its_links(tmp_path: Path) -> None:
     (tmp_path / "root/deep").mkdir(parents=True)
     (tmp_path / "away").touch()
@@ -262,6 +263,7 @@ def test_a_tree_is_given_away_without_following_its_links(tmp_path: Path) -> Non
 
 
 @as_root
+@pytest.mark.e2e
 async def test_a_source_that_became_a_link_after_it_was_checked_is_not_bound(tmp_path: Path) -> None:
     """The race of a subPath: checked by the node, swapped by the pod, opened by root."""
     (tmp_path / "swapped").symlink_to("/root")
