@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import ast
-import sys
 from collections.abc import Iterator
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -101,7 +101,7 @@ def test_every_reason_and_event_in_the_code_is_listed(folder: str) -> None:
 def test_every_declared_condition_has_all_its_reasons(kind: Any) -> None:
     """The report module's own tables."""
     (controller,) = (spec for spec in CONTROLLERS if spec.kind is kind)
-    report = sys.modules[controller.report.__module__]
+    report = import_module("..report", controller.decide.__module__)
     text = page(f"{kind.kind.lower()}.md")
     words = [*report.REASONS, *(reason for reasons in report.REASONS.values() for reason in reasons), *report.EVENTS]
     assert [word for word in words if word not in text] == []

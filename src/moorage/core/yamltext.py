@@ -43,7 +43,7 @@ class _Loader(_Base):  # type: ignore[misc]
         self.repeated: list[str] = []
         self.first_repeat: Unreadable | None = None
 
-    def construct_noted(self, node: yaml.MappingNode) -> Iterator[dict[str, Any]]:
+    def construct_map_tracking_duplicates(self, node: yaml.MappingNode) -> Iterator[dict[str, Any]]:
         made: dict[str, Any] = {}
         yield made
         own = sum(key.tag != _MERGE for key, _ in node.value)
@@ -78,7 +78,7 @@ class _Loader(_Base):  # type: ignore[misc]
 
 _Loader.yaml_constructors = {
     **{tag: made for tag, made in _Base.yaml_constructors.items() if tag in _KNOWN},
-    _MAP: _Loader.construct_noted,
+    _MAP: _Loader.construct_map_tracking_duplicates,
     _BOOL: _Loader.construct_truth,
     _INT: _Loader.construct_number,
     _FLOAT: _Loader.construct_number,

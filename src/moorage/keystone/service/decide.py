@@ -31,7 +31,7 @@ from . import unsupported
 from .federation import pods
 from .federation import secrets as federation_secrets
 from .federation.projection import CONFIG_VOLUME
-from .keys import decide as repositories
+from .keys import decide as key_rules
 from .manifests import bootstrap, db_sync, trust_flush
 from .network import Serving, network_policy
 from .plan import Action, Plan, Probe, Prune, Satisfied, Step
@@ -41,6 +41,7 @@ from .state import KeystoneState, mounted
 
 RuleResult: TypeAlias = Satisfied | Plan | Outcome
 RETAIN: Final = 3
+"""How many superseded versions of each content-hashed ConfigMap or Secret are kept."""
 CONFIDENTIAL: Final = (".client", "sp-key.pem")
 """Suffixes of the sidecar files that contain a client secret or private key."""
 HEALTHY_FOR: Final = 30.0
@@ -270,7 +271,7 @@ def bootstrapped(state: KeystoneState) -> RuleResult:
     if isinstance(password, SecretFault) and not (password.missing and held):
         return Stalled("AdminSecretInvalid", str(password))
     assert held is not None
-    job = bootstrap(state.keystone, state.desired.mounts.config, repositories.version_of(held))
+    job = bootstrap(state.keystone, state.desired.mounts.config, key_rules.version_of(held))
     return state.job_step("Bootstrap", job, JobReasons("BootstrapInProgress", "BootstrapFailed", 60)) or Satisfied(
         "BootstrapComplete"
     )
@@ -296,8 +297,8 @@ GROUPS: Final = (
     (Rule("IdentityBackendsReady", identity_backends, blocking=False),),
     (Rule("SecretsReady", config),),
     (
-        Rule("FernetKeysReady", repositories.fernet_keys),
-        Rule("CredentialKeysReady", repositories.credential_keys),
+        Rule("FernetKeysReady", key_rules.fernet_keys),
+        Rule("CredentialKeysReady", key_rules.credential_keys),
         Rule("NetworkPolicyReady", network),
     ),
     (Rule("DatabaseReady", database),),
@@ -305,7 +306,7 @@ GROUPS: Final = (
     (Rule("DeploymentReady", saml_workload, blocking=False),),
     (Rule("SecretsReady", pruned),),
     (Rule("KeystoneAPIReady", api), Rule("TrustFlushReady", trusts)),
-    (Rule("CredentialKeysReady", repositories.credential_rotation),),
+    (Rule("CredentialKeysReady", key_rules.credential_rotation),),
 )
 
 
@@ -349,7 +350,7 @@ def _urgency(outcome: Outcome) -> float:
 
 
 def _until_rotation(state: KeystoneState) -> float:
-    times = [at for at in repositories.rotations(state) if at is not None]
+    times = [at for at in key_rules.rotations(state) if at is not None]
     return max(1.0, (min(times) - state.now.astimezone(UTC)).total_seconds()) if times else float("inf")
 
 

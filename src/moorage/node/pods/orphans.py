@@ -19,5 +19,5 @@ async def stop_orphans(folder: Path, *, as_failed: bool = False) -> None:
 
 
 def live_runs(folder: Path) -> list[Path]:
-    """The run folders of a pod whose supervisors are still running."""
+    """Return the state directories of the pod's containers that are still running."""
     return [item for item in folder.glob("containers/*/[0-9]*") if is_supervised(item)]
