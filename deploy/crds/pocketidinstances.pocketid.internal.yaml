@@ -870,7 +870,8 @@ spec:
               resources:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
-                description: Requests and limits, as in a container.
+                description: 'Requests and limits, as in a container. Default: 50m and 64Mi, limited to 1 and 512Mi; `{}`
+                  sets none.'
               podSecurityContext:
                 type: object
                 x-kubernetes-preserve-unknown-fields: true

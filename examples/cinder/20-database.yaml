@@ -54,6 +54,9 @@ spec:
                 secretKeyRef: {name: cinder-db, key: password}
           ports:
             - {name: mysql, containerPort: 3306}
+          resources:
+            requests: {cpu: 100m, memory: 256Mi}
+            limits: {cpu: "1", memory: 512Mi}
           readinessProbe:
             tcpSocket: {port: mysql}
             periodSeconds: 2

@@ -41,6 +41,9 @@ spec:
                 secretKeyRef: {name: cinder-broker, key: password}
           ports:
             - {name: amqp, containerPort: 5672}
+          resources:
+            requests: {cpu: 100m, memory: 256Mi}
+            limits: {cpu: "1", memory: 512Mi}
           readinessProbe:
             tcpSocket: {port: amqp}
             periodSeconds: 2

@@ -128,6 +128,7 @@ def manage_template(
         "name": profile.manage_command,
         "command": [profile.manage_command, f"--config-dir={profile.config_dir}", *map(literal, argv)],
         "env": [connection_env(instance), *env],
+        "resources": resources(settings),
     }
     pod = {**_pod_spec(instance, settings, container, volumes), "restartPolicy": "Never"}
     return {"metadata": {"labels": instance.labels}, "spec": pod}

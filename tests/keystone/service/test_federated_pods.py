@@ -92,7 +92,8 @@ def test_the_sidecar_is_confined_and_small() -> None:
     proxy = container(pod, "federation-proxy")
     assert proxy["securityContext"] == SECURITY_CONTEXT
     assert (pod["securityContext"]["runAsNonRoot"], pod["securityContext"]["runAsUser"]) == (True, 42424)
-    assert proxy["resources"] == {"requests": {"cpu": "25m", "memory": "64Mi"}, "limits": {"memory": "256Mi"}}
+    assert proxy["resources"]["requests"] == {"cpu": "25m", "memory": "64Mi"}
+    assert proxy["resources"]["limits"] == {"cpu": "1", "memory": "256Mi"}
     assert {"name": "federation-proxy-tmp", "mountPath": "/tmp"} in proxy["volumeMounts"]
 
 

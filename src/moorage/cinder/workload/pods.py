@@ -136,6 +136,4 @@ def deployment(
 def manage_template(cinder: Cinder, baseline: Baseline, argv: Sequence[str]) -> JsonObject:
     """Build the template of a Job that runs `cinder-manage`."""
     settings = with_defaults(cinder.spec.scheduler.deployment)
-    template = pods.manage_template(instance_of(cinder, baseline), settings, volumes(baseline), argv)
-    template["spec"]["containers"][0]["resources"] = pods.resources(settings)
-    return template
+    return pods.manage_template(instance_of(cinder, baseline), settings, volumes(baseline), argv)

@@ -140,7 +140,10 @@ class Spec(Model):
         list_type="atomic",
     )
     persistence: deployed.Persistence | None = field(None, doc="Data volume; 1Gi by default.")
-    resources: dict[str, Any] | None = field(None, doc="Requests and limits, as in a container.")
+    resources: dict[str, Any] | None = field(
+        None,
+        doc="Requests and limits, as in a container. Default: 50m and 64Mi, limited to 1 and 512Mi; `{}` sets none.",
+    )
     pod_security_context: dict[str, Any] | None = field(None, doc="Pod security context.")
     container_security_context: dict[str, Any] | None = field(None, doc="Container security context.")
     host_users: bool = field(True, doc="Whether the pod shares the host's user namespace.")

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -27,6 +28,10 @@ UID: Final = 1000
 """The user that the server's own image runs as."""
 ID_FIELDS: Final = ("runAsUser", "runAsGroup", "fsGroup")
 _READ_ONLY: Final = 0o440
+_RESOURCES: Final[JsonObject] = {
+    "requests": {"cpu": "50m", "memory": "64Mi"},
+    "limits": {"cpu": "1", "memory": "512Mi"},
+}
 _POD_SECURITY: Final[JsonObject] = {
     "runAsNonRoot": True,
     "runAsUser": UID,
@@ -67,10 +72,18 @@ def template(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject:
         pod["hostUsers"] = False
     ours = {"metadata": {"labels": labels(instance), "annotations": dict(spec.annotations or {})}, "spec": pod}
     result = merging.merged(ours, spec.pod_template, merging.POD_TEMPLATE)
+    if spec.resources is None:
+        _default_resources(result)
     meta = result.get("metadata") or {}
     chosen = {**(meta.get("labels") or {}), **selector(name)}
     noted = {**(meta.get("annotations") or {}), **_hashes(keys)}
     return {**result, "metadata": {**meta, "labels": chosen, "annotations": noted}}
+
+
+def _default_resources(merged: JsonObject) -> None:
+    """Applied after the merge, because a default limit could be lower than a request in `podTemplate`."""
+    with suppress(AttributeError, KeyError, TypeError):  # podTemplate has no schema; the API server names the fault
+        server_container(merged).setdefault("resources", _RESOURCES)
 
 
 def _pod_security(instance: PocketIDInstance) -> JsonObject:

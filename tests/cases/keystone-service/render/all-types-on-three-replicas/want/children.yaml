@@ -374,6 +374,7 @@ spec:
             cpu: 25m
             memory: 64Mi
           limits:
+            cpu: '1'
             memory: 256Mi
         startupProbe:
           httpGet:
@@ -727,6 +728,7 @@ spec:
             cpu: 25m
             memory: 64Mi
           limits:
+            cpu: '1'
             memory: 256Mi
         startupProbe:
           httpGet:
@@ -1025,6 +1027,13 @@ spec:
             secretKeyRef:
               name: keystone-db-connection
               key: connection
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
+          limits:
+            cpu: 500m
+            memory: 512Mi
       restartPolicy: Never
 ---
 apiVersion: batch/v1
@@ -1152,6 +1161,13 @@ spec:
             secretKeyRef:
               name: keystone-bootstrap
               key: password
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
+          limits:
+            cpu: 500m
+            memory: 512Mi
       restartPolicy: Never
 ---
 apiVersion: networking.k8s.io/v1
@@ -1323,4 +1339,11 @@ spec:
                 secretKeyRef:
                   name: keystone-db-connection
                   key: connection
+            resources:
+              requests:
+                cpu: 100m
+                memory: 256Mi
+              limits:
+                cpu: 500m
+                memory: 512Mi
           restartPolicy: Never

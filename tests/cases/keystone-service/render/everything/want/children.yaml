@@ -441,6 +441,9 @@ spec:
             secretKeyRef:
               name: keystone-db-connection
               key: connection
+        resources:
+          limits:
+            cpu: '1'
       restartPolicy: Never
 ---
 apiVersion: batch/v1
@@ -564,6 +567,9 @@ spec:
             secretKeyRef:
               name: keystone-bootstrap
               key: password
+        resources:
+          limits:
+            cpu: '1'
       restartPolicy: Never
 ---
 apiVersion: batch/v1
@@ -684,4 +690,7 @@ spec:
                 secretKeyRef:
                   name: keystone-db-connection
                   key: connection
+            resources:
+              limits:
+                cpu: '1'
           restartPolicy: Never

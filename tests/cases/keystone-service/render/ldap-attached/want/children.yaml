@@ -467,6 +467,13 @@ spec:
             secretKeyRef:
               name: keystone-db-connection
               key: connection
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
+          limits:
+            cpu: 500m
+            memory: 512Mi
       restartPolicy: Never
 ---
 apiVersion: batch/v1
@@ -574,6 +581,13 @@ spec:
             secretKeyRef:
               name: keystone-bootstrap
               key: password
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
+          limits:
+            cpu: 500m
+            memory: 512Mi
       restartPolicy: Never
 ---
 apiVersion: batch/v1
@@ -676,4 +690,11 @@ spec:
                 secretKeyRef:
                   name: keystone-db-connection
                   key: connection
+            resources:
+              requests:
+                cpu: 100m
+                memory: 256Mi
+              limits:
+                cpu: 500m
+                memory: 512Mi
           restartPolicy: Never

@@ -483,6 +483,13 @@ spec:
             secretKeyRef:
               name: keystone-db-connection
               key: connection
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
+          limits:
+            cpu: 500m
+            memory: 512Mi
       restartPolicy: Never
 ---
 apiVersion: batch/v1
@@ -610,6 +617,13 @@ spec:
             secretKeyRef:
               name: keystone-bootstrap
               key: password
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
+          limits:
+            cpu: 500m
+            memory: 512Mi
       restartPolicy: Never
 ---
 apiVersion: networking.k8s.io/v1
@@ -789,4 +803,11 @@ spec:
                 secretKeyRef:
                   name: keystone-db-connection
                   key: connection
+            resources:
+              requests:
+                cpu: 100m
+                memory: 256Mi
+              limits:
+                cpu: 500m
+                memory: 512Mi
           restartPolicy: Never

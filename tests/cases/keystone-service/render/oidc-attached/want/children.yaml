@@ -326,6 +326,7 @@ spec:
             cpu: 25m
             memory: 64Mi
           limits:
+            cpu: '1'
             memory: 256Mi
         startupProbe:
           httpGet:
@@ -572,6 +573,13 @@ spec:
             secretKeyRef:
               name: keystone-db-connection
               key: connection
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
+          limits:
+            cpu: 500m
+            memory: 512Mi
       restartPolicy: Never
 ---
 apiVersion: batch/v1
@@ -679,6 +687,13 @@ spec:
             secretKeyRef:
               name: keystone-bootstrap
               key: password
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
+          limits:
+            cpu: 500m
+            memory: 512Mi
       restartPolicy: Never
 ---
 apiVersion: batch/v1
@@ -781,4 +796,11 @@ spec:
                 secretKeyRef:
                   name: keystone-db-connection
                   key: connection
+            resources:
+              requests:
+                cpu: 100m
+                memory: 256Mi
+              limits:
+                cpu: 500m
+                memory: 512Mi
           restartPolicy: Never

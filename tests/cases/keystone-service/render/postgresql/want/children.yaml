@@ -453,6 +453,13 @@ spec:
             secretKeyRef:
               name: keystone-db-connection
               key: connection
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
+          limits:
+            cpu: 500m
+            memory: 512Mi
       restartPolicy: Never
 ---
 apiVersion: batch/v1
@@ -580,6 +587,13 @@ spec:
             secretKeyRef:
               name: keystone-bootstrap
               key: password
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
+          limits:
+            cpu: 500m
+            memory: 512Mi
       restartPolicy: Never
 ---
 apiVersion: batch/v1
@@ -702,4 +716,11 @@ spec:
                 secretKeyRef:
                   name: keystone-db-connection
                   key: connection
+            resources:
+              requests:
+                cpu: 100m
+                memory: 256Mi
+              limits:
+                cpu: 500m
+                memory: 512Mi
           restartPolicy: Never

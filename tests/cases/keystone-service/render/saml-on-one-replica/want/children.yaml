@@ -334,6 +334,7 @@ spec:
             cpu: 25m
             memory: 64Mi
           limits:
+            cpu: '1'
             memory: 256Mi
         startupProbe:
           httpGet:
@@ -581,6 +582,13 @@ spec:
             secretKeyRef:
               name: keystone-db-connection
               key: connection
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
+          limits:
+            cpu: 500m
+            memory: 512Mi
       restartPolicy: Never
 ---
 apiVersion: batch/v1
@@ -688,6 +696,13 @@ spec:
             secretKeyRef:
               name: keystone-bootstrap
               key: password
+        resources:
+          requests:
+            cpu: 100m
+            memory: 256Mi
+          limits:
+            cpu: 500m
+            memory: 512Mi
       restartPolicy: Never
 ---
 apiVersion: batch/v1
@@ -790,4 +805,11 @@ spec:
                 secretKeyRef:
                   name: keystone-db-connection
                   key: connection
+            resources:
+              requests:
+                cpu: 100m
+                memory: 256Mi
+              limits:
+                cpu: 500m
+                memory: 512Mi
           restartPolicy: Never

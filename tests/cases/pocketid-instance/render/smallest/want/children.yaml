@@ -186,6 +186,13 @@ spec:
           timeoutSeconds: 5
           periodSeconds: 20
           failureThreshold: 3
+        resources:
+          requests:
+            cpu: 50m
+            memory: 64Mi
+          limits:
+            cpu: '1'
+            memory: 512Mi
       volumes:
       - name: data
         persistentVolumeClaim:

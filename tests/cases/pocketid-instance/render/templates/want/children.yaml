@@ -195,6 +195,13 @@ spec:
           timeoutSeconds: 5
           periodSeconds: 20
           failureThreshold: 3
+        resources:
+          requests:
+            cpu: 50m
+            memory: 64Mi
+          limits:
+            cpu: '1'
+            memory: 512Mi
       - name: proxy
         image: proxy
       volumes:
