@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import base64
 import contextlib
+import ssl
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -41,10 +43,11 @@ from moorage.runtime.lease import NotLeading, Terms
 from moorage.runtime.operator import Leadership, Operator, Options, WebhookServing
 from moorage.runtime.serving import Listener
 from moorage.runtime.spec import ControllerSpec, Index, Report, Watch, by_index
+from moorage.runtime.tasks import background
 from moorage.runtime.webhook.server import Files
 
 from .conftest import find, served, until
-from .test_admission import ADMISSION, colored, review, trusting, write
+from .test_admission import ADMISSION, colored, configuration, review, trusting, write
 from .widget import KIND, ROOM, WIDGETS, widget
 
 QUICK = Pace(backoff=Backoff(base=0.01, cap=0.05))
@@ -462,6 +465,56 @@ async def test_the_operator_serves_webhooks_and_is_ready_when_they_are(client: C
         async with trusting(authority) as session, session.post(url, json=review(colored("w", "bad"))) as response:
             assert not (await response.json())["response"]["allowed"]
         assert "controller_runtime_webhook_requests_total" in operator.metrics.text().decode()
+
+
+async def test_a_replica_is_not_ready_until_the_api_server_trusts_its_certificate(client, tmp_path):
+    now = datetime.now(UTC)
+    authority, former = create_authority("test", now), create_authority("test", now)
+    write(tmp_path / "tls", issue(authority, ["localhost"], now))
+
+    async def register(trusted):
+        registered = configuration(VALIDATING_WEBHOOKS.kind, "moorage")
+        for hook in registered["webhooks"]:
+            hook["clientConfig"]["caBundle"] = base64.b64encode(trusted.certificate.encode()).decode()
+        await client.apply(VALIDATING_WEBHOOKS, registered)
+
+    await register(former)
+    serving = WebhookServing("127.0.0.1:0", Files(tmp_path / "tls"), period=0.02)
+    async with operating(client, options=Options(admissions=[ADMISSION], webhooks=serving)) as operator:
+        await until(lambda: "caBundle" in operator._webhooks_ready())
+        await register(authority)
+        await until(lambda: not operator._webhooks_ready())
+    await client.delete(VALIDATING_WEBHOOKS, Key("", "moorage"))
+
+
+async def test_a_stopped_replica_releases_its_lease_and_serves_webhooks_during_the_delay(client, tmp_path):
+    authority = create_authority("test", datetime.now(UTC))
+    write(tmp_path / "tls", issue(authority, ["localhost"], datetime.now(UTC)))
+    serving = WebhookServing("127.0.0.1:0", Files(tmp_path / "tls"))
+    options = replace(leading("first", quick=False), admissions=[ADMISSION], webhooks=serving, shutdown_delay=3600)
+    operator, stop = Operator([ROOM], client, options), asyncio.Event()
+
+    async def released():
+        return not (await client.get(LEASES, Key("default", "moorage")))["spec"]["holderIdentity"]
+
+    connector = aiohttp.TCPConnector(ssl=ssl.create_default_context(cadata=authority.certificate))
+    async with (
+        background(operator.run(stop), "operator", endless=False) as task,
+        aiohttp.ClientSession(connector=connector) as session,
+    ):
+        await until(lambda: operator.working.is_set() and not operator._webhooks_ready())
+        url = f"https://localhost:{operator._admission.listener.port}{ADMISSION.validate_path}"
+
+        async def ask():
+            async with session.post(url, json=review(colored("w"))) as response:
+                return (await response.json())["response"]["allowed"], response.headers.get("Connection")
+
+        assert await ask() == (True, None)
+        stop.set()
+        await until(released)
+        assert [await ask(), await ask()] == [(True, "close")] * 2  # the kept-alive connection, then a new one
+        assert operator._webhooks_ready() == "shutting down"
+        assert not task.done()
 
 
 async def test_a_taken_port_is_an_error_and_not_an_exit(client: Client) -> None:

@@ -47,6 +47,7 @@ class RunOptions:
     kubeconfig: str | None
     context: str | None
     clusters_namespace: str = CLUSTERS_NAMESPACE
+    shutdown_delay: float = 0.0
 
     def __post_init__(self) -> None:
         if dns1123_label(self.clusters_namespace):
@@ -103,6 +104,7 @@ def _options(options: RunOptions, client: Client) -> Options:
         webhooks=WebhookServing(options.webhook_bind, source) if options.webhooks else None,
         allowed=options.allowed,
         clusters_namespace=options.clusters_namespace,
+        shutdown_delay=options.shutdown_delay,
     )
 
 

@@ -10,12 +10,24 @@ from moorage.core.durations import parse_duration
 from moorage.core.errors import InputError
 
 
-def positive_seconds(option: str, text: str) -> float:
-    """Parse a duration option, or raise InputError."""
+def _seconds(option: str, text: str) -> float:
     try:
-        seconds = parse_duration(text)
+        return parse_duration(text)
     except ValueError as error:
         raise InputError(option, str(error)) from error
+
+
+def non_negative_seconds(option: str, text: str) -> float:
+    """Parse a duration option that may be zero, or raise InputError."""
+    seconds = _seconds(option, text)
+    if seconds < 0:
+        raise InputError(option, f"{text} is negative", "Write it like 0s, 10s or 1m")
+    return seconds
+
+
+def positive_seconds(option: str, text: str) -> float:
+    """Parse a duration option, or raise InputError."""
+    seconds = _seconds(option, text)
     if seconds <= 0:
         raise InputError(option, f"{text} is not longer than zero", "Write it like 90s, 5m or 1h30m")
     return seconds

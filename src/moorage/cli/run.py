@@ -8,6 +8,7 @@ from moorage.cli.options import (
     allowed_networks_option,
     context_option,
     kubeconfig_option,
+    non_negative_seconds,
     positive_seconds,
 )
 
@@ -31,6 +32,11 @@ from moorage.cli.options import (
 @click.option(
     "--clusters-namespace", default="c5c3-clusters", help="Namespace of the Secrets that register target clusters."
 )
+@click.option(
+    "--shutdown-delay",
+    default="0s",
+    help="Time for which the webhooks are still served after SIGTERM, while traffic moves to other replicas.",
+)
 @allowed_networks_option
 @kubeconfig_option
 @context_option
@@ -47,6 +53,7 @@ def command(
     workers: int,
     resync: str,
     clusters_namespace: str,
+    shutdown_delay: str,
     federation_metadata_allow_cidrs: str,
     kubeconfig: str | None,
     context: str | None,
@@ -74,5 +81,6 @@ def command(
             kubeconfig=kubeconfig,
             context=context,
             clusters_namespace=clusters_namespace,
+            shutdown_delay=non_negative_seconds("--shutdown-delay", shutdown_delay),
         )
     )

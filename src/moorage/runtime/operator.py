@@ -16,6 +16,8 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any
 
+from aiohttp import web
+
 from moorage.core.addresses import Network
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.http.resolver import ServiceResolver
@@ -38,7 +40,8 @@ from .spec import ControllerSpec
 from .tasks import background, first_of
 from .webhook.handler import serve
 from .webhook.review import Handler, Webhooks
-from .webhook.server import AdmissionServer, CertificateSource
+from .webhook.server import AdmissionServer, CertificateSource, Files
+from .webhook_trust import TrustCheck
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,6 +76,7 @@ class Options:
         grace: seconds for running reconciles to finish at shutdown.
         allowed: private networks from which metadata may be fetched.
         clusters_namespace: holds the Secrets that register target clusters.
+        shutdown_delay: seconds for which the webhooks are still served after a stop, while traffic moves away.
     """
 
     namespace: str = ""
@@ -86,6 +90,7 @@ class Options:
     grace: float = 25.0
     allowed: tuple[Network, ...] = ()
     clusters_namespace: str = CLUSTERS_NAMESPACE
+    shutdown_delay: float = 0.0
 
 
 _OPTIONS = Options()
@@ -113,6 +118,8 @@ class Operator:
     _reflectors: dict[ResourceType, Reflector] = field(default_factory=dict, init=False)
     _election: Election | None = field(init=False)
     _admission: AdmissionServer | None = field(default=None, init=False)
+    _trust: TrustCheck | None = field(default=None, init=False)
+    _stop: asyncio.Event = field(default_factory=asyncio.Event, init=False)
 
     def __post_init__(self) -> None:
         self._election = self._candidate(self.options.leadership)
@@ -177,9 +184,12 @@ class Operator:
     async def run(self, stop: asyncio.Event) -> None:
         """Run until `stop` is set, then finish the running reconciles and release the Lease.
 
+        The caches and webhooks keep running until `shutdown_delay` has passed since the stop.
+
         Raises:
             EnvironmentError_: an address cannot be bound.
         """
+        self._stop = stop
         async with contextlib.AsyncExitStack() as stack:
             stack.push_async_callback(self.ctx.http.close)
             for listener in self._listeners():
@@ -190,7 +200,15 @@ class Operator:
                 await stack.enter_async_context(background(self._admission.run(), "admission"))
             for rt, reflector in self._reflectors.items():
                 await stack.enter_async_context(background(reflector.run(), f"reflector-{rt.plural}"))
-            await self._lead(stop)
+            async with background(self._drain(stop), "drain", endless=False) as drained:
+                await self._lead(stop)
+                await drained
+
+    async def _drain(self, stop: asyncio.Event) -> None:
+        """Wait for the API server to stop calling this replica, which it learns only after the signal was sent."""
+        await stop.wait()
+        if self._admission is not None and self._admission.serving:
+            await asyncio.sleep(self.options.shutdown_delay)
 
     async def _lead(self, stop: asyncio.Event) -> None:
         """Run the controllers whenever this process leads."""
@@ -274,12 +292,26 @@ class Operator:
         return f"not listed yet: {', '.join(sorted(late))}" if late else ""
 
     def _webhooks_ready(self) -> str:
-        waits = self._admission is not None and not self._admission.serving
-        return "no certificate yet" if waits else ""
+        if self.options.webhooks is None:
+            return ""
+        if self._stop.is_set():
+            return "shutting down"
+        if self._admission is None or not self._admission.serving:
+            return "no certificate yet"
+        return "" if self._trust is None else self._trust.problem
 
     def _admission_server(self, webhooks: WebhookServing) -> AdmissionServer:
         def counted(path: str, status: int) -> None:
             self.metrics.reviews.labels(path, str(status)).inc()
 
         app = serve(self.options.admissions, self.siblings, counted=counted)
-        return AdmissionServer(app, webhooks.bind, webhooks.source, period=webhooks.period)
+
+        async def respond(request: web.BaseRequest) -> web.StreamResponse:
+            response = await app(request)
+            if self._stop.is_set():  # a kept-alive connection would still lead here after the Service has dropped us
+                response.force_close()
+            return response
+
+        if isinstance(webhooks.source, Files):  # our own CA is injected before its certificate is served
+            self._trust = TrustCheck(webhooks.source, self.client)
+        return AdmissionServer(respond, webhooks.bind, self._trust or webhooks.source, period=webhooks.period)
