@@ -101,6 +101,8 @@ class Machine:
     jobs_fail: bool = False
     later: timedelta = timedelta()
     pods_ready: bool = True
+    running: tuple[str, ...] = ()
+    """Names of Jobs that do not finish."""
 
     @property
     def key(self) -> Key:
@@ -151,7 +153,7 @@ class Machine:
             if job["metadata"].get("deletionTimestamp"):
                 await self._finish_deletion(world, JOB, job)
                 moved = True
-            elif not (job.get("status") or {}).get("conditions"):
+            elif not (job.get("status") or {}).get("conditions") and job["metadata"]["name"] not in self.running:
                 await self._status(world, JOB, job, _ended(failed=self.jobs_fail))
                 moved = True
         for rt in (DEPLOYMENT, SERVICE):

@@ -179,6 +179,7 @@ async def _commit(ctx: ReconcileContext, state: KeystoneState, action: CommitKey
     annotations = {
         **(live["metadata"].get("annotations") or {}),
         repository.ROTATED_AT: format_timestamp(state.now),
+        repository.WRITTEN_AT: format_timestamp(state.now),
     }
     body = {**live, "apiVersion": "v1", "kind": "Secret", "data": data}
     body["metadata"] = {**live["metadata"], "annotations": annotations}

@@ -2,6 +2,9 @@
 
 Fernet keys outlive their tokens, so they rotate freely. Credential keys protect database rows, so a Job must re-encrypt
 all credentials with the primary key before each rotation.
+
+Each kubelet refreshes a mounted Secret in its own time, so a rotation and its Job wait until the previous change has
+reached every pod. Pods are then at most one rotation apart, and each has the primary key of any other.
 """
 
 from __future__ import annotations
@@ -31,6 +34,7 @@ from .repository import (
     next_rotation,
     primary,
     problem,
+    propagated_at,
     rotated_at,
     staged_step,
     version_of,
@@ -47,6 +51,7 @@ class _Repository:
     settings: KeyRepository
     live: JsonObject | None
     staging: JsonObject | None
+    propagated_at: datetime
 
 
 _STEPS: Final[dict[str, Step]] = {"Fernet": "FernetKeys", "Credential": "CredentialKeys"}
@@ -54,14 +59,15 @@ _STEPS: Final[dict[str, Step]] = {"Fernet": "FernetKeys", "Credential": "Credent
 
 def _repository(state: KeystoneState, key_type: str) -> _Repository:
     secret = f"{state.name}-{key_type.lower()}-keys"
-    spec = state.keystone.spec
+    spec, live = state.keystone.spec, state.child(SECRET, secret)
     return _Repository(
         key_type=key_type,
         step=_STEPS[key_type],
         secret=secret,
         settings=spec.fernet if key_type == "Fernet" else spec.credential_keys,
-        live=state.child(SECRET, secret),
+        live=live,
         staging=state.child(SECRET, f"{secret}-rotation"),
+        propagated_at=propagated_at(live, state.child(DEPLOYMENT, state.name)) if live else state.now,
     )
 
 
@@ -71,9 +77,9 @@ def fernet_keys(seen: KeystoneState) -> Satisfied | Plan | Stalled:
     if result := _usable(seen, found):
         return result
     assert found.live is not None
-    if result := _staged(found):
+    if result := _staged(seen, found):
         return result
-    if due(found.live, found.settings.rotation_schedule, found.settings.suspend, seen.now):
+    if _due(seen, found):
         return Plan(found.step, (StageKeys(found.secret, found.settings.max_active_keys, found.live),))
     return _satisfied(found)
 
@@ -88,9 +94,9 @@ def credential_rotation(seen: KeystoneState) -> Satisfied | Plan | Stalled | Wai
     """Re-encrypt stored credentials with the primary key, then rotate."""
     found = _repository(seen, "Credential")
     assert found.live is not None
-    if plan := _staged(found):
+    if plan := _staged(seen, found):
         return plan
-    if not due(found.live, found.settings.rotation_schedule, found.settings.suspend, seen.now):
+    if not _due(seen, found):
         return _without_job(seen, found) or _satisfied(found)
     job = credential_migrate(seen.keystone, seen.desired.mounts.config, version_of(found.live))
     result = seen.job_step(found.step, job, JobReasons("MigratingCredentials", "CredentialMigrationFailed", 30))
@@ -99,6 +105,17 @@ def credential_rotation(seen: KeystoneState) -> Satisfied | Plan | Stalled | Wai
             f"{found.key_type}KeysAvailable", "stored credentials are being re-encrypted before the rotation"
         )
     return result or Plan(found.step, (StageKeys(found.secret, found.settings.max_active_keys, found.live),))
+
+
+def _due(state: KeystoneState, found: _Repository) -> bool:
+    assert found.live is not None
+    scheduled = due(found.live, found.settings.rotation_schedule, found.settings.suspend, state.now)
+    return scheduled and state.now >= found.propagated_at
+
+
+def _next_rotation(found: _Repository) -> datetime:
+    assert found.live is not None
+    return max(next_rotation(found.settings.rotation_schedule, rotated_at(found.live)), found.propagated_at)
 
 
 def _without_job(state: KeystoneState, found: _Repository) -> Plan | None:
@@ -141,12 +158,13 @@ def _foreign(state: KeystoneState, secret: JsonObject) -> bool:
     return any(owner.get("controller") for owner in owners) and not state.owns(secret)
 
 
-def _staged(found: _Repository) -> Plan | None:
+def _staged(state: KeystoneState, found: _Repository) -> Plan | None:
     if found.live is None or found.staging is None:
         return None
     step = staged_step(found.live, found.staging, found.settings.max_active_keys)
     if isinstance(step, Commit):
-        return Plan(found.step, (CommitKeys(found.live, found.staging, step.keys),))
+        commit = CommitKeys(found.live, found.staging, step.keys)
+        return Plan(found.step, (commit,)) if state.now >= found.propagated_at else None
     return Plan(found.step, (Remove(SECRET, found.staging),))
 
 
@@ -158,8 +176,10 @@ def _satisfied(found: _Repository) -> Satisfied:
     if found.settings.suspend:
         text += "rotation is suspended"
     else:
-        at = next_rotation(found.settings.rotation_schedule, rotated_at(found.live))
+        at = _next_rotation(found)
         text += f"next rotation {format_timestamp(at)}"
+        if at == found.propagated_at:
+            text += ", when the current keys have reached every pod"
     return Satisfied(f"{found.key_type}Keys{'Rotated' if rotated else 'Available'}", text)
 
 
@@ -170,4 +190,4 @@ def rotations(seen: KeystoneState) -> Iterator[datetime | None]:
         if found.live is None or found.settings.suspend:
             yield None
         else:
-            yield next_rotation(found.settings.rotation_schedule, rotated_at(found.live))
+            yield _next_rotation(found)

@@ -12,7 +12,7 @@ import binascii
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from moorage.core import cron
@@ -20,7 +20,12 @@ from moorage.core.meta import JsonObject
 from moorage.core.secret_data import secret_bytes
 
 ROTATED_AT: Final = "moorage.internal/rotated-at"
+WRITTEN_AT: Final = "moorage.internal/keys-written-at"
+"""When the keys last changed. Unlike ROTATED_AT, users do not backdate it to trigger a rotation."""
+PROPAGATION: Final = timedelta(minutes=5)
+"""How long pods may take to see a changed Secret: twice a kubelet's default sync period (with jitter) and cache TTL."""
 ROTATES: Final = "moorage.internal/rotates"
+_LATEST: Final = datetime.max.replace(tzinfo=UTC) - PROPAGATION
 _FORM: Final = re.compile(r"[A-Za-z0-9_-]{43}=")
 MIN_KEYS: Final = 2
 """A repository needs a staged key and a primary."""
@@ -92,6 +97,19 @@ def rotated_at(secret: JsonObject) -> datetime:
         or cron.moment(meta.get("creationTimestamp"))
         or cron.EPOCH
     )
+
+
+def propagated_at(secret: JsonObject, deployment: JsonObject | None) -> datetime:
+    """Return the time from which every pod has the current keys."""
+    annotations = secret["metadata"].get("annotations") or {}
+    written = cron.moment(annotations.get(WRITTEN_AT)) or cron.moment(annotations.get(ROTATED_AT)) or cron.EPOCH
+    if deployment is not None and _created_at(secret) > _created_at(deployment):  # replaced under running pods
+        written = max(written, _created_at(secret))
+    return min(written, _LATEST) + PROPAGATION
+
+
+def _created_at(obj: JsonObject) -> datetime:
+    return cron.moment(obj["metadata"].get("creationTimestamp")) or cron.EPOCH
 
 
 def version_of(secret: JsonObject) -> str:

@@ -1,0 +1,80 @@
+"""Key rotation waits for the kubelets, which refresh a mounted Secret up to two and a half minutes late."""
+
+from __future__ import annotations
+
+from datetime import timedelta
+
+import pytest
+from tests.keystone.service import given
+from tests.keystone.service.machine import machine, served
+
+from moorage.core.meta import Key
+from moorage.keystone.service.keys import repository
+from moorage.openstack.kinds import JOB, SECRET
+
+KUBELET_DELAY = timedelta(seconds=150)
+MIGRATE = "keystone-credential-migrate"
+
+
+@pytest.fixture
+async def m(tmp_path):
+    async with served(tmp_path) as client, machine(client, "keys") as found:
+        await found.drive()
+        yield found
+
+
+async def secret(m, kind):
+    return await m.client.get(SECRET, Key(m.namespace, f"keystone-{kind}-keys"))
+
+
+async def trigger(m, kind):
+    """Ask for a rotation, and return the keys afterwards."""
+    backdated = {"metadata": {"annotations": {repository.ROTATED_AT: "2020-01-01T00:00:00Z"}}}
+    await m.client.patch(SECRET, Key(m.namespace, f"keystone-{kind}-keys"), backdated)
+    await m.drive()
+    return repository.keys_of(await secret(m, kind))
+
+
+@pytest.mark.parametrize("kind", ["fernet", "credential"])
+async def test_a_second_rotation_waits_until_every_pod_has_the_staged_key(m, kind):
+    first = await trigger(m, kind)
+    assert repository.primary(first) == 2
+    m.later = KUBELET_DELAY
+    assert await trigger(m, kind) == first
+    m.later = repository.PROPAGATION
+    await m.drive()
+    second = repository.keys_of(await secret(m, kind))
+    assert (second["2"], second["3"]) == (first["2"], first["0"])
+
+
+async def test_credentials_are_not_migrated_while_a_pod_may_encrypt_with_the_previous_key(m):
+    """The next rotation drops that key, so a credential that is written after the Job would be lost."""
+    await trigger(m, "credential")
+    m.running = (MIGRATE,)
+    for m.later, started in ((KUBELET_DELAY, False), (repository.PROPAGATION, True)):
+        await trigger(m, "credential")
+        assert (MIGRATE in (await m.state())[JOB.kind]) == started
+
+
+async def test_keys_that_someone_else_staged_wait_too(m):
+    first = await trigger(m, "fernet")
+    staged = given.secret("keystone-fernet-keys-rotation", repository.rotate(first, given.key(9), 3))
+    staged["metadata"]["annotations"] = {repository.ROTATES: repository.version_of(await secret(m, "fernet"))}
+    await m.put(SECRET, staged)
+    for m.later, committed in ((KUBELET_DELAY, False), (repository.PROPAGATION, True)):
+        await m.drive()
+        assert (repository.keys_of(await secret(m, "fernet"))["0"] == given.key(9)) == committed
+
+
+@pytest.mark.parametrize(
+    ("metadata", "written"),
+    [
+        ({"creationTimestamp": given.NOW}, given.NOW),  # restored under running pods
+        ({"annotations": {repository.ROTATED_AT: given.NOW}}, given.NOW),  # rotated by an earlier operator
+        ({"annotations": {repository.WRITTEN_AT: "never"}, "creationTimestamp": given.OLD}, "1970-01-01T00:00:00Z"),
+        ({"annotations": {repository.WRITTEN_AT: "9999-12-31T23:59:59Z"}}, "9999-12-31T23:54:59.999999Z"),
+    ],
+)
+def test_the_last_change_is_inferred_without_a_usable_record(metadata, written):
+    deployment = {"metadata": {"creationTimestamp": given.BORN}}
+    assert repository.propagated_at({"metadata": metadata}, deployment) == given.time(written) + repository.PROPAGATION
