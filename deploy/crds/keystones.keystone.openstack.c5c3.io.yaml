@@ -851,13 +851,13 @@ spec:
                 description: URL of the Identity API.
               installedRelease:
                 type: string
-                description: Release that is currently running.
+                description: Image tag of the installed release. Older releases are refused.
               targetRelease:
                 type: string
                 description: Release that is being rolled out.
               upgradePhase:
                 type: string
-                description: Phase of an upgrade; RollingUpdate while pods are replaced.
+                description: 'Phase of an upgrade: Expanding, RollingUpdate or Contracting.'
               skippedBackends:
                 type: array
                 items:

@@ -37,9 +37,11 @@ def job(instance: ServiceInstance, suffix: str, inputs: list[object], template: 
     return {**manifest, "spec": {"backoffLimit": 4, "template": template}}
 
 
-def db_sync(instance: ServiceInstance, options: dict[str, str], template: JsonObject) -> JsonObject:
+def db_sync(
+    instance: ServiceInstance, options: dict[str, str], template: JsonObject, suffix: str = "db-sync"
+) -> JsonObject:
     """Build the schema migration, which depends only on the image, the database and extra `[database]` options."""
-    return job(instance, "db-sync", [instance.image.reference, database_identity(instance.database), options], template)
+    return job(instance, suffix, [instance.image.reference, database_identity(instance.database), options], template)
 
 
 def cron_job(

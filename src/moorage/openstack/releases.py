@@ -20,8 +20,7 @@ def release_of_tag(profile: ServiceProfile, tag: str | None) -> str | None:
     major = major_of_tag(profile, tag)
     if major is None or major < profile.major_of_2023_1:
         return None
-    years, half = divmod(major - profile.major_of_2023_1, 2)
-    return f"{_FIRST_YEAR + years}.{half + 1}"
+    return _release_of_major(profile, major)
 
 
 def major_of_tag(profile: ServiceProfile, tag: str | None) -> int | None:
@@ -49,3 +48,16 @@ def upgrade_fault(installed: str, target: str) -> tuple[str, str] | None:
             f"{installed} cannot be upgraded directly to {target}; upgrade to {int(start[1]) + 1}.1 first",
         )
     return None
+
+
+def tag_upgrade_fault(profile: ServiceProfile, installed: str | None, target: str | None) -> tuple[str, str] | None:
+    """Like `upgrade_fault`, for image tags of either style. Tags that name no version cannot be checked, and pass."""
+    start, end = major_of_tag(profile, installed), major_of_tag(profile, target)
+    if start is None or end is None:
+        return None
+    return upgrade_fault(_release_of_major(profile, start), _release_of_major(profile, end))
+
+
+def _release_of_major(profile: ServiceProfile, major: int) -> str:
+    years, half = divmod(major - profile.major_of_2023_1, 2)
+    return f"{_FIRST_YEAR + years}.{half + 1}"

@@ -21,6 +21,7 @@ from moorage.schema.review import Admission, Review, Verdict
 from . import invariants
 from .catalogue import RELEASES, release_known, unknown_options
 from .conf import ConfigInputs, overridden
+from .upgrade.admission import check_image_change
 
 _MAX_DASHBOARD: Final = 512
 _ZERO_MEANS_DEFAULT: Final = (
@@ -60,7 +61,8 @@ def _drop_zero_values(spec: JsonObject) -> None:
 def validate(review: Review) -> Verdict:
     keystone = KIND.parse(review.object)
     errors = (error for rule in RULES for error in rule(keystone))
-    return Verdict(tuple(errors), (*_warnings(keystone, review.now), *_sidecar_removed(keystone, review.old)))
+    warnings = (*_warnings(keystone, review.now), *_sidecar_removed(keystone, review.old))
+    return Verdict(tuple(errors), warnings) + check_image_change(keystone, review)
 
 
 def replicas(keystone: Keystone) -> Iterator[FieldError]:

@@ -14,31 +14,30 @@ from moorage.core.conditions import find
 from moorage.core.meta import is_terminating, key_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.secret_data import SecretFault
-from moorage.keystone.addresses import PORT, SAML_SUFFIX
+from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.openstack.database import database_name
 from moorage.openstack.external.autoscaling import autoscaled
 from moorage.openstack.external.rules import feature_rule, is_autoscaled
 from moorage.openstack.jobs import JobReasons
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, NETWORK_POLICY, SECRET, SERVICE
-from moorage.openstack.workloads import allowed_ports, rollout_progress
+from moorage.openstack.workloads import rollout_progress
 from moorage.runtime.children import Ensure, Prune, Remove
 from moorage.runtime.pipeline import NOT_APPLICABLE, Groups, Rule, Satisfied, next_decision
 from moorage.runtime.pod_failures import SERVING
 from moorage.runtime.projection import rolled_out
 
-from . import invariants
-from .federation import pods
+from . import invariants, old_pods
 from .federation import secrets as federation_secrets
 from .federation.projection import CONFIG_VOLUME
 from .keys import decide as key_rules
-from .manifests import bootstrap, db_sync, trust_flush
-from .network import Serving, network_policy
+from .manifests import bootstrap, trust_flush
 from .plan import Action, Plan, Probe, Step
 from .render import CONFIG_BASE, DOMAINS_BASE, FEDERATION_BASE, base_children, bundles, workload
 from .rollout_batching import being_disabled, pause
 from .secret_store import password_rotation
 from .state import KeystoneState, mounted
 from .takeover import stop_rotation_jobs, with_takeover
+from .upgrade import decide as upgrade
 
 RuleResult: TypeAlias = Satisfied | Plan | Outcome
 RETAIN: Final = 3
@@ -125,15 +124,11 @@ def _not_rolled_out(state: KeystoneState) -> str:
 def _saml_not_rolled_out(state: KeystoneState) -> str:
     name, files = state.name + SAML_SUFFIX, state.desired.federation_files
     live = state.child(DEPLOYMENT, name)
-    if not _forwards(state):
+    if not state.forwards_saml:
         return f'Deployment "{name}" is still there' if live is not None and state.owns(live) else ""
     if mounted(live, CONFIG_VOLUME) != (files.name if files else None):
         return f'the federation projection has not reached Deployment "{name}" yet'
     return "" if rolled_out(live) else f'Deployment "{name}", which handles SAML, has not rolled out yet'
-
-
-def _forwards(state: KeystoneState) -> bool:
-    return state.desired.sidecar is not None and state.desired.sidecar.forwards_saml
 
 
 def waiting_for(state: KeystoneState) -> str:
@@ -163,29 +158,12 @@ def config(state: KeystoneState) -> RuleResult:
 
 
 def network(state: KeystoneState) -> RuleResult:
-    live = state.child(NETWORK_POLICY, state.name)
-    kept = allowed_ports(live) if live and state.inputs.held_federation else frozenset()
-    desired = network_policy(state.keystone, state.inputs.backends, Serving(_ports(state), _forwards(state), kept))
+    live, desired = state.child(NETWORK_POLICY, state.name), old_pods.policy(state)
     if desired is not None:
         return _ensured(state, "NetworkPolicy", (Ensure(NETWORK_POLICY, desired),)) or Satisfied("NetworkPolicyReady")
     if live is not None and state.owns(live):
         return Plan("NetworkPolicy", (Remove(NETWORK_POLICY, live),))
     return Satisfied("NetworkPolicyNotRequired")
-
-
-def _ports(state: KeystoneState) -> tuple[int, ...]:
-    """Return the serving ports. A rollout that adds or removes the sidecar needs both."""
-    desired = pods.PORT if state.desired.sidecar else PORT
-    live = state.child(DEPLOYMENT, state.name)
-    same = (mounted(live, CONFIG_VOLUME) is not None) == (state.desired.sidecar is not None)
-    return (desired,) if live is None or (same and rolled_out(live)) else (PORT, pods.PORT)
-
-
-def database(state: KeystoneState) -> RuleResult:
-    job = db_sync(state.keystone, state.desired.mounts.config)
-    return state.job_step("Database", job, JobReasons("DBSyncInProgress", "DBSyncFailed", 30)) or Satisfied(
-        "DatabaseSynced"
-    )
 
 
 def serving(state: KeystoneState) -> RuleResult:
@@ -222,12 +200,14 @@ def inherited_jobs(state: KeystoneState) -> RuleResult:
 def saml_workload(state: KeystoneState) -> RuleResult:
     """Wait for the SAML Deployment, or remove it once no pod forwards to it."""
     detail = f"{_replicas(state)} replicas run"
-    if _forwards(state):
+    if state.forwards_saml:
         if why := _saml_not_rolled_out(state):
             return Waiting("WaitingForDeployment", why, after=10)
         return Satisfied("DeploymentReady", f"{detail}, and one pod handles SAML for all of them")
     found = [(kind, state.child(kind, state.name + SAML_SUFFIX)) for kind in (DEPLOYMENT, SERVICE)]
     ours = [(kind, live) for kind, live in found if live and state.owns(live) and not is_terminating(live)]
+    if ours and old_pods.draining(state):
+        return Waiting("WaitingForDeployment", "terminating pods may still forward requests to the SAML pod", after=2)
     if ours:
         return Plan("SAMLWorkload", tuple(Remove(kind, live, "Foreground") for kind, live in ours))
     return Satisfied("DeploymentReady", detail)
@@ -240,7 +220,7 @@ def pruned(state: KeystoneState) -> RuleResult:
     work, and the secret may have been changed because it leaked.
     """
     found = state.desired
-    if _forwards(state) and _saml_not_rolled_out(state):
+    if state.forwards_saml and _saml_not_rolled_out(state):
         return Satisfied("SecretsAvailable", "older generations stay until every pod runs the current one")
     domains, federation = (bundle.name if bundle else "" for bundle in (found.domain_files, found.federation_files))
     actions = (
@@ -309,7 +289,11 @@ GROUPS: Final[Groups[KeystoneState, Plan]] = (
         Rule("CredentialKeysReady", key_rules.credential_keys),
         Rule("NetworkPolicyReady", network),
     ),
-    (Rule("DatabaseReady", database), feature_rule("KeyBackup", Plan)),
+    (
+        Rule("DatabaseReady", upgrade.schema),
+        Rule("DatabaseReady", upgrade.contracted, blocking=False),
+        feature_rule("KeyBackup", Plan),
+    ),
     (
         Rule("DeploymentReady", serving),
         Rule("BootstrapReady", bootstrapped, blocking=False),

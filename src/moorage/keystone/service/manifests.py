@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Final, Literal
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.key_pair import CERTIFICATE, KEY, Pair
@@ -45,6 +45,13 @@ def saml_service(keystone: Keystone) -> JsonObject:
 def db_sync(keystone: Keystone, config: str) -> JsonObject:
     options = (keystone.spec.extra_config or {}).get("database", {})
     return jobs.db_sync(keystone.instance, options, pods.job_template(keystone, config, PROFILE.db_sync))
+
+
+def db_phase(keystone: Keystone, config: str, phase: Literal["expand", "contract"]) -> JsonObject:
+    """Build one half of `db_sync`, which has the same inputs as the whole."""
+    options = (keystone.spec.extra_config or {}).get("database", {})
+    template = pods.job_template(keystone, config, [*PROFILE.db_sync, f"--{phase}"])
+    return jobs.db_sync(keystone.instance, options, template, f"db-{phase}")
 
 
 def credential_migrate(keystone: Keystone, config: str, version: str) -> JsonObject:

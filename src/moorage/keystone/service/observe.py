@@ -49,7 +49,7 @@ from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Caches, Index, Watch, by_index, owned
 from moorage.runtime.workload_http import WorkloadHttp
 
-from . import metrics
+from . import metrics, old_pods
 from .backends import AttachedBackend
 from .domains import data_of
 from .federation import pods
@@ -62,6 +62,7 @@ from .secret_store import NEXT_PASSWORD, key_backup_feature, password_push_featu
 from .state import Health, KeystoneState, mounted
 from .takeover import ROTATION_JOBS
 from .unparseable import with_unparseable
+from .upgrade import progress as upgrade
 
 BACKENDS_OF: Final = "keystone-service/backends-of"
 BACKENDS_WITH: Final = "keystone-service/backends-with-secret"
@@ -77,7 +78,7 @@ _SUFFIXES: Final[tuple[tuple[ResourceType, tuple[str, ...]], ...]] = (
             PASSPHRASE_SECRET, PAIR_SUFFIX, STAGED_SECRET, METADATA_SUFFIX, NEXT_PASSWORD,
         ),
     ),
-    (JOB, ("-db-sync", "-bootstrap", "-credential-migrate")),
+    (JOB, (*upgrade.SCHEMA_JOBS, "-bootstrap", "-credential-migrate")),
     (CRON_JOB, ("-trust-flush", *ROTATION_JOBS)),
     (PVC, ("-data",)),
     (DEPLOYMENT, ("", SAML_SUFFIX)),
@@ -120,8 +121,9 @@ async def observe(cache: HealthCache, ctx: ReconcileContext, key: Key) -> Keysto
         features=features,
         unavailable=external.unavailable,
         health=cache.health.get(keystone.metadata.uid),
-        pod_failures=await _read_pod_failures(ctx, key, inputs) if _has_unfinished_work(live) else {},
     )
+    if _has_unfinished_work(live) or upgrade.phase(state) or old_pods.have_leftovers(state):
+        state = await _with_pods(ctx, state)
     _measure(state)
     return state
 
@@ -210,7 +212,7 @@ def _live(ctx: ReconcileContext, key: Key) -> dict[tuple[str, str], JsonObject]:
 
 
 def _has_unfinished_work(live: Mapping[tuple[str, str], JsonObject]) -> bool:
-    """Whether a Job or rollout is unfinished. Pods are listed only then."""
+    """Whether a Job or rollout is unfinished."""
     return any(
         (kind == JOB.kind and job_state(obj) in ("running", "failed"))
         or (kind == DEPLOYMENT.kind and not rolled_out(obj))
@@ -218,17 +220,19 @@ def _has_unfinished_work(live: Mapping[tuple[str, str], JsonObject]) -> bool:
     )
 
 
-async def _read_pod_failures(ctx: ReconcileContext, key: Key, inputs: Inputs) -> dict[str, str]:
-    """Collect redacted pod failure messages, if the operator may list pods."""
-    chosen = ",".join(f"{name}={value}" for name, value in PROFILE.selector(key.name).items())
+async def _with_pods(ctx: ReconcileContext, state: KeystoneState) -> KeystoneState:
+    """Add the pods and their redacted failure messages, if the operator may list pods."""
+    inputs, chosen = state.inputs, ",".join(f"{name}={value}" for name, value in PROFILE.selector(state.name).items())
     try:
-        found = await ctx.client.list(POD, key.namespace, labels=chosen)
+        found = await ctx.client.list(POD, state.key.namespace, labels=chosen)
     except Forbidden:
-        return {}
+        return state
     secrets = [data_of(secret) or {} for secret in (inputs.database, inputs.admin, inputs.passphrase)]
     secrets += [data or {} for item in inputs.backends for data in item.inputs.secrets.values()]
     held = [data[key] for data in secrets for key in ("password", "passphrase", "clientSecret") if key in data]
-    return redacted_failures(found.items, [value.decode(errors="replace").rstrip("\r\n") for value in held])
+    failures = redacted_failures(found.items, [value.decode(errors="replace").rstrip("\r\n") for value in held])
+    unfinished = (pod for pod in found.items if (pod.get("status") or {}).get("phase") not in ("Succeeded", "Failed"))
+    return replace(state, pods=tuple(unfinished), pod_failures=failures)
 
 
 def redacted_failures(pods: Iterable[JsonObject], secrets: Sequence[str]) -> dict[str, str]:
@@ -242,14 +246,20 @@ def _measure(state: KeystoneState) -> None:
         live = state.child(SECRET, f"{state.name}-{key_type}-keys")
         if live is not None:
             metrics.age(state.key, key_type, rotated_at(live), state.now)
-    job, before = state.child(JOB, f"{state.name}-db-sync"), conditions.find(state.stored, "DatabaseReady")
-    status = job_state(job)
-    if job is None or status not in ("complete", "failed"):
-        return
-    if status == "complete" and before is not None and not before.is_true:
-        metrics.db_sync_ended(state.key, "success", duration(job))
-    if status == "failed" and (before is None or before.reason != "DBSyncFailed"):
-        metrics.db_sync_ended(state.key, "failure", None)
+    _measure_schema(state)
+
+
+def _measure_schema(state: KeystoneState) -> None:
+    """Count a migration once, when its outcome is not in the stored condition yet."""
+    before = conditions.find(state.stored, "DatabaseReady")
+    reason = before.reason if before else ""
+    jobs = {upgrade.SYNC: "DBSync", upgrade.EXPAND: "Expand", upgrade.CONTRACT: "Contract"}
+    for suffix, prefix in jobs.items():
+        job = upgrade.current_job(state, suffix)
+        if job and job_state(job) == "complete" and suffix != upgrade.EXPAND and reason.startswith(prefix):
+            metrics.db_sync_ended(state.key, "success", duration(job))
+        if job_state(job) == "failed" and reason != f"{prefix}Failed":
+            metrics.db_sync_ended(state.key, "failure", None)
 
 
 def _measure_pair(state: KeystoneState) -> None:

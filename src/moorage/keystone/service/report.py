@@ -17,12 +17,13 @@ from moorage.openstack.kinds import DEPLOYMENT
 from moorage.runtime.clusters.placement import ABANDONED, UNAVAILABLE
 from moorage.runtime.pipeline import ready_condition, rule_conditions
 from moorage.runtime.pod_failures import SERVING
-from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event, Report
 
 from .catalogue import unknown_options
 from .decide import GROUPS, MAX_LISTED
 from .state import KeystoneState
+from .upgrade import decide as upgrade
+from .upgrade import progress as upgrade_progress
 
 REQUIRED: Final = (
     "SecretsReady", "FernetKeysReady", "CredentialKeysReady", "NetworkPolicyReady", "DatabaseReady",
@@ -44,7 +45,7 @@ REASONS: Final = {
         "CredentialMigrationFailed",
     ),
     "NetworkPolicyReady": ("NetworkPolicyReady", "NetworkPolicyNotRequired"),
-    "DatabaseReady": ("DatabaseSynced", "DBSyncInProgress", "DBSyncFailed", *features.DATABASE_REASONS),
+    "DatabaseReady": ("DatabaseSynced", "DBSyncInProgress", "DBSyncFailed", *upgrade.REASONS, *features.DATABASE_REASONS),
     "DeploymentReady": ("DeploymentReady", "WaitingForDeployment"),
     "BootstrapReady": ("BootstrapComplete", "BootstrapInProgress", "BootstrapFailed", "AdminSecretInvalid"),
     "KeystoneAPIReady": (
@@ -66,7 +67,7 @@ REASONS: Final = {
 """All reasons by condition type, for the generated reference."""
 _WARNED: Final = frozenset(
     {"ConfigError", "FernetKeysInvalid", "CredentialKeysInvalid", "CredentialMigrationFailed", "DBSyncFailed",
-     "BootstrapFailed", "AdminSecretInvalid", "ForeignObject", "WriteRefused"}
+     "BootstrapFailed", "AdminSecretInvalid", "ForeignObject", "WriteRefused", *upgrade.FAILURES}
 )  # fmt: skip
 """Reasons that need user action, and so emit a warning event when they appear."""
 EVENTS: Final = (
@@ -127,15 +128,9 @@ def _extra_config(state: KeystoneState) -> Condition:
 
 def _status(state: KeystoneState) -> JsonObject:
     stored, live = state.keystone.status, state.child(DEPLOYMENT, state.name)
-    target = state.keystone.spec.image.tag
-    current = _runs_desired_image(state, live)
-    installed = target if current and rolled_out(live) else stored.installed_release
-    rolling = target is not None and installed is not None and installed != target
     return {
         "endpoint": state.keystone.public_endpoint if live is not None else stored.endpoint,
-        "installedRelease": installed,
-        "targetRelease": target if rolling else None,
-        "upgradePhase": "RollingUpdate" if rolling and current else None,
+        **upgrade_progress.status(state),
         "skippedBackends": _skipped(state) or None,
     }
 
@@ -152,13 +147,6 @@ def _skipped(state: KeystoneState) -> list[JsonObject]:
         for excluded in state.desired.excluded
         if excluded.fault
     ][:MAX_SKIPPED]
-
-
-def _runs_desired_image(state: KeystoneState, live: JsonObject | None) -> bool:
-    if live is None:
-        return False
-    containers = live["spec"]["template"]["spec"]["containers"]
-    return any(c["name"] == "keystone" and c["image"] == state.keystone.spec.image.reference for c in containers)
 
 
 def _backend_events(state: KeystoneState) -> Iterator[Event]:

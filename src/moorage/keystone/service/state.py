@@ -41,6 +41,7 @@ class KeystoneState:
         refusal: a refused write, which ends the reconcile.
         namespace_ends: the namespace is terminating, so nothing can be created.
         pod_failures: messages by Job name, or under `SERVING` for the API pods.
+        pods: the pods that have not finished, including those of Jobs. Listed only while a rule needs them.
         unavailable: why an optional API that a feature needs cannot be used.
     """
 
@@ -55,6 +56,7 @@ class KeystoneState:
     events: tuple[Event, ...] = ()
     namespace_ends: bool = False
     pod_failures: Mapping[str, str] = field(default_factory=dict)
+    pods: tuple[JsonObject, ...] = field(default=(), repr=False)
     features: Mapping[FeatureStep, Feature] = field(default_factory=dict, repr=False)
     unavailable: Mapping[ResourceType, str] = field(default_factory=dict)
 
@@ -77,6 +79,11 @@ class KeystoneState:
     @property
     def name(self) -> str:
         return self.inputs.keystone.metadata.name
+
+    @property
+    def forwards_saml(self) -> bool:
+        """Whether the API pods are to forward SAML requests to a Deployment of their own."""
+        return self.desired.sidecar is not None and self.desired.sidecar.forwards_saml
 
     def child(self, kind: ResourceType, name: str) -> JsonObject | None:
         return self.live.get((kind.kind, name))

@@ -12,6 +12,7 @@ from moorage.runtime.children import Ensure, Remove, TakeOver
 from moorage.runtime.drift import APPLIED
 from moorage.runtime.projection import rolled_out
 
+from . import old_pods
 from .federation import pods as federated_pods
 from .plan import Action
 from .state import KeystoneState
@@ -61,4 +62,4 @@ def _old_pods_serve(state: KeystoneState, service: JsonObject) -> bool:
     if deployment is None or _is_inherited(deployment):
         return deployment is not None
     by_number = any(isinstance(port.get("targetPort"), int) for port in service["spec"].get("ports") or ())
-    return by_number and not rolled_out(deployment)
+    return by_number and (not rolled_out(deployment) or old_pods.draining(state))

@@ -189,9 +189,9 @@ class KeystoneStatus(Model):
     conditions: tuple[StoredCondition, ...] = conditions_field()
     observed_generation: int | None = field(None, doc="The generation last reconciled.", format="int64")
     endpoint: str | None = field(None, doc="URL of the Identity API.")
-    installed_release: str | None = field(None, doc="Release that is currently running.")
+    installed_release: str | None = field(None, doc="Image tag of the installed release. Older releases are refused.")
     target_release: str | None = field(None, doc="Release that is being rolled out.")
-    upgrade_phase: str | None = field(None, doc="Phase of an upgrade; RollingUpdate while pods are replaced.")
+    upgrade_phase: str | None = field(None, doc="Phase of an upgrade: Expanding, RollingUpdate or Contracting.")
     skipped_backends: tuple[SkippedBackend, ...] = field(
         (),
         doc="Identity backends that are skipped because of an error, excluding pending ones.",

@@ -1,3 +1,3 @@
 step: Database
 actions:
-- Remove Job keystone-db-sync (Foreground)
+- Create Job keystone-db-expand

@@ -1,0 +1,1 @@
+"""Rolling upgrades: expand the schema, replace the pods, then contract the schema."""

@@ -1,0 +1,68 @@
+"""Rules that migrate the schema: in one step for a new database, or in two around the rollout of a new image.
+
+Keystone's third step, `db_sync --migrate`, has done nothing since Yoga.
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from moorage.core.meta import is_terminating
+from moorage.core.outcome import Stalled, Waiting
+from moorage.keystone.service import manifests
+from moorage.keystone.service.plan import Plan
+from moorage.keystone.service.state import KeystoneState
+from moorage.openstack.jobs import JobReasons
+from moorage.openstack.kinds import JOB
+from moorage.runtime.children import Remove
+from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
+
+from . import progress
+from .progress import CONTRACT, EXPAND, SCHEMA_JOBS, SYNC
+
+FAILURES: Final = ("ExpandFailed", "ContractFailed", "DowngradeNotSupported", "UpgradePathInvalid")
+"""Reasons that need user action."""
+REASONS: Final = ("ExpandInProgress", "UpgradeRollingUpdate", "ContractInProgress", *FAILURES)
+_SYNCED: Final = Satisfied("DatabaseSynced")
+_POD_POLL: Final = 3.0
+"""Seconds between checks for old pods, which are not watched."""
+
+
+def schema(state: KeystoneState) -> Satisfied | Plan | Waiting | Stalled:
+    """Make the schema usable for the declared image. No workload changes until then."""
+    if fault := progress.fault(state):
+        return Stalled(fault[0], f"spec.image.tag: {fault[1]}")
+    if progress.current_job(state, CONTRACT):
+        return _SYNCED
+    keystone, config = state.keystone, state.desired.mounts.config
+    if progress.phase(state) is None:
+        job, reasons = manifests.db_sync(keystone, config), JobReasons("DBSyncInProgress", "DBSyncFailed", 30)
+    else:
+        job, reasons = (
+            manifests.db_phase(keystone, config, "expand"),
+            JobReasons("ExpandInProgress", "ExpandFailed", 30),
+        )
+    return state.job_step("Database", job, reasons) or _SYNCED
+
+
+def contracted(state: KeystoneState) -> Satisfied | Plan | Waiting | Stalled:
+    """Contract the schema once no old pod remains. This blocks nothing, because the new pods do not need it."""
+    if schema(state) != _SYNCED:
+        return NOT_APPLICABLE
+    phase = progress.phase(state)
+    if phase == "RollingUpdate":
+        message = f"the schema is expanded, and will be contracted once {progress.contract_waits_for(state)}"
+        return Waiting("UpgradeRollingUpdate", message, after=_POD_POLL)
+    if phase is None:
+        return _remove_other_jobs(state, CONTRACT if progress.current_job(state, CONTRACT) else SYNC) or _SYNCED
+    if progress.current_job(state, CONTRACT) and (plan := _remove_other_jobs(state, CONTRACT, EXPAND)):
+        return plan
+    job = manifests.db_phase(state.keystone, state.desired.mounts.config, "contract")
+    return state.job_step("Database", job, JobReasons("ContractInProgress", "ContractFailed", 30)) or _SYNCED
+
+
+def _remove_other_jobs(state: KeystoneState, *kept: str) -> Plan | None:
+    """Remove outdated records, but let a running migration finish: MySQL cannot roll back schema changes."""
+    found = [progress.owned(state, JOB, suffix) for suffix in SCHEMA_JOBS if suffix not in kept]
+    idle = [job for job in found if job and not is_terminating(job) and not (job.get("status") or {}).get("ready")]
+    return Plan("Database", tuple(Remove(JOB, job) for job in idle)) if idle else None
