@@ -10,7 +10,7 @@ JOBS ?= 3
 # Cache bytecode even where a container disables it, or every test process recompiles its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test e2e conformance soak pythons check bench generate cases lock clean debian
+.PHONY: help demo test e2e conformance cluster images soak pythons check bench generate cases lock clean debian
 
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -29,6 +29,12 @@ conformance: .venv/.ready debian  ## run the tests on kube-apiserver, etcd, SPIR
 	@$(PY) tools/keycloak.py
 	@JOBS=$(JOBS) $(PY) tools/pythons.py
 	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m conformance tests/conformance tests/delegation tests/e2e/federation tests/e2e/kubernetes tests/e2e/pocketid tests/keystone tests/pocketid tests/real tests/schema
+
+cluster: .venv/.ready debian  ## test the images and the chart on a real kubelet (needs root; KEEP=1 leaves the cluster running)
+	@tools/cluster/run.sh $(TESTS)
+
+images:  ## build the container images (REGISTRY=HOST/PATH, PUSH=1, IMAGES="moorage keystone", ENGINE=docker, BASE=IMAGE)
+	@python3 tools/images.py --engine="$(ENGINE)" --registry="$(REGISTRY)" --base="$(BASE)" --flags="$(BUILD_FLAGS)" $(if $(PUSH),--push) $(IMAGES)
 
 soak: .venv/.ready debian  ## fuzz the delegation service's parsers and API
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/soak.txt

@@ -63,7 +63,7 @@ class Build:
     async def _debian(self) -> None:
         shutil.rmtree(self.root, ignore_errors=True)
         sources = self.work / "sources.list"
-        sources.write_text(await _debian_sources(self.recipe.file.suite))
+        sources.write_text(await debian_sources(self.recipe.file.suite))
         as_root = os.geteuid() == 0
         target = self.root if as_root else self.work / "root.tar"
         command = [
@@ -169,7 +169,7 @@ def _host_tree(root: Path) -> None:
     (root / "etc/group").write_text("root:x:0:\nnogroup:x:65534:\n")
 
 
-async def _debian_sources(suite: str) -> str:
+async def debian_sources(suite: str) -> str:
     """Return the host's apt sources for `suite`, including updates and security."""
     line = "deb $(REPO_URI) $(RELEASE) $(COMPONENT)"
     command = ("apt-get", "indextargets", "--format", line, "Created-By: Packages", "Origin: Debian")

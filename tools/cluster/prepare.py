@@ -1,0 +1,109 @@
+"""Build the images of the test cluster without a registry, and export them to $CLUSTER_HOME/images.
+
+Besides the images of `make images`, the tests need a pause image, the operator of the oldest supported release, and a
+Cinder image whose NFS client is a stand-in.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).parent.parent))
+
+from images import ROOT, Builder, Image, explain, images
+
+from moorage.node.images.build import debian_sources
+
+HOME = Path(os.environ["CLUSTER_HOME"])
+REGISTRY = os.environ["REGISTRY"]
+BASE = "localhost/moorage-test/debian:bookworm"
+RELEASE = "b078949"
+
+
+def build_base(builder: Builder) -> None:
+    """Bootstrap a stand-in for debian:bookworm-slim from the machine's Debian mirror."""
+    if BASE in builder.run("images", "--format", "{{.Name}}:{{.Tag}}").split():
+        return
+    print(f"building {BASE}", flush=True)
+    with tempfile.TemporaryDirectory(dir=HOME) as scratch:
+        sources, root = Path(scratch, "sources.list"), Path(scratch, "root.tar")
+        sources.write_text(asyncio.run(debian_sources("bookworm")))
+        options = ["force-unsafe-io", "path-exclude=/usr/share/doc/*", "path-exclude=/usr/share/locale/*"]
+        command = ["mmdebstrap", "--variant=minbase", *(f"--dpkgopt={option}" for option in options)]
+        command += ["bookworm", str(root), str(sources)]
+        subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        path = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+        from_scratch(builder, BASE, root, "/", "--env", path)
+
+
+def from_scratch(builder: Builder, tag: str, source: Path, target: str, *config: str) -> None:
+    container = builder.run("from", "scratch").split()[-1]
+    builder.run("add", container, str(source), target)
+    builder.run("config", *config, container)
+    builder.run("commit", "--rm", "--timestamp", "0", container, tag)
+
+
+def unpack_release() -> Path:
+    """Unpack the release's chart, examples and source from git history."""
+    target = HOME / RELEASE
+    if not target.exists():
+        with tempfile.TemporaryDirectory(dir=HOME) as scratch:
+            archive, tree = Path(scratch, "release.tar"), Path(scratch, "tree")
+            subprocess.run(["git", "-C", str(ROOT), "archive", "--output", str(archive), RELEASE], check=True)
+            shutil.unpack_archive(archive, tree)
+            tree.rename(target)
+    return target
+
+
+def export(builder: Builder, tag: str) -> Path:
+    """Write the image as an archive named after its ID, unless that exists."""
+    identifier = builder.run("inspect", "--type", "image", "--format", "{{.FromImageID}}", tag).strip()
+    archive = HOME / "images" / f"{identifier}.tar"
+    if not archive.exists():
+        partial = archive.with_suffix(".partial")
+        partial.unlink(missing_ok=True)
+        builder.run("push", tag, f"docker-archive:{partial}:{tag}")
+        partial.rename(archive)
+    return archive
+
+
+def main() -> None:
+    flags = os.environ.get("BUILD_FLAGS", "")
+    builder = Builder("buildah", REGISTRY, BASE, tuple(flags.split()))
+    build_base(builder)
+    make = ["make", "--no-print-directory", "-C", str(ROOT), "images", "ENGINE=buildah"]
+    subprocess.run([*make, f"REGISTRY={REGISTRY}", f"BASE={BASE}", f"BUILD_FLAGS={flags}"], check=True)
+
+    print("building the images that only the tests use", flush=True)
+    release = unpack_release()
+    old_operator = Image(f"moorage:{RELEASE}", release / "deploy/images/moorage/Containerfile", release)
+    builder.build(old_operator)
+    stand_in = ROOT / "tests/cluster/nfs-image"
+    nfs = Image("moorage-test/cinder-nfs:29.0.0", stand_in / "Containerfile", stand_in)
+    Builder("buildah", REGISTRY, builder.tag(images()["cinder"]), builder.flags).build(nfs)
+    tags = [builder.tag(image) for image in (*images().values(), old_operator, nfs)]
+
+    if os.environ.get("CLUSTER_KUBECONFIG"):
+        for tag in tags:
+            builder.run("push", tag)
+        return
+    pause = "localhost/moorage-test/pause:1"
+    catatonit = Path(shutil.which("catatonit") or "catatonit").resolve()
+    from_scratch(builder, pause, catatonit, "/pause", "--entrypoint", '["/pause","-P"]', "--user", "65535")
+    (HOME / "images").mkdir(exist_ok=True)
+    current = {export(builder, tag) for tag in (*tags, pause)}
+    for stale in set((HOME / "images").iterdir()) - current:
+        stale.unlink()
+
+
+if __name__ == "__main__":
+    try:
+        main()
+    except subprocess.CalledProcessError as failure:
+        sys.exit(explain(failure))
