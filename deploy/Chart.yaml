@@ -1,7 +1,7 @@
 apiVersion: v2
 name: moorage
-description: Attaches identity backends to OpenStack Keystone, volume backends to Cinder and OIDC clients to Pocket-ID, and keeps them attached.
+description: An operator for Keystone identity backends, Cinder volume backends and Pocket-ID clients, and a delegation service for OpenStack.
 type: application
-version: 0.1.0
-appVersion: 0.1.0
+version: 0.2.0
+appVersion: 0.2.0
 kubeVersion: ">=1.28.0-0"
