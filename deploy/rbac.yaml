@@ -653,8 +653,15 @@ rules:
   resources:
   - secrets
   verbs:
-  - get
   - create
+- apiGroups:
+  - ''
+  resources:
+  - secrets
+  resourceNames:
+  - moorage-webhook-ca
+  verbs:
+  - get
   - update
 ---
 apiVersion: rbac.authorization.k8s.io/v1

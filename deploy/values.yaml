@@ -1,4 +1,5 @@
-# The operator's image, built from images/moorage/Containerfile; a digest (sha256:...) outranks the tag, an empty tag is the chart's version.
+# The image of the operator and the delegation service, from `make images`. A digest (sha256:...) takes priority over
+# the tag. An empty tag means the chart's version.
 image:
   repository: moorage
   tag: ""
@@ -6,27 +7,44 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# One replica leads, the others wait for its Lease; all of them serve the webhooks.
+# Operator replicas. One leads and the others wait for its Lease. All of them serve the webhooks.
 replicas: 2
 
-# Only these kinds, and only this namespace; empty: all.
+# A disabled system gets no controllers, webhooks or RBAC rules. With all four disabled, no operator is installed.
+systems:
+  keystone: true
+  cinder: true
+  pocketid: true
+  # The controller of DelegatableService resources. See `delegationService` for the service itself.
+  delegation: true
+
+# Reconcile only these kinds. Empty means all kinds of the enabled systems.
 kinds: []
+
+# Manage only this namespace. The operator then gets a Role there instead of cluster-wide access.
 watchNamespace: ""
 
 # Namespace of the Secrets that register target clusters. Only administrators should have access to it.
 clustersNamespace: c5c3-clusters
+# With `watchNamespace`, set this to let the operator read those Secrets. The namespace must exist.
+clustersNamespaceAccess: false
 
-# Passes at once for each kind, and how often Keystones, Cinders and their backends are looked at again; for Pocket-ID that is RESYNC_INTERVAL in `env`.
+# The cluster's DNS domain.
+clusterDomain: cluster.local
+
+# Concurrent reconciles per kind.
 workers: 4
+# Interval at which Keystones, Cinders and their backends are reconciled again. For Pocket-ID, set RESYNC_INTERVAL in `env`.
 resync: 10m
 
 # Networks beyond the public ones from which providers' metadata may be fetched (CIDRs).
 federationMetadataAllowCIDRs: []
 
 webhooks:
-  # false: the schema's own rules still hold, the rest is caught by the reconcile.
+  # Without webhooks, the CRDs' own rules still apply, and other errors appear in a resource's status.
   enabled: true
-  # An Issuer or ClusterIssuer of cert-manager that signs the webhooks' certificate; empty: the operator makes one and renews it.
+  # An Issuer or ClusterIssuer of cert-manager that signs the webhooks' certificate.
+  # If empty, the operator generates and renews one.
   certManagerIssuer: ""
   certManagerIssuerKind: Issuer
 
@@ -49,9 +67,40 @@ resources:
   limits: {memory: 512Mi}
 nodeSelector: {}
 tolerations: []
+affinity: {}
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
+
+# The delegation service. See docs/delegation/helm.md.
+delegationService:
+  enabled: false
+  # More than one replica needs etcd in `config.storage`.
+  replicas: 1
+  # Set this for the first installation only. Afterwards, a missing store is an error instead of a new, empty store.
+  createStore: false
+  # A Secret in the release's namespace. Each key becomes a file that `config` can refer to by name.
+  secretName: moorage-delegation
+  # The options of delegation.conf by section. See docs/reference/delegation-configuration.md.
+  config:
+    oauth2: {}
+    keystone: {username: delegation, password_file: keystone-password}
+    spiffe: {}
+    storage: {master_key_file: master.key}
+  # Each replica's claim holds its audit log, and the store unless that is etcd. Uninstalling keeps the claims.
+  volume: {size: 10Gi, storageClassName: ""}
+  service: {type: ClusterIP, annotations: {}}
+  # For the SPIFFE Workload API socket, a trust bundle or certificates.
+  extraVolumes: []
+  extraVolumeMounts: []
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 512Mi}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  podLabels: {}
+  podAnnotations: {}
 
 monitoring:
   # Both need the Prometheus Operator's kinds.

@@ -9,7 +9,9 @@ metadata:
     {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   selector:
-    matchLabels: {{- include "moorage.selector" . | nindent 6 }}
+    matchLabels: {app.kubernetes.io/name: moorage}
+    matchExpressions:
+      - {key: app.kubernetes.io/component, operator: In, values: [operator, delegation]}
   podMetricsEndpoints:
     - {port: metrics, path: /metrics}
 {{- end }}

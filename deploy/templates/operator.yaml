@@ -1,3 +1,5 @@
+{{- $selected := include "moorage.selected" . | fromYaml }}
+{{- if $selected.kinds }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -8,6 +10,8 @@ spec:
   replicas: {{ .Values.replicas }}
   selector:
     matchLabels: {{- include "moorage.selector" . | nindent 6 }}
+  # Lets the Service route to a new pod before an old one is stopped.
+  minReadySeconds: 3
   strategy:
     rollingUpdate: {maxUnavailable: 0, maxSurge: 1}
   template:
@@ -20,42 +24,33 @@ spec:
       {{- end }}
     spec:
       serviceAccountName: moorage
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "moorage.scheduling" (list . .Values) | nindent 6 }}
       topologySpreadConstraints:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- include "moorage.selector" . | nindent 14 }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+      securityContext: {{- include "moorage.podSecurityContext" . | nindent 8 }}
       containers:
         - name: operator
-          image: {{ .Values.image.repository }}{{ if .Values.image.digest }}@{{ .Values.image.digest }}{{ else }}:{{ .Values.image.tag | default .Chart.AppVersion }}{{ end }}
+          image: {{ include "moorage.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args:
             - run
-            - --metrics-bind=$(POD_IP):8080
-            - --health-bind=$(POD_IP):8081
+            - --metrics-bind=*:8080
+            - --health-bind=*:8081
             - --workers={{ .Values.workers }}
             - --resync={{ .Values.resync }}
-            {{- range .Values.kinds }}
+            # The API server keeps sending admission requests to a terminating pod for a few seconds.
+            - --shutdown-delay=10s
+            {{- if not $selected.everything }}
+            {{- range $selected.kinds }}
             - --kinds={{ . }}
+            {{- end }}
+            {{- end }}
+            {{- if ne (include "moorage.clusterDomain" .) "cluster.local" }}
+            - --cluster-domain={{ .Values.clusterDomain }}
             {{- end }}
             {{- with .Values.watchNamespace }}
             - --namespace={{ . }}
@@ -69,7 +64,7 @@ spec:
             {{- if not .Values.webhooks.enabled }}
             - --no-webhooks
             {{- else }}
-            - --webhook-bind=$(POD_IP):9443
+            - --webhook-bind=*:9443
             {{- if .Values.webhooks.certManagerIssuer }}
             - --webhook-certificates=/etc/moorage/webhook
             {{- end }}
@@ -103,10 +98,7 @@ spec:
             httpGet: {path: /readyz, port: health}
             periodSeconds: 5
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+          securityContext: {{- include "moorage.securityContext" . | nindent 12 }}
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
             {{- if and .Values.webhooks.enabled .Values.webhooks.certManagerIssuer }}
@@ -129,4 +121,5 @@ spec:
   minAvailable: 1
   selector:
     matchLabels: {{- include "moorage.selector" . | nindent 6 }}
+{{- end }}
 {{- end }}

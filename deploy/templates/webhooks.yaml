@@ -1,7 +1,18 @@
-{{- if .Values.webhooks.enabled }}
+{{- $selected := include "moorage.selected" . | fromYaml }}
+{{- if and .Values.webhooks.enabled $selected.kinds }}
 {{- range splitList "\n---\n" (.Files.Get "webhooks.yaml") }}
 ---
 {{- $configuration := fromYaml . }}
+{{- $hooks := list }}
+{{- range $hook := $configuration.webhooks }}
+{{- if has (first (first $hook.rules).apiGroups) $selected.groups }}
+{{- with $.Values.watchNamespace }}
+{{- $_ := set $hook "namespaceSelector" (dict "matchLabels" (dict "kubernetes.io/metadata.name" .)) }}
+{{- end }}
+{{- $hooks = append $hooks $hook }}
+{{- end }}
+{{- end }}
+{{- $_ := set $configuration "webhooks" $hooks }}
 {{- if $.Values.webhooks.certManagerIssuer }}
 {{- $_ := set $configuration.metadata "annotations" (dict "cert-manager.io/inject-ca-from" "moorage-system/moorage-webhook") }}
 {{- end }}
@@ -28,7 +39,7 @@ metadata:
   labels: {{- include "moorage.labels" . | nindent 4 }}
 spec:
   secretName: moorage-webhook
-  dnsNames: [moorage-webhook.{{ .Release.Namespace }}.svc, moorage-webhook.{{ .Release.Namespace }}.svc.cluster.local]
+  dnsNames: [moorage-webhook.{{ .Release.Namespace }}.svc, moorage-webhook.{{ .Release.Namespace }}.svc.{{ include "moorage.clusterDomain" . }}]
   issuerRef: {name: {{ .Values.webhooks.certManagerIssuer }}, kind: {{ .Values.webhooks.certManagerIssuerKind }}}
 {{- end }}
 {{- end }}

@@ -20,7 +20,9 @@ from tests.real.kubectl import Kubectl, programs
 from tests.real.kubernetes import BIN, Kubernetes, built, kubernetes
 
 from moorage import __version__
-from moorage.app.systems import KINDS
+from moorage.app.systems import KINDS, SYSTEMS
+from moorage.delegation.config import load_config
+from moorage.runtime.install import rules
 
 pytestmark = [pytest.mark.conformance, pytest.mark.timeout(600)]
 ROOT = Path(__file__).parents[2]
@@ -41,7 +43,27 @@ EVERYTHING = (
     "image.digest=sha256:" + "a" * 64,
     "env[0].name=HTTPS_PROXY",
     "env[0].value=http://proxy.example:3128",
+    "clusterDomain=cloud.example",
+    "clustersNamespaceAccess=true",
+    "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0].matchExpressions[0].key=a",
+    "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0].matchExpressions[0].operator=Exists",
+    "tolerations[0].operator=Exists",
 )
+DELEGATION = (
+    "delegationService.enabled=true",
+    "delegationService.config.oauth2.public_endpoint=https://delegation.example.com",
+    "delegationService.config.oauth2.internal_endpoint=https://internal.example.com",
+    "delegationService.config.keystone.auth_url=https://keystone.example.com/v3",
+    "delegationService.config.spiffe.trust_domain=example.com",
+    "delegationService.config.spiffe.workload_api_socket=unix:///spiffe/agent.sock",
+)
+ETCD = (
+    "delegationService.replicas=2",
+    "delegationService.createStore=true",
+    "delegationService.config.storage.backend=etcd",
+    "delegationService.config.storage.endpoints={https://a:2379,https://b:2379}",
+)
+NO_OPERATOR = tuple(f"systems.{name}=false" for name in ("keystone", "cinder", "pocketid", "delegation"))
 FOREIGN = ("Certificate", "PodMonitor", "PrometheusRule")
 
 
@@ -74,17 +96,19 @@ def api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Kubernetes]:
 
 
 @pytest.mark.parametrize(
-    "settings", [(), EVERYTHING, ("webhooks.enabled=false", "replicas=1")], ids=["defaults", "everything", "least"]
+    "settings",
+    [(), (*EVERYTHING, *DELEGATION, *ETCD), ("webhooks.enabled=false", "replicas=1")],
+    ids=["defaults", "everything", "least"],
 )
 def test_a_real_api_server_takes_all_that_the_chart_renders(
     api: Kubernetes, tmp_path: Path, settings: tuple[str, ...]
 ) -> None:
     """Strictly: a field that the server does not know is an error."""
     documents = [item for item in rendered(*settings) if item["kind"] not in FOREIGN]
-    kubectl = Kubectl(api.kubeconfig, tmp_path, SPACE, programs()[-1])
-    kubectl(
-        "apply", "-f", "-", given=yaml.safe_dump({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": SPACE}})
-    )
+    kubectl = Kubectl(api.kubeconfig, tmp_path, "", programs()[-1])
+    names = (SPACE, "openstack", "c5c3-clusters")
+    namespaces = [{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}} for name in names]
+    kubectl("apply", "-f", "-", given=yaml.safe_dump_all(namespaces))
     kubectl(
         "apply",
         "--server-side",
@@ -137,6 +161,10 @@ def test_the_options_in_the_chart_are_options_of_moorage_run() -> None:
         ("replica=3", "'replica' not allowed"), ("replicas=0", "/replicas"), ("kinds={Foo}", "/kinds/0"), ("resync=banana", "/resync"),
         ("image=null", "'image'"), ("webhooks=null", "'webhooks'"), ("image.repository=null", "'repository'"),
         ("podLabels.app\\.kubernetes\\.io/name=x", "'app.kubernetes.io/name'"), ("priorityClassName=a: b", "/priorityClassName"),
+        ("systems.nova=true", "'nova' not allowed"), ("systems.cinder=no", "/systems/cinder"), ("clusterDomain=a b", "/clusterDomain"),
+        ("resources.limit.memory=1Gi", "'limit' not allowed"), ("resources.limits.memory=1GB", "/resources/limits/memory"),
+        ("systems.cinder=false,kinds={Cinder}", "systems.cinder"), (",".join(NO_OPERATOR), "systems: nothing"),
+        ("delegationService.enabled=true", "'public_endpoint'"),
     ],
 )  # fmt: skip
 def test_values_that_cannot_work_are_refused_by_name(setting: str, named: str) -> None:
@@ -200,3 +228,82 @@ def test_the_logo_values_reach_the_operator_unless_env_sets_them():
         "",
         "mine",
     ]
+
+
+@pytest.mark.parametrize(
+    ("setting", "named"),
+    [
+        ("replicas=2", "delegationService.replicas"),
+        ("config.storage.backend=etcd", "delegationService.config.storage"),
+        ("config.spiffe.bundle_file=bundle.json", "delegationService.config.spiffe"),
+        ("config.keystone.password=secret", "'password' not allowed"),
+        ("config.interface_public.tcp_address=a:1", "'tcp_address' not allowed"),
+        ("config.delegation.service_token_lifetime=3601", "/service_token_lifetime"),
+        ("config.keystone.username=a\n[delegation]\nhuman_grantees = true", "/keystone/username"),
+        ("config.keystone.username=a #b", "/keystone/username"),
+    ],
+)
+def test_a_delegation_service_that_cannot_work_is_refused_by_name(setting, named):
+    done = helm("template", "moorage", settings=(*DELEGATION, f"delegationService.{setting}"))
+    assert done.returncode != 0
+    assert named in done.stderr
+
+
+def test_the_delegation_service_loads_the_rendered_configuration(tmp_path):
+    options = {"delegation": {"max_operation_lifetime_limit": 31536000, "app_cred_grantors": False}}
+    values = tmp_path / "values.yaml"
+    values.write_text(yaml.safe_dump({"delegationService": {"config": options | {"keystone": {"username": "a#b c"}}}}))
+    done = helm("template", "moorage", "--values", str(values), settings=(*DELEGATION, *ETCD, *NO_OPERATOR))
+    assert done.returncode == 0, done.stderr
+    documents = {item["kind"]: item for item in yaml.safe_load_all(done.stdout) if item}
+    for name, text in {"master.key": "", "keystone-password": "", **documents["ConfigMap"]["data"]}.items():
+        (tmp_path / name).write_text(text)
+
+    config = load_config(tmp_path / "delegation.conf")
+
+    assert set(documents) == {"ServiceAccount", "ConfigMap", "Service", "StatefulSet", "PodDisruptionBudget"}
+    assert config.storage.endpoints == ("https://a:2379", "https://b:2379")
+    assert (config.delegation.max_operation_lifetime_limit, config.delegation.app_cred_grantors) == (31536000, False)
+    assert config.keystone.username == "a#b c"
+
+
+@pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: system.package)
+def test_one_system_gets_only_its_own_rules_webhooks_and_controllers(system):
+    documents = rendered(*NO_OPERATOR, f"systems.{system.package.removeprefix('moorage.')}=true")
+    named = {(item["kind"], item["metadata"]["name"]): item for item in documents}
+
+    granted = named["ClusterRole", "moorage-operator"]["rules"]
+    needed = rules(system.kinds, system.rules)
+    assert [rule for rule in (*granted, *needed) if rule not in granted or rule not in needed] == []
+    for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"):
+        hooked = {hook["rules"][0]["resources"][0] for hook in named[kind, "moorage"]["webhooks"]}
+        assert hooked == {item.plural for item in system.kinds}
+    selected = [word.removeprefix("--kinds=") for word in container(documents)["args"] if word.startswith("--kinds=")]
+    assert selected == list(system.folders)
+
+
+def test_a_namespaced_installation_has_cluster_wide_rules_only_for_cluster_scoped_kinds():
+    named = {(item["kind"], item["metadata"]["name"]): item for item in rendered("watchNamespace=openstack")}
+
+    resources = {name for rule in named["ClusterRole", "moorage-operator"]["rules"] for name in rule["resources"]}
+    assert resources == {"clustersecretstores", "mutatingwebhookconfigurations", "validatingwebhookconfigurations"}
+    assert named["Role", "moorage-watched"]["metadata"]["namespace"] == "openstack"
+    for hook in named["ValidatingWebhookConfiguration", "moorage"]["webhooks"]:
+        assert hook["namespaceSelector"] == {"matchLabels": {"kubernetes.io/metadata.name": "openstack"}}
+
+
+def test_the_chart_renders_without_the_values_added_since_the_first_release():
+    """`helm upgrade --reuse-values` does not merge in new defaults."""
+    added = (
+        "systems",
+        "clusterDomain",
+        "clustersNamespace",
+        "clustersNamespaceAccess",
+        "affinity",
+        "delegationService",
+    )
+    documents = rendered(*(f"{name}=null" for name in added))
+    assert [item for item in documents if item["kind"] != "Deployment"] == [
+        item for item in rendered() if item["kind"] != "Deployment"
+    ]
+    assert not [word for word in container(documents)["args"] if word.startswith(("--kinds", "--cluster"))]

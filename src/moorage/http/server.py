@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import errno
 import logging
 import re
 import socket
@@ -116,13 +117,17 @@ class Listener:
         self._stopping = False
 
     async def open(self, host: str, port: int) -> int:
-        """Listen on every address of `host` and return the port. Port 0 picks a free one."""
-        addresses = socket.getaddrinfo(host or None, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
+        """Listen on every address of `host` and return the port. `*` means IPv4 and IPv6. Port 0 picks a free one."""
+        name = None if host in ("", "*") else host
+        addresses = socket.getaddrinfo(name, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
         with ExitStack() as stack:
-            sockets = [
-                stack.enter_context(socket.create_server(address, family=family))
-                for family, *_, address in dict.fromkeys(addresses)
-            ]
+            sockets: list[socket.socket] = []
+            for family, *_, address in dict.fromkeys(addresses):
+                try:
+                    sockets.append(stack.enter_context(socket.create_server(address, family=family)))
+                except OSError as error:
+                    if name or error.errno != errno.EAFNOSUPPORT:  # a kernel may be built without IPv6
+                        raise
             stack.pop_all()
         ports = [self.listen(bound) for bound in sockets]
         return ports[0]

@@ -17,6 +17,7 @@ from moorage.schema import Admission, Kind
 NAMESPACE = "moorage-system"
 SERVICE = "moorage-webhook"
 ACCOUNT = "moorage"
+CA_SECRET = "moorage-webhook-ca"  # noqa: S105 - a name
 CONFIGURATION = "moorage"
 """The name of our webhook configurations."""
 
@@ -42,7 +43,8 @@ _OWN: tuple[Access, ...] = (
 )
 _OWN_NAMESPACE: tuple[Access, ...] = (
     Access("coordination.k8s.io", ("leases",), ("get", "create", "update")),
-    Access("", ("secrets",), ("get", "create", "update")),
+    Access("", ("secrets",), ("create",)),
+    Access("", ("secrets",), ("get", "update"), (CA_SECRET,)),
 )
 """Granted only in the operator's namespace, for the leader Lease and the webhook CA's Secret."""
 
@@ -88,7 +90,7 @@ def rbac(kinds: Sequence[Kind[Any]], access: Iterable[Access]) -> list[JsonObjec
             "apiVersion": "rbac.authorization.k8s.io/v1",
             "kind": "Role",
             "metadata": {"name": role, "namespace": NAMESPACE},
-            "rules": [_rule(item.group, item.resources, item.verbs) for item in _OWN_NAMESPACE],
+            "rules": [_rule(item.group, item.resources, item.verbs, item.names) for item in _OWN_NAMESPACE],
         },
         {
             "apiVersion": "rbac.authorization.k8s.io/v1",

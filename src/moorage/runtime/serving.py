@@ -12,7 +12,7 @@ _GRACE = 5.0
 
 
 def parse_bind(bind: str) -> tuple[str, int]:
-    """Parse `0.0.0.0:8080`, `[::]:8080` or `:8080` into host and port, or raise InputError."""
+    """Parse `0.0.0.0:8080`, `[::]:8080`, `*:8080` or `:8080` into host and port, or raise InputError."""
     host, colon, port = bind.rpartition(":")
     if not colon or not port.isdecimal() or int(port) > 65535:
         raise InputError(bind, "not an address", "Write it like 127.0.0.1:8080")
@@ -32,7 +32,13 @@ class Listener:
         Raises:
             EnvironmentError_: the address cannot be bound.
         """
-        self.port = self._listener.listen(self._bind())
+        try:
+            if self.host == "*":
+                self.port = await self._listener.open(self.host, self.port)
+            else:
+                self.port = self._listener.listen(self._bind())
+        except OSError as error:
+            raise EnvironmentError_(f"{self.host}:{self.port}", f"cannot listen: {error.strerror}") from error
 
     def _bind(self) -> socket.socket:
         family = socket.AF_INET6 if ":" in self.host else socket.AF_INET
@@ -40,9 +46,9 @@ class Listener:
         try:
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             sock.bind((self.host, self.port))
-        except OSError as error:
+        except OSError:
             sock.close()
-            raise EnvironmentError_(f"{self.host}:{self.port}", f"cannot listen: {error.strerror}") from error
+            raise
         return sock
 
     async def stop(self) -> None:

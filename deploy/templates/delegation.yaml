@@ -1,0 +1,133 @@
+{{- $service := .Values.delegationService | default dict }}
+{{- if $service.enabled }}
+{{- $conf := include "moorage.delegation.conf" . | trim }}
+# The service needs no Kubernetes API access. This account only identifies it to SPIRE.
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: moorage-delegation
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "moorage.delegation.labels" . | nindent 4 }}
+automountServiceAccountToken: false
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: moorage-delegation
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "moorage.delegation.labels" . | nindent 4 }}
+data:
+  delegation.conf: | {{- $conf | nindent 4 }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: moorage-delegation
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "moorage.delegation.labels" . | nindent 4 }}
+  {{- with $service.service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ $service.service.type }}
+  selector: {{- include "moorage.delegation.selector" . | nindent 4 }}
+  ports:
+    - {name: public, port: 8443, targetPort: public}
+    - {name: internal, port: 8444, targetPort: internal}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: moorage-delegation
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "moorage.delegation.labels" . | nindent 4 }}
+spec:
+  replicas: {{ $service.replicas }}
+  serviceName: moorage-delegation
+  podManagementPolicy: Parallel
+  minReadySeconds: 3
+  selector:
+    matchLabels: {{- include "moorage.delegation.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- include "moorage.delegation.labels" . | nindent 8 }}
+        {{- with $service.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+      annotations:
+        checksum/config: {{ sha256sum $conf | quote }}
+        {{- with $service.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+    spec:
+      serviceAccountName: moorage-delegation
+      enableServiceLinks: false
+      {{- include "moorage.scheduling" (list . $service) | nindent 6 }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: {{- include "moorage.delegation.selector" . | nindent 14 }}
+      securityContext:
+        {{- include "moorage.podSecurityContext" . | nindent 8 }}
+        # Otherwise the kubelet makes every file group-writable at each start.
+        fsGroupChangePolicy: OnRootMismatch
+      {{- if $service.createStore }}
+      initContainers:
+        - name: create-store
+          args: [delegation, init, /etc/moorage/delegation]
+          {{- include "moorage.delegation.container" . | nindent 10 }}
+      {{- end }}
+      containers:
+        - name: delegation
+          args: [delegation, serve]
+          {{- include "moorage.delegation.container" . | nindent 10 }}
+          ports:
+            - {name: public, containerPort: 8443}
+            - {name: internal, containerPort: 8444}
+            - {name: metrics, containerPort: 8080}
+          startupProbe:
+            httpGet: {path: /healthz, port: metrics}
+            periodSeconds: 2
+            failureThreshold: 150
+          livenessProbe:
+            httpGet: {path: /healthz, port: metrics}
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics}
+            periodSeconds: 5
+            timeoutSeconds: 5
+          lifecycle:
+            # Keep serving until every node has removed this pod from the Service.
+            preStop: {exec: {command: [sleep, "5"]}}
+      volumes:
+        - name: config
+          projected:
+            defaultMode: 0440
+            sources:
+              - configMap: {name: moorage-delegation}
+              - secret: {name: {{ $service.secretName | quote }}}
+        - {name: tmp, emptyDir: {sizeLimit: 64Mi}}
+        {{- with $service.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $service.volume.storageClassName }}
+        storageClassName: {{ . | quote }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ $service.volume.size | quote }}}
+{{- if gt (int $service.replicas) 1 }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: moorage-delegation
+  namespace: {{ .Release.Namespace }}
+  labels: {{- include "moorage.delegation.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "moorage.delegation.selector" . | nindent 6 }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,60 @@
+"""Generate the parts of the Helm chart that follow from the code: each system's RBAC rules, and the values' schema."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import Any
+
+from moorage.app.systems import KINDS, SYSTEMS
+from moorage.delegation.config import Config
+from moorage.openstack.external.kinds import REFERENCED
+from moorage.runtime.install import rules, to_yaml
+
+SCHEMA = Path(__file__).resolve().parent.parent / "deploy" / "values.schema.json"
+SET_BY_CHART = {"tcp_address", "path", "audit_directory"}
+"""Options of delegation.conf that must match the pod's ports and volume."""
+_ONE_LINE = r"^([^\s#;]\S*( +[^\s#;]\S*)*)?$"
+"""INI has no quoting: a line break would start another option, and ` #` or ` ;` a comment."""
+_BOUNDS = ("enum", "const", "minimum", "maximum", "exclusiveMinimum")
+
+
+def systems() -> str:
+    """Each system's kinds, API group and RBAC rules, from which the chart selects."""
+    found = {
+        system.package.removeprefix("moorage."): {
+            "group": system.kinds[0].group,
+            "kinds": list(system.folders),
+            "rules": rules(system.kinds, system.rules),
+        }
+        for system in SYSTEMS
+    }
+    cluster_scoped = ["mutatingwebhookconfigurations", *(kind.plural for kind in REFERENCED if not kind.namespaced)]
+    return to_yaml([{"systems": found, "clusterScoped": cluster_scoped}])
+
+
+def values_schema() -> str:
+    """The committed schema with the list of kinds and the options of delegation.conf brought up to date."""
+    schema = json.loads(SCHEMA.read_text())
+    schema["properties"]["kinds"]["items"]["enum"] = [kind.kind for kind in KINDS]
+    sections = {name: _section(field.annotation) for name, field in Config.model_fields.items()}
+    schema["properties"]["delegationService"]["properties"]["config"] = _closed(sections)
+    return json.dumps(schema, indent=2) + "\n"
+
+
+def _section(model: Any) -> dict[str, Any]:
+    options = model.model_json_schema()["properties"]
+    return _closed({name: _option(option) for name, option in options.items() if name not in SET_BY_CHART})
+
+
+def _option(option: dict[str, Any]) -> dict[str, Any]:
+    option = option.get("anyOf", [option])[0]
+    kind = option.get("type", "string")
+    if kind == "array":
+        return {"type": "array", "items": {"type": "string", "pattern": r"^[^\s,#;]+$"}}
+    pattern = {"pattern": _ONE_LINE} if kind == "string" else {}
+    return {"type": kind, **pattern, **{key: option[key] for key in _BOUNDS if key in option}}
+
+
+def _closed(properties: dict[str, Any]) -> dict[str, Any]:
+    return {"type": "object", "additionalProperties": False, "properties": properties}
