@@ -65,7 +65,9 @@ class Builder:
         layers = ["--layers"] if self.engine == "buildah" else []
         with tempfile.TemporaryDirectory() as scratch:
             options = [*layers, *base, *self._trust(Path(scratch)), *self.flags]
-            self.run("build", *options, "--file", str(image.containerfile), "--tag", self.tag(image), str(image.context))
+            self.run(
+                "build", *options, "--file", str(image.containerfile), "--tag", self.tag(image), str(image.context)
+            )
 
     def push(self, image: Image) -> None:
         self.run("push", self.tag(image))
@@ -121,7 +123,9 @@ def main() -> int:
     engine = next(filter(shutil.which, candidates), None)
     if engine is None:
         parser.error(f"ENGINE: {', '.join(candidates)} not found on PATH. On Debian, run: apt-get install buildah")
-    builder = Builder(engine, options.registry.rstrip("/") or "localhost", options.base, tuple(shlex.split(options.flags)))
+    builder = Builder(
+        engine, options.registry.rstrip("/") or "localhost", options.base, tuple(shlex.split(options.flags))
+    )
     try:
         build_all(builder, [known[name] for name in options.names or known], push=options.push)
     except subprocess.CalledProcessError as error:

@@ -44,13 +44,17 @@ CINDER = (
     "docs/guides/cinder-detach.md",
 )
 """Pages that need a Ceph cluster, in this order: each continues from the one before."""
+KUBERNETES = "docs/guides/kubernetes.md"
+"""The page whose commands tests/cluster runs."""
 PROGRAMS = ("moorage", "kubectl", "make", "export", "KEEP=1")
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 
 
-def commands(page: str) -> list[str]:
-    """All commands of a page in their order."""
+def commands(page: str, heading: str = "") -> list[str]:
+    """The commands of a page, or of the section under one heading, in their order."""
     text = (ROOT / page).read_text()
+    if heading:
+        text = re.split(r"^##+ ", text.split(f"# {heading}\n")[1], flags=re.MULTILINE)[0]
     places = [(match.start(), list(_lines(match[2]))) for match in _FENCE.finditer(text) if match[1] in ("bash", "sh")]
     plain = _FENCE.sub(lambda match: " " * len(match[0]), text)
     for match in re.finditer(r"^    (\S.*)$", plain, re.MULTILINE):

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 
 import pytest
 import yaml
-from tests.docs.commands import CINDER, DEPLOYED, FEDERATED, PAGES, PEOPLE, POCKETID, commands
+from tests.docs.commands import CINDER, DEPLOYED, FEDERATED, KUBERNETES, PAGES, PEOPLE, POCKETID, commands
 from tests.docs.reader import ELSEWHERE, Reader, copy
 from tests.e2e import example
 from tests.e2e.cloud import BACKEND, KEYSTONE, cloud, holds
@@ -71,7 +71,10 @@ async def _keystone_alone(reader: Reader) -> None:
 
 @pytest.mark.parametrize(
     "page",
-    sorted({*PAGES} - {*FEDERATED, *POCKETID, *PEOPLE, *DEPLOYED, *CINDER}, key=lambda page: (page != GUIDE, page)),
+    sorted(
+        {*PAGES} - {*FEDERATED, *POCKETID, *PEOPLE, *DEPLOYED, *CINDER, KUBERNETES},
+        key=lambda page: (page != GUIDE, page),
+    ),
 )
 async def test_every_command_of_a_page_works(page: str, reader: Reader) -> None:
     """In order, each exits 0."""

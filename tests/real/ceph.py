@@ -28,8 +28,8 @@ CONF = """\
 [global]
 fsid = {fsid}
 mon host = {addresses}
-public addr = 127.0.0.1
-cluster addr = 127.0.0.1
+public addr = {host}
+cluster addr = {host}
 auth allow insecure global id reclaim = false
 keyring = {folder}/keyring
 run dir = {folder}
@@ -84,6 +84,8 @@ class Ceph:
     folder: Path
     address: str = field(default_factory=lambda: free_address(PORT))
     fsid: str = field(default_factory=lambda: str(uuid.uuid4()))
+    host: str = "127.0.0.1"
+    """The address of the OSD and the manager."""
     _daemons: dict[str, Process] = field(default_factory=dict)
 
     @property
@@ -147,7 +149,9 @@ class Ceph:
         for name in ("mon", "osd", "mgr"):
             (self.folder / name).mkdir(parents=True)
         addresses = f"[v2:{self.monitor}]"
-        self.conf.write_text(CONF.format(fsid=self.fsid, addresses=addresses, folder=self.folder, size=20 * 2**30))
+        self.conf.write_text(
+            CONF.format(fsid=self.fsid, addresses=addresses, host=self.host, folder=self.folder, size=20 * 2**30)
+        )
         keyring, monmap, osd_id = self.folder / "keyring", self.folder / "monmap", str(uuid.uuid4())
         self.run("ceph-authtool", "--create-keyring", keyring)
         for name, caps in CAPS.items():
@@ -183,9 +187,9 @@ class Ceph:
 
 
 @contextmanager
-def ceph(folder: Path) -> Iterator[Ceph]:
-    """Serve an empty cluster with 20 GiB of thin capacity."""
-    cluster = Ceph(folder)
+def ceph(folder: Path, *, host: str = "") -> Iterator[Ceph]:
+    """Serve an empty cluster with 20 GiB of thin capacity, on `host` or on loopback."""
+    cluster = Ceph(folder, address=host, host=host) if host else Ceph(folder)
     try:
         cluster.create()
         yield cluster

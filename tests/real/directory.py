@@ -61,7 +61,7 @@ class DirectoryMissing(Exception):
 
 @dataclass
 class Directory:
-    """A slapd on two loopback ports."""
+    """A slapd on two ports."""
 
     folder: Path
     suffix: str
@@ -69,15 +69,16 @@ class Directory:
     tls_port: int
     authority: Authority = field(default_factory=Authority)
     process: Process | None = None
+    host: str = "127.0.0.1"
 
     @property
     def url(self) -> str:
-        return f"ldap://127.0.0.1:{self.port}"
+        return f"ldap://{self.host}:{self.port}"
 
     @property
     def tls_url(self) -> str:
         """The TLS listener; `authority.pem` proves its certificate."""
-        return f"ldaps://127.0.0.1:{self.tls_port}"
+        return f"ldaps://{self.host}:{self.tls_port}"
 
     @property
     def manager(self) -> str:
@@ -95,7 +96,7 @@ class Directory:
         if not (holds(pid, self.port) and holds(pid, self.tls_port)):
             return False
         with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", self.port)) == 0
+            return probe.connect_ex((self.host, self.port)) == 0
 
     def stop(self) -> None:
         """Stop the server, keeping the data for the next `start`."""
@@ -109,7 +110,7 @@ class Directory:
 
         The socket is closed here: ldap3 leaves it open after a failed bind or connect, and after its own `with`.
         """
-        server = ldap3.Server("127.0.0.1", self.port, get_info=ldap3.NONE, connect_timeout=5)
+        server = ldap3.Server(self.host, self.port, get_info=ldap3.NONE, connect_timeout=5)
         connection = ldap3.Connection(server, dn or self.manager, password or ROOT_PASSWORD, raise_exceptions=True)
         try:
             connection.bind()
@@ -145,12 +146,14 @@ def _load(directory: Directory, ldif: Path) -> None:
 
 
 @contextmanager
-def slapd(folder: Path, ldif: Path = EXAMPLE, suffix: str = "dc=planetexpress,dc=com") -> Iterator[Directory]:
+def slapd(
+    folder: Path, ldif: Path = EXAMPLE, suffix: str = "dc=planetexpress,dc=com", *, host: str = "127.0.0.1"
+) -> Iterator[Directory]:
     """Serve the tree of an LDIF file; raises DirectoryMissing with the package that is needed."""
     if not SLAPD.exists():
         raise DirectoryMissing("slapd is not installed; Debian package slapd")
     folder.mkdir(parents=True, exist_ok=True)
-    directory = Directory(folder, suffix, free_port(), free_port())
+    directory = Directory(folder, suffix, free_port(host), free_port(host), host=host)
     _load(directory, ldif)
     try:
         directory.start()

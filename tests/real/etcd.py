@@ -58,10 +58,10 @@ def healthy(url: str, context: ssl.SSLContext | None = None) -> bool:
 
 
 @contextmanager
-def etcd(folder: Path, *, fsync: bool = False, tls: Tls | None = None) -> Iterator[Etcd]:
+def etcd(folder: Path, *, fsync: bool = False, tls: Tls | None = None, host: str = "127.0.0.1") -> Iterator[Etcd]:
     """Serve an empty etcd from `folder`; `fsync` makes its writes durable, as in production."""
-    client, peer = free_port(), free_port()
-    url, peer_url = f"{'https' if tls else 'http'}://127.0.0.1:{client}", f"http://127.0.0.1:{peer}"
+    client, peer = free_port(host), free_port()
+    url, peer_url = f"{'https' if tls else 'http'}://{host}:{client}", f"http://127.0.0.1:{peer}"
     argv = [
         str(built(BINARY)),
         *("--data-dir", str(folder / "etcd")),

@@ -2,12 +2,15 @@
 set -euo pipefail
 HERE=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 # It must not be below /run, /var/lib or /var/log, which the node replaces with its own.
-export CLUSTER_HOME=${CLUSTER_HOME:-${MOORAGE_CACHE:-$HOME/.cache/moorage}/cluster}
+export MOORAGE_CACHE=${MOORAGE_CACHE:-$HOME/.cache/moorage}
+export CLUSTER_HOME=$MOORAGE_CACHE/cluster
 STATE=$CLUSTER_HOME/state
 PROGRAMS=$CLUSTER_HOME/programs-1.34.3
-export PATH=$PROGRAMS/bin:$PATH
+export PATH=$PROGRAMS/bin:$MOORAGE_CACHE/etcd-3.5.21/bin:$PATH
 # These addresses exist only in the cluster's network namespace, which has no link to any other.
 NODE_IP=10.244.0.1 PODS=10.244.0.0/24 SERVICES=10.96.0.0/24
+# The cluster's DNS also answers under this domain, for the test of `clusterDomain`.
+SECOND_DOMAIN=cloud.test
 
 fail() { echo "error: $*" >&2; exit 1; }
 

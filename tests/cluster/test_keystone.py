@@ -1,0 +1,28 @@
+"""The guide's Keystone and its LDAP backend."""
+
+import shlex
+
+from tests.cluster.clients import Keystone
+from tests.docs.commands import KUBERNETES, commands
+from tests.real.ports import free_port
+from tests.real.process import Command, running
+
+
+def test_a_directory_user_logs_in_without_warnings_about_the_keys(cluster, keystone):
+    token, _ = keystone.login("fry", "fry", "planetexpress")
+
+    assert keystone.validate(token)["user"]["domain"]["name"] == "planetexpress"
+    log = cluster.kubectl("--namespace", "openstack", "logs", "deployment/keystone", "--container", "keystone")
+    assert "/v3/auth/tokens" in log
+    assert "world readable" not in log
+
+
+def test_port_forward_reaches_keystone(cluster, keystone, tmp_path):
+    port = free_port()
+    [command] = commands(KUBERNETES, "Reach it")
+    argv = shlex.split(command.replace(" 5000", f" {port}:5000"))
+
+    with running(Command("port-forward", argv, tmp_path, cluster.environment), port=port):
+        _, body = Keystone(f"http://127.0.0.1:{port}").login("fry", "fry", "planetexpress")
+
+    assert body["user"]["name"] == "fry"

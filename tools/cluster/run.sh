@@ -1,0 +1,62 @@
+#!/bin/bash
+# `make cluster`: install the tools, build the images, start a one-node cluster, run tests/cluster and stop it again.
+# With CLUSTER_KUBECONFIG, the images are pushed to REGISTRY and the tests run on that cluster instead.
+. "$(dirname "$0")/common.sh"
+cd "$HERE/../.."
+pytest=(.venv/bin/python -m pytest --verbose --verbose --durations=10 "${@:-tests/cluster}")
+
+[ "$(id -u)" = 0 ] || fail "make cluster must run as root"
+if [ -n "${CLUSTER_KUBECONFIG:-}" ]; then
+  [ -f "$CLUSTER_KUBECONFIG" ] || fail "CLUSTER_KUBECONFIG: $CLUSTER_KUBECONFIG is not a file"
+  [ -n "${REGISTRY:-}" ] || fail "REGISTRY: required with CLUSTER_KUBECONFIG. Name a registry that the cluster pulls from"
+  [ -n "${CLUSTER_HOST_IP:-}" ] || fail "CLUSTER_HOST_IP: required with CLUSTER_KUBECONFIG. Name the address at which pods reach this machine"
+else
+  [ -d /sys/fs/cgroup/memory ] || fail "the built-in cluster needs cgroup v1. Use a cluster of your own: see CLUSTER_KUBECONFIG in CONTRIBUTING.md"
+  REGISTRY=localhost
+fi
+export REGISTRY
+
+mkdir -p "$CLUSTER_HOME"
+exec 9>"$CLUSTER_HOME/lock"
+flock --nonblock 9 || fail "another make cluster is running"
+
+echo "== tools"
+tools/debian-packages buildah catatonit conntrack containerd containernetworking-plugins iproute2 iptables runc
+if [ ! -e "$PROGRAMS/.ready" ]; then
+  command -v micromamba >/dev/null || fail "micromamba is needed to install Kubernetes from conda-forge. See https://mamba.readthedocs.io"
+  rm -rf "$PROGRAMS"
+  micromamba create --quiet --yes --prefix "$PROGRAMS" --override-channels --channel conda-forge \
+    kubernetes-{server,node,client}="${PROGRAMS##*-}" "kubernetes-helm=4" coredns
+  touch "$PROGRAMS/.ready"
+fi
+.venv/bin/python tools/conformance.py etcd
+.venv/bin/python tools/keycloak.py
+
+if [ -n "${CLUSTER_KUBECONFIG:-}" ]; then
+  # The tests replace and delete these, so they must never run on a cluster that is in use.
+  existing=$(kubectl --kubeconfig "$CLUSTER_KUBECONFIG" get namespaces,crds --output name)
+  if found=$(grep -E 'c5c3\.io$|(pocketid|moorage)\.internal$|/(moorage-system|openstack|moorage-test-.*)$' <<<"$existing"); then
+    fail "CLUSTER_KUBECONFIG: the tests need a cluster without Moorage, but this one has ${found//$'\n'/, }"
+  fi
+fi
+
+echo "== images ($SECONDS s)"
+"$HERE/images.sh"
+
+if [ -n "${CLUSTER_KUBECONFIG:-}" ]; then
+  echo "== tests ($SECONDS s)"
+  exec "${pytest[@]}"
+fi
+
+echo "== cluster ($SECONDS s)"
+"$HERE/down.sh"
+if [ -n "${KEEP:-}" ]; then
+  trap 'echo "The cluster is still running. Use it with tools/cluster/enter.sh COMMAND, and stop it with tools/cluster/down.sh"' EXIT
+else
+  trap '"$HERE/down.sh"' EXIT
+fi
+"$HERE/up.sh" 9>&-
+
+echo "== tests ($SECONDS s)"
+"$HERE/enter.sh" "${pytest[@]}" 9>&-
+echo "== passed ($SECONDS s)"

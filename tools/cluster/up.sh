@@ -1,0 +1,31 @@
+#!/bin/bash
+# Start a one-node cluster in namespaces and cgroups of its own, and import the images.
+. "$(dirname "$0")/common.sh"
+[ ! -e "$STATE" ] || fail "a cluster already exists. Run tools/cluster/down.sh first"
+mkdir -p "$STATE/log"
+
+# Create a child of our cgroup in each hierarchy, so that its limits still apply.
+while IFS=: read -r _ controller path; do
+  name=${controller#name=}
+  dir=/sys/fs/cgroup/${name:-unified}${path%/}/moorage-cluster-$$
+  [ -d "${dir%/*}" ] || continue
+  mkdir "$dir"
+  echo "$dir" >>"$STATE/cgroups"
+  if [ "$name" = cpuset ]; then for file in cpus mems; do cat "$dir/../cpuset.$file" >"$dir/cpuset.$file"; done; fi
+  # By default, the whole cluster would get the CPU share of one process.
+  if [ -e "$dir/cpu.shares" ]; then echo 4096 >"$dir/cpu.shares"; fi
+done </proc/self/cgroup
+(
+  while read -r dir; do echo $BASHPID >"$dir/cgroup.procs"; done <"$STATE/cgroups"
+  echo $BASHPID >"$STATE/pid"
+  exec setsid env -i PATH="$PATH" MOORAGE_CACHE="$MOORAGE_CACHE" \
+    unshare --net --mount --pid --cgroup --uts --ipc --fork --kill-child --mount-proc catatonit -- "$HERE/node.sh"
+) </dev/null >"$STATE/log/node" 2>&1 &
+
+settled() { [ -e "$STATE/ready" ] || ! kill -0 $!; }
+if ! { within 400 settled && [ -e "$STATE/ready" ]; }; then
+  tail "$STATE/log/node" >&2
+  fail "the node did not start"
+fi
+find "$CLUSTER_HOME/images" -name '*.tar' -print0 |
+  xargs --null --max-args=1 "$HERE/enter.sh" ctr --namespace k8s.io images import >/dev/null
