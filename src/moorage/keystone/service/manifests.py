@@ -13,6 +13,7 @@ from moorage.openstack.database import database_identity
 from . import pods
 from .federation import pods as federated_pods
 from .federation.sp_metadata import SpMetadata
+from .sqlite_lock import with_write_lock
 
 BASE_LABEL: Final = "cobaltcore.c5c3.io/config-base"
 
@@ -30,6 +31,8 @@ def sp_metadata(keystone: Keystone, found: SpMetadata) -> JsonObject:
 
 
 def deployment(keystone: Keystone, template: JsonObject) -> JsonObject:
+    if keystone.spec.database.embedded is not None:
+        template = with_write_lock(template)
     return workloads.deployment(keystone.instance, template, keystone.spec.replicas, keystone.spec.pods.strategy)
 
 

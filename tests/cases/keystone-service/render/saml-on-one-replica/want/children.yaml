@@ -223,8 +223,10 @@ spec:
         - --http-socket
         - /run/keystone/keystone.sock
         - --chmod-socket=660
-        - --module
-        - keystone.wsgi.api:application
+        - --eval
+        - "import contextlib\nfrom keystone.wsgi.api import application as application\nfrom keystone.common import sql\n@contextlib.contextmanager\ndef\
+          \ locked(begin=sql.session_for_write):\n    with begin() as session:\n        session.connection().exec_driver_sql(\"DELETE FROM alembic_version\
+          \ WHERE 1 = 0\")\n        yield session\nsql.session_for_write = locked\n"
         - --master
         - --lazy-apps
         - --need-app

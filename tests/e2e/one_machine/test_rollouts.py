@@ -1,0 +1,112 @@
+"""No connection is lost while the sidecar comes and goes, although the Service's endpoints lag behind the pods."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import itertools
+import sqlite3
+import uuid
+
+import aiohttp
+import pytest
+from tests.e2e.cloud import BACKEND, KEYSTONE, holds
+from tests.e2e.databases.site import load
+from tests.e2e.federation.watchers import watching
+from tests.e2e.unanswered import backend, containers, documents, projected, saml
+
+from moorage.app.waiting import until
+from moorage.kube import resources
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+LAG = 2.0
+"""Seconds by which a kube-proxy is behind. The embedded node has no such delay."""
+
+
+@contextlib.asynccontextmanager
+async def lagging_endpoints(site):
+    """Yield a list of the Service's pod URLs as they were `LAG` seconds ago."""
+    urls, known = [], asyncio.Event()
+
+    def publish(current):
+        urls[:] = current
+        known.set()
+
+    async def follow():
+        async for endpoints in until(site.client, resources.ENDPOINTS, site.key("keystone")):
+            current = [
+                f"http://{address['ip']}:{subset['ports'][0]['port']}/v3"
+                for subset in endpoints.get("subsets") or ()
+                for address in subset.get("addresses") or ()
+            ]
+            asyncio.get_running_loop().call_later(LAG, publish, current)
+
+    task = asyncio.create_task(follow())
+    try:
+        await known.wait()
+        yield urls
+    finally:
+        task.cancel()
+
+
+@pytest.fixture
+async def keystone(site):
+    """A Keystone with two workers on the embedded database."""
+    found = [item for item in documents() if item["kind"] != "KeystoneIdentityBackend"]
+    next(item for item in found if item["kind"] == "Keystone")["spec"]["uwsgi"] = {"processes": 2}
+    await site.apply(found)
+    await site.until(KEYSTONE, "keystone", holds("Ready"))
+    return site
+
+
+async def failure(method, url, **options):
+    """Send a request on a connection of its own. Return "" if it succeeds."""
+    try:
+        async with aiohttp.ClientSession() as session, session.request(method, url, **options) as response:
+            await response.read()
+            return "" if response.status == 200 else f"{method} {url}: {response.status}"
+    except aiohttp.ClientError as error:
+        return f"{method} {url}: {error!r}"
+
+
+async def writer(site):
+    """Return a function that updates a region, which Keystone does by reading and then writing in one transaction."""
+    url, headers = f"{await site.url()}/regions/RegionOne", {"X-Auth-Token": (await site.administrator()).token}
+    return lambda: failure("PATCH", url, headers=headers, json={"region": {"description": uuid.uuid4().hex}})
+
+
+async def test_a_write_waits_for_another_writer(up, keystone):
+    write = await writer(keystone)
+    (file,) = up.data.rglob("keystone.sqlite")
+    with contextlib.closing(sqlite3.connect(file, isolation_level=None)) as other:
+        other.execute("BEGIN IMMEDIATE")
+        request = asyncio.create_task(write())
+        await asyncio.wait([request], timeout=1.5)  # without the lock, it would have failed by now
+        assert not request.done(), request.result()
+    assert await request == ""
+
+
+async def test_the_first_and_the_last_federated_backends_cost_no_connection(up, keystone):
+    site, turn = keystone, itertools.count()
+    async with (
+        lagging_endpoints(site) as urls,
+        watching(lambda: failure("GET", urls[next(turn) % len(urls)]), pace=0.05) as reads,
+        watching(await writer(site)) as writes,
+        load({"admin": site.administrator_of_a_project}) as logins,
+    ):
+        await site.apply([backend("acme"), saml("corp")])
+        for name in ("acme", "corp"):
+            await projected(site, name)
+        assert await containers(site) == ["keystone", "federation-proxy"]
+        for name in ("acme", "corp"):
+            await site.client.delete(BACKEND, site.key(name))
+        for name in ("acme", "corp"):
+            await site.gone(BACKEND, name)
+        await site.until(KEYSTONE, "keystone", holds("IdentityBackendsReady", "True", "IdentityBackendsNotRequired"))
+        await site.rolled()
+    print(f"{logins.total} logins, {reads.asked} reads, {writes.asked} writes")
+    assert await containers(site) == ["keystone"]
+    logins.assert_flawless()
+    assert (reads.bad, writes.bad) == ([], [])
+    assert min(reads.asked, writes.asked) > 10
+    assert [line for line in up.logs[-1].read_text().splitlines() if "the connection broke" in line] == []
