@@ -24,6 +24,8 @@ QUESTIONS = {
     "converge": "Ready per CPU-second, against a kopf operator",
     "pocketid": "OIDC clients Ready per CPU-second, against a kopf operator; their steady minute",
     "cinder": "writes, CPU and memory of the operator with 50 and 500 volume backends",
+    "scale": "edit to Ready, CPU and memory with 250 and 2,500 OIDC clients on kube-apiserver, against kopf",
+    "unrelated": "operator memory added by 5,000 unrelated Secrets on kube-apiserver",
     "store": "durable creates, writes a sync, watchers, start",
     "memory": "resident memory, idle and with 20,000 objects",
     "admission": "reviews per second over TLS",

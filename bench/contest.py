@@ -12,7 +12,7 @@ import shlex
 import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -27,7 +27,7 @@ from bench.table import Row, paired, spread
 from moorage.core.meta import JsonObject
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.kube.errors import NotFound
+from moorage.kube.errors import AlreadyExists, NotFound
 from moorage.kube.resources import CRDS
 from moorage.schema.kind import Kind
 
@@ -134,7 +134,7 @@ async def converge(contest: Contest, arena: Arena, side: str) -> None:
         made = asyncio.create_task(asyncio.to_thread(children.ask, "load", _creates(contest, arena, side)))
         async with asyncio.timeout(600):
             async for event in client.watch(rt, side, since=since):
-                if _is_ready(event.object):
+                if is_ready(event.object):
                     waiting.discard(event.object["metadata"]["name"])
                     if not waiting:
                         break
@@ -150,7 +150,7 @@ def _creates(contest: Contest, arena: Arena, side: str) -> dict[str, Any]:
     return {"target": target, "path": rt.path(side), "body": body, "connections": 8, "count": arena.count}
 
 
-def _is_ready(obj: JsonObject) -> bool:
+def is_ready(obj: JsonObject) -> bool:
     conditions = (obj.get("status") or {}).get("conditions") or ()
     return any(item["type"] == "Ready" and item["status"] == "True" for item in conditions)
 
@@ -158,7 +158,8 @@ def _is_ready(obj: JsonObject) -> bool:
 async def installed(client: Client, *kinds: Kind[Any]) -> None:
     """Install the CRDs and wait until they are served."""
     for kind in kinds:
-        await client.create(CRDS, kind.crd())
+        with suppress(AlreadyExists):
+            await client.create(CRDS, kind.crd())
     async with asyncio.timeout(30):
         for kind in kinds:
             while True:

@@ -2,7 +2,8 @@
 
 It adds kopf's finalizer (by having a deletion handler), creates the client and its secret over HTTP, reads the client
 back, writes the credentials Secret, patches the status once with the same fields and emits two Events. It does less
-work than Moorage: it assumes that the name is free and lists nothing.
+work than Moorage: it assumes that the name is free and lists nothing. After an edit, it updates the client, the Secret
+and the status, and emits one Event.
 
     BENCH_POCKETID=http://... BENCH_API_KEY=... kopf run --namespace NAMESPACE bench/peer_kopf_pocketid.py
 """
@@ -45,13 +46,17 @@ def _kubernetes(path: Path) -> aiohttp.ClientSession:
     """Open a session for writing Secrets, because kopf does not expose its own."""
     config: dict[str, Any] = yaml.safe_load(path.read_text())
     cluster, user = config["clusters"][0]["cluster"], config["users"][0]["user"]
+    url = cluster["server"].rstrip("/") + "/"
+    if "token" in user:  # the benchmark's own kube-apiserver, whose certificate is self-signed
+        headers = {"Authorization": f"Bearer {user['token']}"}
+        return aiohttp.ClientSession(url, headers=headers, connector=aiohttp.TCPConnector(ssl=False))
     authority = base64.b64decode(cluster["certificate-authority-data"]).decode()
     context = ssl.create_default_context(cadata=authority)
     with tempfile.NamedTemporaryFile() as pair:
         pair.write(base64.b64decode(user["client-certificate-data"]) + base64.b64decode(user["client-key-data"]))
         pair.flush()
         context.load_cert_chain(pair.name)
-    return aiohttp.ClientSession(cluster["server"].rstrip("/") + "/", connector=aiohttp.TCPConnector(ssl=context))
+    return aiohttp.ClientSession(url, connector=aiohttp.TCPConnector(ssl=context))
 
 
 @kopf.on.cleanup()
@@ -61,10 +66,8 @@ async def stop(**_: Any) -> None:
         await shared[name].close()
 
 
-@kopf.on.create(GROUP, VERSION, PLURAL)
-async def create(spec: Any, meta: Any, body: Any, patch: kopf.Patch, **_: Any) -> None:
-    """Create the client and its secret, store them in a Secret and update the status."""
-    wanted = {
+def _wanted(meta: Any, spec: Any) -> dict[str, Any]:
+    return {
         "name": meta["name"],
         "callbackURLs": list(spec["callbackUrls"]),
         "logoutCallbackURLs": [],
@@ -74,7 +77,26 @@ async def create(spec: Any, meta: Any, body: Any, patch: kopf.Patch, **_: Any) -
         "credentials": {"federatedIdentities": []},
         "isGroupRestricted": False,
     }
-    made = await _asked("POST", "api/oidc/clients", wanted)
+
+
+@kopf.on.update(GROUP, VERSION, PLURAL)
+async def update(spec: Any, meta: Any, body: Any, patch: kopf.Patch, **_: Any) -> None:
+    """Update the client, its Secret and the status."""
+    seen = await _asked("PUT", f"api/oidc/clients/{body['status']['clientID']}", _wanted(meta, spec))
+    data = {"callback_urls": base64.b64encode(str(list(spec["callbackUrls"])).encode()).decode()}
+    path = f"api/v1/namespaces/{meta['namespace']}/secrets/{meta['name']}-oidc-credentials"
+    headers = {"Content-Type": "application/merge-patch+json"}
+    async with shared["kubernetes"].patch(path, json={"data": data}, headers=headers) as answer:
+        answer.raise_for_status()
+        await answer.json()
+    _report(meta, patch, seen)
+    kopf.event(body, type="Normal", reason="ClientUpdated", message=f"updated client {seen['name']!r}")
+
+
+@kopf.on.create(GROUP, VERSION, PLURAL)
+async def create(spec: Any, meta: Any, body: Any, patch: kopf.Patch, **_: Any) -> None:
+    """Create the client and its secret, store them in a Secret and update the status."""
+    made = await _asked("POST", "api/oidc/clients", _wanted(meta, spec))
     secret = await _asked("POST", f"api/oidc/clients/{made['id']}/secrets", {})
     await _stored(meta, spec, made["id"], secret)
     seen = await _asked("GET", f"api/oidc/clients/{made['id']}")

@@ -30,7 +30,7 @@ from bench import children, contest
 from bench.contest import SIDES, Arena, Contest
 from bench.machine import cpu_seconds
 from bench.plan import Plan
-from bench.servers import make_namespace, ours
+from bench.servers import Served, make_namespace, ours
 from bench.table import Row, short, spread
 from moorage.core.meta import JsonObject, Key
 from moorage.kube.client import Client
@@ -93,14 +93,18 @@ def _steady(plan: Plan, count: int) -> list[Row]:
 @contextmanager
 def _arena(folder: Path, count: int, side: str) -> Iterator[Arena]:
     """Start an empty fake, and an API server with the CRDs and an instance."""
+    with ours(folder) as served, furnished(served, folder / "fake", count, side) as arena:
+        yield arena
+
+
+@contextmanager
+def furnished(served: Served, folder: Path, count: int, side: str) -> Iterator[Arena]:
+    """Start an empty fake, and create the CRDs and an instance in the side's namespace."""
     port = free_port()
     folder.mkdir(parents=True)
     ready = folder / "fake-ready"
     url = f"http://127.0.0.1:{port}"
-    with (
-        ours(folder) as served,
-        children.serving("pocketid_fake", {"port": port, "ready": str(ready)}, folder, ready=ready),
-    ):
+    with children.serving("pocketid_fake", {"port": port, "ready": str(ready)}, folder, ready=ready):
         environment = {"BENCH_POCKETID": url, "BENCH_API_KEY": API_KEY, "AUTOGENERATE_LOGOS": "false"}
         arena = Arena(served, count, folder, environment)
         make_namespace(served, side)

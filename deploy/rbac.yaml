@@ -486,6 +486,7 @@ rules:
   resources:
   - secrets
   verbs:
+  - get
   - list
   - watch
 - apiGroups:

@@ -752,6 +752,7 @@ systems:
       resources:
       - secrets
       verbs:
+      - get
       - list
       - watch
     - apiGroups:

@@ -24,7 +24,9 @@ from moorage.core.meta import Key
 from moorage.core.outcome import Outcome
 from moorage.http.sessions import Sessions
 from moorage.kube.client import Client
+from moorage.runtime.clusters.placement import is_built_in
 from moorage.runtime.context import Caches, ReconcileContext
+from moorage.runtime.lazy_cache import LazyReflector, NotLoaded
 from moorage.runtime.reconciler import Reconciler
 from moorage.runtime.reflector import Reflector
 from moorage.runtime.spec import ControllerSpec, Event
@@ -97,7 +99,11 @@ async def cached_world(
     types = {room.kind.resource for room in rooms}
     types |= {watch.resource for room in rooms for watch in room.watches}
     types |= {index.resource for room in rooms for index in room.indices}
-    reflectors = {rt: Reflector(client, rt) for rt in types}
+    groups = {room.kind.group for room in rooms}
+    reflectors = {
+        rt: LazyReflector(client, rt, own_groups=groups) if is_built_in(rt.group) else Reflector(client, rt)
+        for rt in types
+    }
     for room in rooms:
         for index in room.indices:
             reflectors[index.resource].add_index(index.name, index.values)
@@ -129,3 +135,12 @@ async def passes(
         if world.client.writes == before:
             return outcome
     raise AssertionError(f"{key} still writes after {most} passes")
+
+
+async def observed(spec: ControllerSpec[Any, Any], ctx: ReconcileContext, key: Key) -> Any:
+    """Run only the observe phase, loading objects as the reconciler does."""
+    while True:
+        try:
+            return await spec.observe(ctx, key)
+        except NotLoaded as missing:
+            await missing.reflector.load(missing.keys)

@@ -101,7 +101,7 @@ async def test_bundles_are_kept_newest_first_and_none_when_nothing_is_projected(
             names.append(bundle.name)
         gone = await prune(world, SECRETS, "conf", names[-1], owner=mine)
         assert len(gone) == 2
-        assert {obj["metadata"]["name"] for obj in world.cache.list(SECRETS)} >= {names[-1], "conf-00000000"}
+        assert {obj["metadata"]["name"] for obj in (await client.list(SECRETS)).items} >= {names[-1], "conf-00000000"}
         await prune(world, SECRETS, "conf", None, owner=mine, keep=0)
     left = [obj["metadata"]["name"] for obj in (await client.list(SECRETS, "default")).items]
     assert left == ["conf-00000000"]

@@ -103,7 +103,8 @@ async def test_drift_of_a_child_is_mended(client: Client) -> None:
         walk = Reconciler(ROOM, world)
         await walk(KEY)
         await client.patch(CONFIG_MAPS, Key("default", "w-child"), {"data": {"text": "no", "more": "mine"}})
-        await until(lambda: "more" in world.cache.get(CONFIG_MAPS, Key("default", "w-child"))["data"])  # type: ignore[index]
+        drifted = (await client.get(CONFIG_MAPS, child := Key("default", "w-child")))["metadata"]["resourceVersion"]
+        await until(lambda: world.cache.peek(CONFIG_MAPS, child)["metadata"]["resourceVersion"] == drifted)
         await walk(KEY)
     assert (await client.get(CONFIG_MAPS, Key("default", "w-child")))["data"] == {"text": "hello", "more": "mine"}
 

@@ -44,7 +44,7 @@ _APPLY = "application/apply-patch+yaml"
 
 @dataclass(frozen=True, slots=True)
 class Listing(Generic[T]):
-    """A complete list, and the resourceVersion to watch from."""
+    """A list or one of its pages, and the resourceVersion to watch from."""
 
     items: tuple[T, ...]
     resource_version: str
@@ -138,25 +138,30 @@ class Client:
 
         Raises Expired if the revision is compacted between pages.
         """
-        resource = _resource(rt)
-        found, version = await self._pages(scope(resource, namespace, labels=labels, fields=fields))
-        for item in found:
-            item.setdefault("apiVersion", resource.api_version)
-            item.setdefault("kind", resource.kind)
+        found: Objects = []
+        version = ""
+        async with aclosing(self.pages(scope(_resource(rt), namespace, labels=labels, fields=fields))) as pages:
+            async for page in pages:
+                found += page.items
+                version = page.resource_version
         if isinstance(rt, ResourceType):
             return Listing(tuple(found), version)
         return Listing(tuple(rt.parse(item) for item in found), version)
 
-    async def _pages(self, selection: Scope) -> tuple[Objects, str]:
-        query = {**selection.query(), "limit": str(PAGE)}
-        found: Objects = []
+    async def pages(self, selection: Scope) -> AsyncGenerator[Listing[JsonObject], None]:
+        """Yield a list page by page, so that the caller need not hold all of it. Raises Expired like `list`."""
+        resource, accept = selection.resource, selection.accept("PartialObjectMetadataList")
+        query = {**selection.query(), "limit": str(selection.page or PAGE)}
         while True:
-            request = Request("GET", selection.resource.path(selection.namespace), selection.resource.plural, query)
+            request = Request("GET", resource.path(selection.namespace), resource.plural, query, accept=accept)
             page = await self._call(request)
-            found += page.get("items") or ()
-            meta = page.get("metadata") or {}
+            items, meta = tuple(page.get("items") or ()), page.get("metadata") or {}
+            for item in items:
+                item.setdefault("apiVersion", resource.api_version)
+                item.setdefault("kind", resource.kind)
+            yield Listing(items, meta.get("resourceVersion", ""))
             if not meta.get("continue"):
-                return found, meta.get("resourceVersion", "")
+                return
             query = {**query, "continue": meta["continue"]}
 
     def watch(

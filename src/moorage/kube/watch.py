@@ -35,12 +35,24 @@ class WatchEvent:
 
 @dataclass(frozen=True, slots=True)
 class Scope:
-    """The objects to list or watch. An empty namespace or selector matches everything."""
+    """The objects to list or watch. An empty namespace or selector matches everything.
+
+    Args:
+        metadata_only: ask for PartialObjectMetadata. A server that cannot convert sends whole objects.
+        page: objects per list request; 0 is the client's default.
+    """
 
     resource: ResourceType
     namespace: str = ""
     labels: str = ""
     fields: str = ""
+    metadata_only: bool = False
+    page: int = 0
+
+    def accept(self, kind: Literal["PartialObjectMetadata", "PartialObjectMetadataList"]) -> str:
+        """The Accept header of a watch or a list."""
+        partial = f"application/json;as={kind};g=meta.k8s.io;v=v1," if self.metadata_only else ""
+        return f"{partial}application/json"
 
     def query(self) -> dict[str, str]:
         """The selectors as query parameters."""
@@ -78,7 +90,8 @@ async def stream(
     query = {**scope.query(), "watch": "1", "allowWatchBookmarks": "true", "timeoutSeconds": str(max(1, lifetime))}
     if since:
         query["resourceVersion"] = since
-    request = Request("GET", scope.resource.path(scope.namespace), scope.resource.plural, query)
+    path, accept = scope.resource.path(scope.namespace), scope.accept("PartialObjectMetadata")
+    request = Request("GET", path, scope.resource.plural, query, accept=accept)
     try:
         async with transport.stream(request, timing.silence) as body, aclosing(_lines(body)) as lines:
             async for line in lines:

@@ -16,6 +16,7 @@ from moorage.kube.client import Client, PatchType
 from moorage.kube.errors import Conflict, NotFound
 
 from .drift import APPLIED, contains, fingerprint
+from .lazy_cache import NotLoaded
 from .locks import KeyedLocks
 from .ownership import ForeignObject, refuse_foreign
 from .reflector import Reflector
@@ -51,14 +52,28 @@ class Caches:
         return rt in self._reflectors
 
     def get(self, rt: ResourceType, key: Key) -> JsonObject | None:
-        """Return the cached object, which reflects our own writes, or None."""
+        """Return the cached object, which reflects our own writes, or None.
+
+        Raises NotLoaded, like `list`, if only the metadata is cached. The reconciler then loads it and starts again.
+        """
         return self.reflector(rt).get(key)
+
+    def peek(self, rt: ResourceType, key: Key) -> JsonObject | None:
+        """Return the cached object or its `Stub`, without loading anything."""
+        return self.reflector(rt).peek(key)
 
     def list(
         self, rt: ResourceType, namespace: str | None = None, *, index: str = "", value: str = ""
     ) -> tuple[JsonObject, ...]:
         """List cached objects, optionally filtered by namespace or index value."""
         return self.reflector(rt).list(namespace, index=index, value=value)
+
+    def absence(self, rt: ResourceType, key: Key) -> str:
+        """Say why `get` returned None for a reference that may name another namespace."""
+        watched = self.reflector(rt).namespace
+        if watched in ("", key.namespace):
+            return "does not exist"
+        return f"cannot be used, because the operator watches only namespace {watched}"
 
     def note(self, rt: ResourceType, obj: JsonObject) -> None:
         """Cache the response to a write, if the type is watched."""
@@ -135,7 +150,7 @@ class ReconcileContext:
             ForeignObject: the object exists and has another controller.
         """
         key, mark = key_of(wanted), fingerprint(wanted)
-        live = await self._live(rt, key)
+        live = await self.read(rt, key)
         if live is not None:
             refuse_foreign(rt, live, wanted)
             if self._is_current(rt, live, wanted, mark):
@@ -144,8 +159,16 @@ class ReconcileContext:
         self._settled[rt, key] = (json_digest(wanted), response["metadata"]["resourceVersion"])
         return response
 
-    async def _live(self, rt: ResourceType, key: Key) -> JsonObject | None:
+    async def read(self, rt: ResourceType, key: Key) -> JsonObject | None:
+        """Return an object from the cache, loading it if necessary, or from the API server if its type is not watched.
+
+        Prefer this to `cache.get` after a write: it restarts the reconcile only if the object changes while it loads.
+        """
         if self.cache.holds(rt):
+            try:
+                return self.cache.get(rt, key)
+            except NotLoaded as missing:
+                await missing.reflector.load(missing.keys)
             return self.cache.get(rt, key)
         try:
             return await self.client.get(rt, key)

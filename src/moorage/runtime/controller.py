@@ -23,6 +23,7 @@ from moorage.kube.errors import Conflict
 from .clusters.placement import is_built_in
 from .clusters.registry import Clusters
 from .context import ReconcileContext
+from .lazy_cache import METADATA_ONLY, Stub
 from .lease import NotLeading
 from .metrics import Metrics
 from .queue import Queue
@@ -41,6 +42,11 @@ class Pace:
     resync: float = 600.0
     reconcile_timeout: float = 300.0
     backoff: Backoff = Backoff()  # noqa: RUF009  frozen
+
+    @property
+    def retention(self) -> float:
+        """Seconds for which an unread object stays loaded. Within them, every resource is reconciled."""
+        return 1.5 * self.resync
 
 
 _PACE = Pace()
@@ -107,7 +113,8 @@ class Controller:
 
     def _listener(self, watch: Watch, ctx: ReconcileContext) -> Listener:
         def changed(old: JsonObject | None, new: JsonObject | None) -> None:
-            if watch.relevant(old, new):
+            trimmed = watch.resource not in METADATA_ONLY and (isinstance(old, Stub) or isinstance(new, Stub))
+            if trimmed or watch.relevant(old, new):
                 for key in self._woken(watch, ctx, old, new):
                     self.queue.add_after(key, watch.delay)
 

@@ -27,11 +27,12 @@ from moorage.kube.resources import SERVICES
 from moorage.schema.review import Admission
 
 from . import health
-from .clusters.placement import CLUSTERS_NAMESPACE
+from .clusters.placement import CLUSTERS_NAMESPACE, is_built_in
 from .clusters.registry import Clusters
 from .context import Caches, ReconcileContext
 from .controller import Controller, Pace
 from .events import Recorder
+from .lazy_cache import LazyReflector
 from .lease import Election, Terms
 from .metrics import Metrics
 from .reflector import Reflector
@@ -123,8 +124,7 @@ class Operator:
 
     def __post_init__(self) -> None:
         self._election = self._candidate(self.options.leadership)
-        for rt in self._cached_types():
-            self._reflectors[rt] = Reflector(self.client, rt, namespace=self.options.namespace)
+        self._reflectors = {rt: self._reflector(rt) for rt in self._cached_types()}
         for spec in self.specs:
             for index in spec.indices:
                 self._reflectors[index.resource].add_index(index.name, index.values, declared=index.declared)
@@ -147,6 +147,15 @@ class Operator:
         yield from (item.kind.resource for item in self.options.admissions)
         if self.options.local:
             yield SERVICES
+
+    def _reflector(self, rt: ResourceType) -> Reflector:
+        options = self.options
+        if not is_built_in(rt.group) or (options.local and rt == SERVICES):  # the resolver cannot wait for a load
+            return Reflector(self.client, rt, namespace=options.namespace)
+        groups = {spec.kind.group for spec in self.specs}
+        return LazyReflector(
+            self.client, rt, namespace=options.namespace, own_groups=groups, retention=options.pace.retention
+        )
 
     def handlers(self) -> dict[str, Handler]:
         """Admission handlers by webhook path, for an API server in this process."""
@@ -249,7 +258,13 @@ class Operator:
     async def _work(self, until: Awaitable[Any]) -> None:
         """Run all controllers until `until` completes. Their writes stay fenced while they stop."""
         recorder = Recorder(self.ctx.client, "moorage", dropped=lambda c: self.metrics.events_dropped.labels(c).inc())
-        clusters = Clusters(self.ctx, self.specs, self.options.clusters_namespace, self.metrics.target_cluster_up)
+        clusters = Clusters(
+            self.ctx,
+            self.specs,
+            self.options.clusters_namespace,
+            self.metrics.target_cluster_up,
+            self.options.pace.retention,
+        )
         async with background(recorder.run(), "events"):
             for spec in self.specs:
                 controller = Controller(

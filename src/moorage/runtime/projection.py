@@ -23,7 +23,7 @@ _TYPES = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS}
 async def ensure_bundle(ctx: ReconcileContext, manifest: JsonObject) -> JsonObject:
     """Create an immutable bundle unless it exists. Raises ForeignObject if the name belongs to someone else."""
     rt, key = _TYPES[manifest["kind"]], key_of(manifest)
-    live = ctx.cache.get(rt, key) if ctx.cache.holds(rt) else None
+    live = await ctx.read(rt, key) if ctx.cache.holds(rt) else None
     if live is None:
         try:
             return await ctx.create(rt, manifest)
@@ -53,7 +53,9 @@ async def prune(
     Args:
         confidential: suffixes of data keys. A generation with an outdated value under one of them is never kept.
     """
-    found = [obj for obj in ctx.cache.list(rt, owner.key.namespace) if _is_generation(obj, base, owner)]
+    listed = ctx.cache.reflector(rt).peek_all(owner.key.namespace)
+    read = [await ctx.read(rt, key_of(obj)) for obj in listed if _is_generation(obj, base, owner)]
+    found = [obj for obj in read if obj is not None and _is_generation(obj, base, owner)]
     present = next((obj.get("data") or {} for obj in found if obj["metadata"]["name"] == current), {})
     old = [obj for obj in found if obj["metadata"]["name"] != current]
     old.sort(key=lambda obj: (obj["metadata"].get("creationTimestamp", ""), obj["metadata"]["name"]), reverse=True)

@@ -7,7 +7,9 @@ Reconciliation is level-triggered: it receives a key, never the event that cause
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Final, cast
@@ -15,6 +17,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 from pydantic import ValidationError
 
 from moorage.core import conditions
+from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
@@ -23,6 +26,7 @@ from moorage.kube.errors import ApiError, Conflict, Invalid, NotFound
 from .clusters.deletion import PATIENCE, gives_up, sweep
 from .clusters.placement import REMOTE_CHILDREN, UNAVAILABLE, Placement, Unavailable
 from .diff import merge_patch, pruned, without_nulls
+from .lazy_cache import LazyReflector, NotLoaded
 from .parsing import describe
 from .spec import ControllerSpec, Event, Finalized, Report, State, Watch
 
@@ -40,6 +44,9 @@ OUTDATED: Final = "CRDOutdated"
 UNPARSEABLE: Final = "InvalidStoredObject"
 """Condition and event reason for a stored object that does not fit the schema of its kind."""
 _TARGET_POLL: Final = 15.0
+_LOADS_PER_OBJECT: Final = 3
+_PRELOAD_AFTER: Final = 4
+"""A reconcile that misses this many objects of one type loads all that its controller refers to, in one batch."""
 
 
 @dataclass
@@ -58,12 +65,34 @@ class Reconciler:
     _reported: dict[Key, tuple[str, frozenset[Event]]] = field(default_factory=dict, init=False)
 
     async def __call__(self, key: Key) -> Outcome:
-        """Reconcile one object.
+        """Reconcile one object, starting again whenever it reads an object that has to be loaded first.
 
         Raises:
             Conflict, Invalid: the cached object was stale; retry.
             MoorageError: a request failed.
         """
+        misses: dict[LazyReflector, Counter[Key]] = {}
+        while True:
+            try:
+                return await self._attempt(key)
+            except NotLoaded as error:
+                reflector, keys = error.reflector, error.keys
+            missed = misses.setdefault(reflector, Counter())
+            missed[keys[0]] += 1
+            if missed[keys[0]] > _LOADS_PER_OBJECT:
+                raise Conflict(409, "Conflict", f"{reflector.resource.kind} {keys[0]} keeps changing")
+            await reflector.load(keys)
+            if missed.total() == _PRELOAD_AFTER:
+                await self._preload(reflector)
+
+    async def _preload(self, reflector: LazyReflector) -> None:
+        """Without this, a reconcile that reads hundreds of Secrets would start again for each of them."""
+        watches = [watch for watch in self.spec.watches if watch.resource == reflector.resource]
+        keys = reflector.stubs(lambda obj: any(any(watch.keys(obj, self.ctx.cache)) for watch in watches))
+        with suppress(MoorageError):  # an object that this reconcile needs fails again when it is read
+            await reflector.load(keys)
+
+    async def _attempt(self, key: Key) -> Outcome:
         obj = self.ctx.cache.get(self.spec.kind.resource, key)
         if obj is None:
             return await self._gone(key)

@@ -28,12 +28,12 @@ _log = structlog.get_logger("moorage.reflector")
 
 
 class Reflector:
-    def __init__(self, client: Client, resource: ResourceType, *, namespace: str = "") -> None:
+    def __init__(self, client: Client, resource: ResourceType, *, namespace: str = "", labels: str = "") -> None:
         self.resource = resource
         self.synced = asyncio.Event()
         self.backoff = Backoff(base=0.2, cap=30.0, jitter=0.5)
         self._client = client
-        self._scope = scope(resource, namespace)
+        self._scope = scope(resource, namespace, labels=labels)
         self._objects: dict[Key, JsonObject] = {}
         self._namespaces: dict[str, dict[Key, JsonObject]] = {}
         self._indices: dict[str, _Index] = {}
@@ -41,17 +41,30 @@ class Reflector:
         self._watched_version = 0
         self._gone: dict[Key, str] = {}
 
+    @property
+    def namespace(self) -> str:
+        """The watched namespace; empty for all."""
+        return self._scope.namespace
+
     def get(self, key: Key) -> JsonObject | None:
         return self._objects.get(key)
+
+    def peek(self, key: Key) -> JsonObject | None:
+        """Like `get`, for callers that need only the metadata."""
+        return self._objects.get(key)
+
+    def peek_all(self, namespace: str | None = None) -> tuple[JsonObject, ...]:
+        """Like `list`, for callers that need only the metadata."""
+        if namespace is None:
+            return tuple(self._objects.values())
+        return tuple(self._namespaces.get(namespace, {}).values())
 
     def list(self, namespace: str | None = None, *, index: str = "", value: str = "") -> tuple[JsonObject, ...]:
         """List objects in no particular order, optionally by namespace or index value."""
         if index:
             keys: Iterable[Key] = self._indices[index].keys(value)
             return tuple(self._objects[key] for key in keys if namespace is None or key.namespace == namespace)
-        if namespace is None:
-            return tuple(self._objects.values())
-        return tuple(self._namespaces.get(namespace, {}).values())
+        return self.peek_all(namespace)
 
     def __len__(self) -> int:
         return len(self._objects)
@@ -71,9 +84,11 @@ class Reflector:
 
     def note(self, obj: JsonObject) -> None:
         """Cache the response to our own write."""
-        key, version = key_of(obj), _version(obj)
+        key, version = key_of(obj), version_of(obj)
+        if self.namespace not in ("", key.namespace):  # the watch would never update it
+            return
         known = self._objects.get(key)
-        if version <= self._watched_version or (known is not None and version <= _version(known)):
+        if version <= self._watched_version or (known is not None and version <= version_of(known)):
             return
         self._store(key, obj)
 
@@ -128,10 +143,19 @@ class Reflector:
         _log.warning("cannot watch", resource=self.resource.group_resource, error=str(error))
 
     async def _list(self) -> str:
-        listing = await self._client.list(self.resource, self._scope.namespace)
-        self._replace(listing.items, _number(listing.resource_version))
+        items: list[JsonObject] = []
+        version = ""
+        async with aclosing(self._client.pages(self._scope)) as pages:
+            async for page in pages:
+                items += map(self._received, page.items)
+                version = page.resource_version
+        self._replace(items, _number(version))
         self.synced.set()
-        return listing.resource_version
+        return version
+
+    def _received(self, obj: JsonObject) -> JsonObject:
+        """Return the part of a listed or watched object that is worth keeping."""
+        return _slim(obj)
 
     def _replace(self, items: Iterable[JsonObject], version: int) -> None:
         """Merge a new list. One that is older than the watch means that the server was restored, and replaces
@@ -142,11 +166,11 @@ class Reflector:
         self._gone.clear()
         self._watched_version = version
         for key, obj in list(self._objects.items()):
-            if key not in fresh and (restored or _version(obj) <= version):
+            if key not in fresh and (restored or version_of(obj) <= version):
                 self._remove(key)
         for key, obj in fresh.items():
             known = self._objects.get(key)
-            if known is None or restored or _version(obj) > _version(known):
+            if known is None or restored or version_of(obj) > version_of(known):
                 self._store(key, obj)
 
     def _take(self, event: WatchEvent) -> None:
@@ -161,12 +185,17 @@ class Reflector:
         if event.type == "DELETED":
             if self._gone.get(key) == _uid(event.object):
                 del self._gone[key]
-            if known is not None and _version(known) <= version:
+            if known is not None and version_of(known) <= version:
                 self._remove(key)
-        elif self._gone.get(key) != _uid(event.object) and (known is None or version > _version(known)):
-            self._store(key, event.object)
+        elif self._gone.get(key) != _uid(event.object) and (known is None or version > version_of(known)):
+            self._store(key, self._received(event.object))
 
     def _store(self, key: Key, obj: JsonObject) -> None:
+        old = self._objects.get(key)
+        self._put(key, obj)
+        self._notify(old, self._objects[key])
+
+    def _put(self, key: Key, obj: JsonObject) -> None:
         obj = _slim(obj)
         old = self._objects.get(key)
         self._objects[key] = obj
@@ -175,7 +204,6 @@ class Reflector:
         for index in self._indices.values():
             if not (same and index.declared):
                 index.put(key, obj)
-        self._notify(old, obj)
 
     def _remove(self, key: Key) -> None:
         old = self._objects.pop(key)
@@ -248,7 +276,7 @@ def _uid(obj: JsonObject) -> str:
     return str(obj["metadata"].get("uid", ""))
 
 
-def _version(obj: JsonObject) -> int:
+def version_of(obj: JsonObject) -> int:
     return _number(obj["metadata"].get("resourceVersion", ""))
 
 

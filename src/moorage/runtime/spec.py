@@ -118,7 +118,10 @@ class Index:
 
 @dataclass(frozen=True, slots=True)
 class Watch:
-    """A type to cache, and the keys that its changes enqueue. Changes within `delay` seconds cause one reconcile."""
+    """A type to cache, and the keys that its changes enqueue. Changes within `delay` seconds cause one reconcile.
+
+    For a built-in type, `keys` and indexes may use only what a `Stub` has. So may `relevant` for Secrets and ConfigMaps.
+    """
 
     resource: ResourceType
     keys: Keys

@@ -4,6 +4,7 @@ import asyncio
 import json
 
 import pytest
+from tests.crashpoints import observed
 from tests.delegation.harness import HEAT, spiffe_id
 from tests.real.keystone import PASSWORD
 from tests.runtime.conftest import find, until
@@ -126,7 +127,7 @@ async def test_drift_is_repaired_and_then_nothing_is_written(cluster, service):
 
 async def test_a_crash_before_the_status_write_keeps_ownership(cluster):
     await cluster.create()
-    state = await CONTROLLER.observe(cluster.world, KEY)
+    state = await observed(CONTROLLER, cluster.world, KEY)
     state = await CONTROLLER.apply(cluster.world, state, CONTROLLER.decide(state))
     assert await cluster.reconcile() == "Registered"
     assert cluster.status["clientID"] == state.client.client_id

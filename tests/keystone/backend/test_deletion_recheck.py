@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
+from tests.crashpoints import observed
 
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend import CONTROLLER
@@ -32,7 +33,7 @@ async def test_an_edit_while_the_domain_is_being_disabled_saves_it(here: Scene, 
     await deleted(here, deletionPolicy="Delete")
     await here.attach()
     async with here.world() as world:
-        seen = await CONTROLLER.observe(world, KEY)
+        seen = await observed(CONTROLLER, world, KEY)
         assert seen is not None
         seen = await CONTROLLER.apply(world, seen, DisableDomain(seen.domain_id))
         await here.client.patch(BACKENDS, KEY, edit)

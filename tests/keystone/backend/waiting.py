@@ -32,7 +32,11 @@ async def fresh(here: Scene, world: ReconcileContext) -> None:
         wanted = {(i["metadata"]["name"], i["metadata"]["resourceVersion"]) for i in listing.items}
         await until(
             lambda rt=rt, wanted=wanted: (
-                wanted == {(i["metadata"]["name"], i["metadata"]["resourceVersion"]) for i in world.cache.list(rt)}
+                wanted
+                == {
+                    (i["metadata"]["name"], i["metadata"]["resourceVersion"])
+                    for i in world.cache.reflector(rt).peek_all()
+                }
             )
         )
 

@@ -172,13 +172,13 @@ class Machine:
         with contextlib.suppress(NotFound):
             await self.client.patch(rt, key, {"metadata": {"finalizers": None}})
         uid = obj["metadata"]["uid"]
-        await until(world, rt, lambda: (world.cache.get(rt, key) or {}).get("metadata", {}).get("uid") != uid)
+        await until(world, rt, lambda: (world.cache.peek(rt, key) or {}).get("metadata", {}).get("uid") != uid)
 
     async def _status(self, world: ReconcileContext, rt: ResourceType, obj: JsonObject, status: JsonObject) -> None:
         key = Key(self.namespace, obj["metadata"]["name"])
         answer = await self.client.patch(rt, key, {"status": status}, subresource="status")
         version = int(answer["metadata"]["resourceVersion"])
-        await until(world, rt, lambda: _version(world.cache.get(rt, key)) >= version)
+        await until(world, rt, lambda: _version(world.cache.peek(rt, key)) >= version)
 
     async def state(self) -> JsonObject:
         """What a person can see: conditions, children by name, what the Deployment mounts, key counts. Not what is random."""

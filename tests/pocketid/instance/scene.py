@@ -128,7 +128,7 @@ class Scene:
             await self.client.patch(PVCS, key, {"spec": {"volumeName": f"volume-of-{key.name}"}})
             answer = await self.client.patch(PVCS, key, {"status": {"phase": "Bound"}}, subresource="status")
             version = int(answer["metadata"]["resourceVersion"])
-            await until(world, PVCS, lambda key=key, version=version: _version(world.cache.get(PVCS, key)) >= version)
+            await until(world, PVCS, lambda key=key, version=version: _version(world.cache.peek(PVCS, key)) >= version)
         return bool(unbound)
 
     async def _all(self, rt: ResourceType) -> list[JsonObject]:
@@ -161,7 +161,7 @@ class Scene:
         answer = await self.client.patch(rt, self.key, {"status": status}, subresource="status")
         if world.cache.holds(rt):
             version = int(answer["metadata"]["resourceVersion"])
-            await until(world, rt, lambda: _version(world.cache.get(rt, self.key)) >= version)
+            await until(world, rt, lambda: _version(world.cache.peek(rt, self.key)) >= version)
 
     @property
     def env(self) -> JsonObject:

@@ -340,7 +340,7 @@ async def test_a_pass_is_woken_by_its_credentials_only_when_somebody_else_touche
             if rt == SECRETS and deleted:
                 await here.client.delete(SECRETS, Key(NAMESPACE, SECRET))
                 await here.secret("afterwards", any="thing")  # what is seen of it has seen the deletion, too
-                await until(lambda: world.cache.get(SECRETS, Key(NAMESPACE, "afterwards")))
+                await until(lambda: world.cache.peek(SECRETS, Key(NAMESPACE, "afterwards")))
             return answer
 
         world.wakers[KIND.resource] = lambda key, _after: woken.append(key)

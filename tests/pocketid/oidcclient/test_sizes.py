@@ -71,7 +71,7 @@ async def test_a_client_that_was_served_before_keeps_what_it_has_and_goes_with_i
     await here.settle()
     assert here.fake.store.clients == {}
     async with here.world() as world:
-        await until(lambda: world.cache.get(SECRETS, Key(NAMESPACE, SECRET)) is None)
+        await until(lambda: world.cache.peek(SECRETS, Key(NAMESPACE, SECRET)) is None)
 
 
 async def test_lists_at_the_server_that_nobody_declares_stay_as_they_are(here: Scene) -> None:

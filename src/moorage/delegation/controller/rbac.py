@@ -4,4 +4,4 @@ from typing import Final
 
 from moorage.runtime.install import Access
 
-ACCESS: Final = (Access("", ("secrets",), ("list", "watch")),)
+ACCESS: Final = (Access("", ("secrets",), ("get", "list", "watch")),)

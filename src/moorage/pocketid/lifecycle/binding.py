@@ -93,7 +93,9 @@ def bind_instance(
     else:
         selection = select(resource.spec.instance_selector, namespace, instances, bound)
         if isinstance(selection, NotSelected):
-            return InstanceBinding(instances, selection_error=selection.why)
+            watched = ctx.cache.reflector(INSTANCE.resource).namespace
+            hint = f" (the operator watches only namespace {watched})" if watched else ""
+            return InstanceBinding(instances, selection_error=selection.why + hint)
         obj, previous = selection.instance, selection.left
     if obj is None:
         return InstanceBinding(instances)

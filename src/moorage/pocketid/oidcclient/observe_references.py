@@ -161,7 +161,7 @@ async def _direct(ctx: ReconcileContext, state: ClientState, ref: GroupRef, sear
 async def _declared_group(ctx: ReconcileContext, state: ClientState, key: Key, search: _Search) -> str | Fault:
     group = ctx.cache.get(USER_GROUP.resource, key)
     if group is None:
-        return Fault(NOT_FOUND, f"PocketIDUserGroup {key} does not exist")
+        return Fault(NOT_FOUND, f"PocketIDUserGroup {key} {ctx.cache.absence(USER_GROUP.resource, key)}")
     if (reason := _instance_mismatch(group, state.instance)) is not None:
         return Fault("ReconcileError", f"PocketIDUserGroup {key} {reason}")
     if not (id := (group.get("status") or {}).get("groupID")):
@@ -198,8 +198,11 @@ def apis_of(ctx: ReconcileContext, state: ClientState) -> tuple[Apis, Mapping[Ke
     for entry in client.spec.api_access or ():
         key = Key(entry.api_ref.namespace or client.metadata.namespace, entry.api_ref.name)
         api = ctx.cache.get(API.resource, key)
+        if api is None:
+            faults.append(Fault("APIAccessReconcileError", f"PocketIDAPI {key} {ctx.cache.absence(API.resource, key)}"))
+            continue
         found = _desired_grant(key, api, entry, state.instance)
-        if api is not None and not admits(api, state.key.namespace):
+        if not admits(api, state.key.namespace):
             disallowed.add((api.get("status") or {}).get("apiID") or "")
             reason = (
                 f"PocketIDAPI {key} does not allow clients from namespace {state.key.namespace}: see its"
@@ -215,11 +218,7 @@ def apis_of(ctx: ReconcileContext, state: ClientState) -> tuple[Apis, Mapping[Ke
     return Apis(tuple(needs), tuple(faults), frozenset(disallowed)), audiences
 
 
-def _desired_grant(
-    key: Key, api: JsonObject | None, entry: ApiAccess, instance: InstanceInfo | None
-) -> DesiredGrant | Fault:
-    if api is None:
-        return Fault("APIAccessReconcileError", f"PocketIDAPI {key} does not exist")
+def _desired_grant(key: Key, api: JsonObject, entry: ApiAccess, instance: InstanceInfo | None) -> DesiredGrant | Fault:
     if (reason := _instance_mismatch(api, instance)) is not None:
         return Fault("APIAccessReconcileError", f"PocketIDAPI {key} {reason}")
     status = api.get("status") or {}

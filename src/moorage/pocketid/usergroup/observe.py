@@ -173,7 +173,7 @@ def _referred(ctx: ReconcileContext, state: GroupState) -> tuple[list[str], list
         status = (obj or {}).get("status") or {}
         where = status.get("instance") or {}
         if obj is None:
-            wrong.append(f"PocketIDUser {key} does not exist")
+            wrong.append(f"PocketIDUser {key} {ctx.cache.absence(USER.resource, key)}")
         elif not status.get("userID"):
             wrong.append(f"PocketIDUser {key} is not in Pocket-ID yet")
         elif binding is not None and (where.get("namespace"), where.get("name")) != (binding.namespace, binding.name):

@@ -21,6 +21,7 @@ from moorage.core.errors import MoorageError
 from moorage.core.meta import Ref, ResourceType
 from moorage.kube.config import Connection
 from moorage.runtime.context import Caches, ReconcileContext
+from moorage.runtime.lazy_cache import LazyReflector
 from moorage.runtime.reflector import Reflector
 from moorage.runtime.spec import ControllerSpec
 from moorage.runtime.tasks import background, first_of
@@ -41,6 +42,11 @@ class Management:
     ctx: ReconcileContext
     specs: Sequence[ControllerSpec[Any, Any]]
     may_own: Callable[[Ref], bool]
+    retention: float
+
+    @property
+    def own_groups(self) -> frozenset[str]:
+        return frozenset(rt.group for rt in self.ctx.cache.types if not is_built_in(rt.group))
 
     @property
     def types(self) -> tuple[ResourceType, ...]:
@@ -81,7 +87,7 @@ class Link:
 
     async def _serve(self, connection: Connection) -> None:
         home, lost = self._management.ctx, asyncio.Event()
-        own_groups = {rt.group for rt in home.cache.types if not is_built_in(rt.group)}
+        own_groups = self._management.own_groups
         async with contextlib.AsyncExitStack() as stack:
             client = TargetClient(
                 connection, home.client, own_groups=own_groups, may_own=self._management.may_own, lost=lost.set
@@ -105,7 +111,11 @@ class Link:
             self._set(Unavailable())
 
     def _reflectors(self, client: TargetClient) -> dict[ResourceType, Reflector]:
-        found = {rt: Reflector(client, rt, namespace=self.namespace) for rt in self._management.types}
+        groups, retention = self._management.own_groups, self._management.retention
+        found: dict[ResourceType, Reflector] = {
+            rt: LazyReflector(client, rt, namespace=self.namespace, own_groups=groups, retention=retention)
+            for rt in self._management.types
+        }
         for spec in self._management.specs:
             for index in spec.indices:
                 if index.resource in found:

@@ -15,12 +15,13 @@ from moorage.core.errors import InputError, MoorageError
 from moorage.core.meta import JsonObject, Key, Ref, ResourceType, key_of
 from moorage.kube.resources import SECRETS
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.lazy_cache import RETENTION
 from moorage.runtime.reflector import Reflector
 from moorage.runtime.spec import ControllerSpec
 
 from .link import RETRY, Link, Management
 from .placement import REMOTE_CHILDREN, Unavailable
-from .registration import connection_of, kubeconfig_for
+from .registration import LABEL, connection_of, kubeconfig_for
 
 _User = tuple[ResourceType, Key]
 
@@ -40,12 +41,17 @@ class Clusters:
     """The target clusters of one leadership term. `namespace` holds their registrations."""
 
     def __init__(
-        self, ctx: ReconcileContext, specs: Sequence[ControllerSpec[Any, Any]], namespace: str, up: Gauge
+        self,
+        ctx: ReconcileContext,
+        specs: Sequence[ControllerSpec[Any, Any]],
+        namespace: str,
+        up: Gauge,
+        retention: float = RETENTION,
     ) -> None:
         self.listeners: list[Callable[[ReconcileContext], None]] = []
         """Called with the context of each new connection, to subscribe to its caches."""
         self._ctx, self._namespace, self._up = ctx, namespace, up
-        self._management = Management(ctx, [spec for spec in specs if spec.placement], self._may_own)
+        self._management = Management(ctx, [spec for spec in specs if spec.placement], self._may_own, retention)
         self._registrations: Reflector | None = None
         self._unreadable = Unavailable()
         self._targets: dict[tuple[str, str], _Target] = {}
@@ -104,7 +110,9 @@ class Clusters:
         """Connect, reconnect or disconnect, as the registration says."""
         (cluster, namespace), target = place, self._targets[place]
         if self._registrations is None:
-            self._registrations = Reflector(self._ctx.client, SECRETS, namespace=self._namespace)
+            self._registrations = Reflector(
+                self._ctx.client, SECRETS, namespace=self._namespace, labels=f"{LABEL}=true"
+            )
             self._spawn(self._watch(self._registrations), "cluster-registrations")
         if not self._registrations.synced.is_set():
             target.refusal = self._unreadable

@@ -76,8 +76,8 @@ async def _lock_rotation(ctx: ReconcileContext, state: ClientState) -> ClientSta
     assert state.secrets is not None
     instance, secrets = state.instance, state.secrets
     await ctx.turns.take((INSTANCE.resource, instance.key))
+    last = await last_rotation(ctx, instance.key)
     state = state.after(now=ctx.now())  # the window may have closed meanwhile
-    last = last_rotation(ctx, instance.key, state.now)
     rotation = rotation_of(state, state.history, last, behind=older_secret_is_due(state, clients_of(ctx, instance.key)))
     return state.after(secrets=secrets.after(rotation=rotation))
 
@@ -154,7 +154,7 @@ async def _write(ctx: ReconcileContext, state: ClientState, manifest: JsonObject
         raise
     finally:
         ctx.cache.writing.discard((SECRETS, key))
-    now = ctx.cache.get(SECRETS, key)
+    now = ctx.cache.peek(SECRETS, key)
     if now is None or now["metadata"]["resourceVersion"] != result["metadata"]["resourceVersion"]:
         ctx.enqueue(KIND.resource, state.key)  # changed concurrently
     before = state.secrets

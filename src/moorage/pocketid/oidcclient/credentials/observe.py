@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from datetime import datetime
+from collections.abc import AsyncIterator
 
 from moorage.core.cron import EPOCH
 from moorage.core.meta import JsonObject, Key, controlled_by
@@ -28,18 +27,23 @@ async def confirm_stored(ctx: ReconcileContext, state: ClientState) -> None:
         raise Conflict(409, "Conflict", f"Secret {key} changed during the reconcile")
 
 
-def last_rotation(ctx: ReconcileContext, instance: Key, now: datetime) -> str | None:
+async def last_rotation(ctx: ReconcileContext, instance: Key) -> str | None:
     """Return the time of the latest scheduled rotation on an instance."""
-    return max(_rotations(ctx, instance), key=lambda text: past_time(text, now) or EPOCH, default=None)
+    times = [text async for text in _rotations(ctx, instance)]
+    now = ctx.now()
+    return max(times, key=lambda text: past_time(text, now) or EPOCH, default=None)
 
 
-def _rotations(ctx: ReconcileContext, instance: Key) -> Iterator[str | None]:
+async def _rotations(ctx: ReconcileContext, instance: Key) -> AsyncIterator[str | None]:
     """Read the Secrets too, because a reconcile may have stopped before updating the instance."""
     if (obj := ctx.cache.get(INSTANCE.resource, instance)) is not None:
         yield instance_info(obj).last_rotated
     for client in clients_of(ctx, instance):
         if recorded := client["status"].get("credentials"):
-            secret = ctx.cache.get(SECRETS, Key(client["metadata"]["namespace"], recorded["secretName"]))
+            key = Key(client["metadata"]["namespace"], recorded["secretName"])
+            secret = ctx.cache.peek(SECRETS, key)
+            if secret is not None and SCHEDULED_AT in (secret["metadata"].get("annotations") or {}):
+                secret = await ctx.read(SECRETS, key)
             if secret is not None and controlled_by(secret, client["metadata"]["uid"]):
                 yield (secret["metadata"].get("annotations") or {}).get(SCHEDULED_AT)
 
