@@ -9,6 +9,7 @@ PROGRAMS=$CLUSTER_HOME/programs-1.34.3
 export PATH=$PROGRAMS/bin:$MOORAGE_CACHE/etcd-3.5.21/bin:$PATH
 # These addresses exist only in the cluster's network namespace, which has no link to any other.
 NODE_IP=10.244.0.1 PODS=10.244.0.0/24 SERVICES=10.96.0.0/24
+NODE_IP6=fd00:244::1 PODS6=fd00:244::/112 SERVICES6=fd00:96::/112
 # The cluster's DNS also answers under this domain, for the test of `clusterDomain`.
 SECOND_DOMAIN=cloud.test
 

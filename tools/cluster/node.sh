@@ -39,9 +39,18 @@ ip address add "$NODE_IP/24" dev cni0
 ip link set cni0 up
 ip route add "$SERVICES" dev cni0
 sysctl -qw net.ipv4.ip_forward=1 net.bridge.bridge-nf-call-iptables=1
+primary=$NODE_IP node_ips=$NODE_IP ranges="[{\"subnet\": \"$PODS\"}]"
+if [ -n "$IPV6" ]; then
+  # Pods and Services use IPv6 first. IPv4 remains for the servers that the tests start on the node.
+  ip address add "$NODE_IP6/112" dev cni0 nodad
+  ip route add "$SERVICES6" dev cni0
+  sysctl -qw net.ipv6.conf.all.forwarding=1 net.bridge.bridge-nf-call-ip6tables=1
+  primary=$NODE_IP6 node_ips=$NODE_IP6,$NODE_IP ranges="[{\"subnet\": \"$PODS6\"}], $ranges"
+  PODS=$PODS6,$PODS SERVICES=$SERVICES6,$SERVICES
+fi
 cat >etc/cni/10-pods.conflist <<END
 {"cniVersion": "1.0.0", "name": "pods", "plugins": [{"type": "bridge", "bridge": "cni0", "isDefaultGateway": true,
-  "hairpinMode": true, "ipam": {"type": "host-local", "subnet": "$PODS"}}]}
+  "hairpinMode": true, "ipam": {"type": "host-local", "ranges": [$ranges]}}]}
 END
 
 cat >etc/containerd.toml <<END
@@ -60,7 +69,7 @@ pki=$STATE/etc/pki
 cat >etc/kubeadm.yaml <<END
 apiVersion: kubeadm.k8s.io/v1beta4
 kind: InitConfiguration
-localAPIEndpoint: {advertiseAddress: $NODE_IP}
+localAPIEndpoint: {advertiseAddress: "$primary"}
 nodeRegistration: {name: node, criSocket: "unix:///run/containerd/containerd.sock"}
 ---
 apiVersion: kubeadm.k8s.io/v1beta4
@@ -68,11 +77,11 @@ kind: ClusterConfiguration
 kubernetesVersion: $(kubeadm version -o short)
 certificatesDir: $pki
 encryptionAlgorithm: ECDSA-P256
-networking: {serviceSubnet: $SERVICES}
+networking: {serviceSubnet: "$SERVICES"}
 END
 kubeadm init phase certs all --config etc/kubeadm.yaml
 kubeadm init phase kubeconfig all --config etc/kubeadm.yaml --kubeconfig-dir "$STATE/etc"
-start kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address "$NODE_IP" --service-cluster-ip-range "$SERVICES" \
+start kube-apiserver --etcd-servers http://127.0.0.1:2379 --advertise-address "$primary" --service-cluster-ip-range "$SERVICES" \
   --allow-privileged --authorization-mode Node,RBAC \
   --enable-admission-plugins NodeRestriction,OwnerReferencesPermissionEnforcement --client-ca-file "$pki/ca.crt" \
   --tls-cert-file "$pki/apiserver.crt" --tls-private-key-file "$pki/apiserver.key" --kubelet-preferred-address-types InternalIP \
@@ -101,7 +110,7 @@ evictionHard: {nodefs.available: 100Mi}
 imageGCHighThresholdPercent: 100
 volumePluginDir: /var/lib/flex
 END
-start kubelet --config etc/kubelet.yaml --kubeconfig etc/kubelet.conf --node-ip "$NODE_IP"
+start kubelet --config etc/kubelet.yaml --kubeconfig etc/kubelet.conf --node-ip "$node_ips"
 start kube-proxy --kubeconfig "$KUBECONFIG" --cluster-cidr "$PODS" --oom-score-adj 0 \
   --conntrack-max-per-core 0 --conntrack-tcp-timeout-established 0 --conntrack-tcp-timeout-close-wait 0
 cat >etc/Corefile <<END

@@ -18,7 +18,7 @@ done </proc/self/cgroup
 (
   while read -r dir; do echo $BASHPID >"$dir/cgroup.procs"; done <"$STATE/cgroups"
   echo $BASHPID >"$STATE/pid"
-  exec setsid env -i PATH="$PATH" MOORAGE_CACHE="$MOORAGE_CACHE" \
+  exec setsid env -i PATH="$PATH" MOORAGE_CACHE="$MOORAGE_CACHE" IPV6="${IPV6:-}" \
     unshare --net --mount --pid --cgroup --uts --ipc --fork --kill-child --mount-proc catatonit -- "$HERE/node.sh"
 ) </dev/null >"$STATE/log/node" 2>&1 &
 
