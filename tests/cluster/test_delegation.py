@@ -111,7 +111,7 @@ def test_a_grant_is_redeemed_and_revoked_on_both_replicas(cluster, keystone, dep
     assert [pod["spec"].get("initContainers") for pod in pods] == [None, None]
 
     ips = [pod["status"]["podIP"] for pod in pods]
-    assert [deployed.redeem(ip, grant)["scope"] for ip in ips] == ["member", "member"]
+    assert [deployed.redeem(ip, grant)["scope"] for ip in ips] == ["member reader"] * 2
     call("DELETE", f"{grants}/{grant}", token)
     assert [deployed.redeem(ip, grant)["error"] for ip in ips] == ["invalid_grant", "invalid_grant"]
 
