@@ -14,6 +14,7 @@ from tests.fakes.pocketid.model import Group
 
 from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed
+from moorage.kube.resources import SECRETS
 from moorage.pocketid.lifecycle.client_factory import build_client, server_cache
 from moorage.pocketid.rest.client import PocketID
 from moorage.pocketid.types.instance import KIND as INSTANCE
@@ -98,6 +99,7 @@ async def test_a_group_that_is_made_by_hand_at_the_same_moment_is_not_taken_over
     async with here.world() as world:
         walk = Reconciler(CONTROLLER, world)
         instance = world.cache.get(INSTANCE.resource, Key(HOME, "main"))
+        await world.read(SECRETS, Key(HOME, "api-key"))
         assert instance is not None
         groups, remote = server_cache(world, here.url).groups, build_client(world, instance)
         assert isinstance(remote, PocketID)
