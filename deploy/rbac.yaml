@@ -275,6 +275,12 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - ''
+  resources:
+  - events
+  verbs:
+  - list
+- apiGroups:
   - apps
   resources:
   - deployments

@@ -98,6 +98,12 @@ systems:
       verbs:
       - list
     - apiGroups:
+      - ''
+      resources:
+      - events
+      verbs:
+      - list
+    - apiGroups:
       - apps
       resources:
       - deployments
@@ -345,6 +351,12 @@ systems:
       - ''
       resources:
       - pods
+      verbs:
+      - list
+    - apiGroups:
+      - ''
+      resources:
+      - events
       verbs:
       - list
     - apiGroups:
@@ -673,6 +685,12 @@ systems:
       - ''
       resources:
       - pods
+      verbs:
+      - list
+    - apiGroups:
+      - ''
+      resources:
+      - events
       verbs:
       - list
     - apiGroups:

@@ -491,6 +491,79 @@ spec:
                         description: Priority class of the pods.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      imagePullSecrets:
+                        type: array
+                        items:
+                          type: object
+                          description: A reference to an object in the same namespace.
+                          properties:
+                            name:
+                              type: string
+                              description: Name of the object.
+                              minLength: 1
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          required:
+                          - name
+                        description: Secrets with registry credentials for all images of the pods.
+                        maxItems: 16
+                      nodeSelector:
+                        type: object
+                        additionalProperties:
+                          type: string
+                        description: Labels that a node must have.
+                        maxProperties: 64
+                      tolerations:
+                        type: array
+                        items:
+                          type: object
+                          description: A node taint that the pods tolerate, as in a pod spec.
+                          properties:
+                            key:
+                              type: string
+                              description: Key of the taint; empty matches all, with operator Exists.
+                              maxLength: 317
+                            operator:
+                              type: string
+                              enum:
+                              - Equal
+                              - Exists
+                              description: How the value is compared; default Equal.
+                            value:
+                              type: string
+                              description: Value of the taint; empty with operator Exists.
+                              maxLength: 63
+                            effect:
+                              type: string
+                              enum:
+                              - ''
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                              description: Effect of the taint; empty matches all.
+                            tolerationSeconds:
+                              type: integer
+                              format: int64
+                              description: 'Seconds that a pod stays on a node with a NoExecute taint; default: forever.'
+                        description: Node taints that the pods tolerate.
+                        maxItems: 64
+                      affinity:
+                        type: object
+                        description: Node and pod affinity.
+                        properties:
+                          nodeAffinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: A core/v1 NodeAffinity.
+                          podAffinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: A core/v1 PodAffinity.
+                          podAntiAffinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: A core/v1 PodAntiAffinity. Jobs omit it, so that they can run when every node has
+                              a replica.
                     x-kubernetes-validations:
                     - rule: '(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) < (has(self.terminationGracePeriodSeconds)
                         ? self.terminationGracePeriodSeconds : 30)'
@@ -542,7 +615,8 @@ spec:
                 properties:
                   deployment:
                     type: object
-                    description: 'Default: 1 replica, which requests 512Mi and is limited to 1Gi.'
+                    description: 'Default: 1 replica, which requests 512Mi and is limited to 1Gi. Jobs use its resources,
+                      pull secrets and node placement too.'
                     properties:
                       replicas:
                         type: integer
@@ -590,6 +664,79 @@ spec:
                         description: Priority class of the pods.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      imagePullSecrets:
+                        type: array
+                        items:
+                          type: object
+                          description: A reference to an object in the same namespace.
+                          properties:
+                            name:
+                              type: string
+                              description: Name of the object.
+                              minLength: 1
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          required:
+                          - name
+                        description: Secrets with registry credentials for all images of the pods.
+                        maxItems: 16
+                      nodeSelector:
+                        type: object
+                        additionalProperties:
+                          type: string
+                        description: Labels that a node must have.
+                        maxProperties: 64
+                      tolerations:
+                        type: array
+                        items:
+                          type: object
+                          description: A node taint that the pods tolerate, as in a pod spec.
+                          properties:
+                            key:
+                              type: string
+                              description: Key of the taint; empty matches all, with operator Exists.
+                              maxLength: 317
+                            operator:
+                              type: string
+                              enum:
+                              - Equal
+                              - Exists
+                              description: How the value is compared; default Equal.
+                            value:
+                              type: string
+                              description: Value of the taint; empty with operator Exists.
+                              maxLength: 63
+                            effect:
+                              type: string
+                              enum:
+                              - ''
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                              description: Effect of the taint; empty matches all.
+                            tolerationSeconds:
+                              type: integer
+                              format: int64
+                              description: 'Seconds that a pod stays on a node with a NoExecute taint; default: forever.'
+                        description: Node taints that the pods tolerate.
+                        maxItems: 64
+                      affinity:
+                        type: object
+                        description: Node and pod affinity.
+                        properties:
+                          nodeAffinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: A core/v1 NodeAffinity.
+                          podAffinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: A core/v1 PodAffinity.
+                          podAntiAffinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: A core/v1 PodAntiAffinity. Jobs omit it, so that they can run when every node has
+                              a replica.
                     x-kubernetes-validations:
                     - rule: '(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) < (has(self.terminationGracePeriodSeconds)
                         ? self.terminationGracePeriodSeconds : 30)'
@@ -650,6 +797,79 @@ spec:
                         description: Priority class of the pods.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      imagePullSecrets:
+                        type: array
+                        items:
+                          type: object
+                          description: A reference to an object in the same namespace.
+                          properties:
+                            name:
+                              type: string
+                              description: Name of the object.
+                              minLength: 1
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          required:
+                          - name
+                        description: Secrets with registry credentials for all images of the pods.
+                        maxItems: 16
+                      nodeSelector:
+                        type: object
+                        additionalProperties:
+                          type: string
+                        description: Labels that a node must have.
+                        maxProperties: 64
+                      tolerations:
+                        type: array
+                        items:
+                          type: object
+                          description: A node taint that the pods tolerate, as in a pod spec.
+                          properties:
+                            key:
+                              type: string
+                              description: Key of the taint; empty matches all, with operator Exists.
+                              maxLength: 317
+                            operator:
+                              type: string
+                              enum:
+                              - Equal
+                              - Exists
+                              description: How the value is compared; default Equal.
+                            value:
+                              type: string
+                              description: Value of the taint; empty with operator Exists.
+                              maxLength: 63
+                            effect:
+                              type: string
+                              enum:
+                              - ''
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                              description: Effect of the taint; empty matches all.
+                            tolerationSeconds:
+                              type: integer
+                              format: int64
+                              description: 'Seconds that a pod stays on a node with a NoExecute taint; default: forever.'
+                        description: Node taints that the pods tolerate.
+                        maxItems: 64
+                      affinity:
+                        type: object
+                        description: Node and pod affinity.
+                        properties:
+                          nodeAffinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: A core/v1 NodeAffinity.
+                          podAffinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: A core/v1 PodAffinity.
+                          podAntiAffinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: A core/v1 PodAntiAffinity. Jobs omit it, so that they can run when every node has
+                              a replica.
                     x-kubernetes-validations:
                     - rule: '(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) < (has(self.terminationGracePeriodSeconds)
                         ? self.terminationGracePeriodSeconds : 30)'
@@ -658,6 +878,19 @@ spec:
                     - rule: '!has(self.replicas) || self.replicas == 1'
                       message: must be 1, because two processes cannot share one service identity
                       fieldPath: .replicas
+                  sidecarResources:
+                    type: object
+                    description: 'Resources of the monitor and mount sidecars. Default: requests 10m and 64Mi, limits 250m
+                      and 256Mi.'
+                    properties:
+                      requests:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: Requested quantities by resource name.
+                      limits:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: Maximum quantities by resource name.
                   heartbeatStaleSeconds:
                     type: integer
                     format: int32
@@ -803,6 +1036,79 @@ spec:
                         description: Priority class of the pods.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      imagePullSecrets:
+                        type: array
+                        items:
+                          type: object
+                          description: A reference to an object in the same namespace.
+                          properties:
+                            name:
+                              type: string
+                              description: Name of the object.
+                              minLength: 1
+                              maxLength: 253
+                              pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          required:
+                          - name
+                        description: Secrets with registry credentials for all images of the pods.
+                        maxItems: 16
+                      nodeSelector:
+                        type: object
+                        additionalProperties:
+                          type: string
+                        description: Labels that a node must have.
+                        maxProperties: 64
+                      tolerations:
+                        type: array
+                        items:
+                          type: object
+                          description: A node taint that the pods tolerate, as in a pod spec.
+                          properties:
+                            key:
+                              type: string
+                              description: Key of the taint; empty matches all, with operator Exists.
+                              maxLength: 317
+                            operator:
+                              type: string
+                              enum:
+                              - Equal
+                              - Exists
+                              description: How the value is compared; default Equal.
+                            value:
+                              type: string
+                              description: Value of the taint; empty with operator Exists.
+                              maxLength: 63
+                            effect:
+                              type: string
+                              enum:
+                              - ''
+                              - NoSchedule
+                              - PreferNoSchedule
+                              - NoExecute
+                              description: Effect of the taint; empty matches all.
+                            tolerationSeconds:
+                              type: integer
+                              format: int64
+                              description: 'Seconds that a pod stays on a node with a NoExecute taint; default: forever.'
+                        description: Node taints that the pods tolerate.
+                        maxItems: 64
+                      affinity:
+                        type: object
+                        description: Node and pod affinity.
+                        properties:
+                          nodeAffinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: A core/v1 NodeAffinity.
+                          podAffinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: A core/v1 PodAffinity.
+                          podAntiAffinity:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: A core/v1 PodAntiAffinity. Jobs omit it, so that they can run when every node has
+                              a replica.
                     x-kubernetes-validations:
                     - rule: '(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) < (has(self.terminationGracePeriodSeconds)
                         ? self.terminationGracePeriodSeconds : 30)'

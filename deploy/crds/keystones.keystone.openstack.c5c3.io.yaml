@@ -250,7 +250,7 @@ spec:
                   message: exactly one of clusterRef or servers must be set (none with backend dogpile.cache.memory)
               deployment:
                 type: object
-                description: How the API pods run.
+                description: How the API pods run. Jobs use its resources, pull secrets and node placement too.
                 properties:
                   replicas:
                     type: integer
@@ -297,6 +297,78 @@ spec:
                     description: Priority class of the pods.
                     maxLength: 253
                     pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                  imagePullSecrets:
+                    type: array
+                    items:
+                      type: object
+                      description: A reference to an object in the same namespace.
+                      properties:
+                        name:
+                          type: string
+                          description: Name of the object.
+                          minLength: 1
+                          maxLength: 253
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      required:
+                      - name
+                    description: Secrets with registry credentials for all images of the pods.
+                    maxItems: 16
+                  nodeSelector:
+                    type: object
+                    additionalProperties:
+                      type: string
+                    description: Labels that a node must have.
+                    maxProperties: 64
+                  tolerations:
+                    type: array
+                    items:
+                      type: object
+                      description: A node taint that the pods tolerate, as in a pod spec.
+                      properties:
+                        key:
+                          type: string
+                          description: Key of the taint; empty matches all, with operator Exists.
+                          maxLength: 317
+                        operator:
+                          type: string
+                          enum:
+                          - Equal
+                          - Exists
+                          description: How the value is compared; default Equal.
+                        value:
+                          type: string
+                          description: Value of the taint; empty with operator Exists.
+                          maxLength: 63
+                        effect:
+                          type: string
+                          enum:
+                          - ''
+                          - NoSchedule
+                          - PreferNoSchedule
+                          - NoExecute
+                          description: Effect of the taint; empty matches all.
+                        tolerationSeconds:
+                          type: integer
+                          format: int64
+                          description: 'Seconds that a pod stays on a node with a NoExecute taint; default: forever.'
+                    description: Node taints that the pods tolerate.
+                    maxItems: 64
+                  affinity:
+                    type: object
+                    description: Node and pod affinity.
+                    properties:
+                      nodeAffinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: A core/v1 NodeAffinity.
+                      podAffinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: A core/v1 PodAffinity.
+                      podAntiAffinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: A core/v1 PodAntiAffinity. Jobs omit it, so that they can run when every node has a replica.
                 x-kubernetes-validations:
                 - rule: '(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) < (has(self.terminationGracePeriodSeconds)
                     ? self.terminationGracePeriodSeconds : 30)'
@@ -419,6 +491,18 @@ spec:
                     x-kubernetes-validations:
                     - rule: has(self.tag) != has(self.digest)
                       message: exactly one of tag or digest must be set
+                  proxyResources:
+                    type: object
+                    description: 'Resources of the federation sidecar. Default: requests 25m and 64Mi, limits 1 and 256Mi.'
+                    properties:
+                      requests:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: Requested quantities by resource name.
+                      limits:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: Maximum quantities by resource name.
                   trustedDashboards:
                     type: array
                     items:

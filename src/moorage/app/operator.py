@@ -12,10 +12,11 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from moorage.app.systems import ADMISSIONS, CONTROLLERS, KINDS
+from moorage.core import cluster_domain as dns_domain
 from moorage.core.addresses import Network, UnusableNetwork, parse_networks
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
-from moorage.core.names import dns1123_label
+from moorage.core.names import dns1123_label, dns1123_subdomain
 from moorage.kube.client import Client
 from moorage.kube.config import Connection, in_cluster, load_kubeconfig
 from moorage.kube.errors import NotFound
@@ -48,11 +49,15 @@ class RunOptions:
     context: str | None
     clusters_namespace: str = CLUSTERS_NAMESPACE
     shutdown_delay: float = 0.0
+    cluster_domain: str = dns_domain.DEFAULT
 
     def __post_init__(self) -> None:
         if dns1123_label(self.clusters_namespace):
             why = f"{self.clusters_namespace!r} is not a namespace name"
             raise InputError("--clusters-namespace", why, "Use lowercase letters, digits and hyphens")
+        if dns1123_subdomain(self.cluster_domain):
+            why = f"{self.cluster_domain!r} is not a lowercase DNS name"
+            raise InputError("--cluster-domain", why, "Use the kubelet's clusterDomain, such as cluster.local")
 
 
 def run_operator(options: RunOptions) -> None:
@@ -60,6 +65,7 @@ def run_operator(options: RunOptions) -> None:
     import uvloop
 
     logs.configure()
+    dns_domain.configure(options.cluster_domain)
     uvloop.run(_run(options))
 
 

@@ -15,6 +15,7 @@ ACCESS: Final = (
     Access("", ("configmaps",), (*_READ, "create", "delete")),
     Access("", ("services",), _APPLIED),
     Access("", ("pods",), ("list",)),
+    Access("", ("events",), ("list",)),
     Access("apps", ("deployments",), (*_APPLIED, "delete")),
     Access("batch", ("jobs",), (*_READ, "create", "delete")),
     Access("batch", ("cronjobs",), _APPLIED),

@@ -32,6 +32,7 @@ from moorage.cli.options import (
 @click.option(
     "--clusters-namespace", default="c5c3-clusters", help="Namespace of the Secrets that register target clusters."
 )
+@click.option("--cluster-domain", default="cluster.local", help="DNS domain of Services, on target clusters too.")
 @click.option(
     "--shutdown-delay",
     default="0s",
@@ -53,6 +54,7 @@ def command(
     workers: int,
     resync: str,
     clusters_namespace: str,
+    cluster_domain: str,
     shutdown_delay: str,
     federation_metadata_allow_cidrs: str,
     kubeconfig: str | None,
@@ -81,6 +83,7 @@ def command(
             kubeconfig=kubeconfig,
             context=context,
             clusters_namespace=clusters_namespace,
+            cluster_domain=cluster_domain.removesuffix("."),
             shutdown_delay=non_negative_seconds("--shutdown-delay", shutdown_delay),
         )
     )

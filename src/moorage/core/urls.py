@@ -39,3 +39,8 @@ def url_fault(url: str) -> str:
     if port == 0 or parts.netloc.endswith(":"):
         return "must have a port from 1 to 65535, or none and no colon"
     return "" if all(host.removesuffix(".").split(".")) else "must name a host, such as https://idp.example.org/"
+
+
+def host_port(host: str, port: int) -> str:
+    """Join a host and a port, with brackets around an IPv6 address."""
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"

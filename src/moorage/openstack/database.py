@@ -8,6 +8,7 @@ from urllib.parse import quote, urlencode
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault, secret_text
+from moorage.core.urls import host_port
 
 from .database_tls import tls_parameters
 from .kinds import PVC
@@ -84,16 +85,16 @@ def connection_url(instance: ServiceInstance, user: str = "", password: str = ""
     query = urlencode(
         {**({} if database.engine == "PostgreSQL" else {"charset": "utf8"}), **tls_parameters(instance)}, safe="/"
     )
-    host = f"[{database.host}]" if ":" in (database.host or "") else database.host
+    address = host_port(database.host or "", database.effective_port)
     login = f"{quote(user, safe='')}:{quote(password, safe='')}"
-    return f"{driver}://{login}@{host}:{database.effective_port}/{database.database}{query and '?'}{query}"
+    return f"{driver}://{login}@{address}/{database.database}{query and '?'}{query}"
 
 
 def database_name(database: Database) -> str:
     """Describe the database in messages."""
     if database.embedded is not None:
         return "the SQLite file on its volume"
-    return f"{database.engine} at {database.host}:{database.effective_port}"
+    return f"{database.engine} at {host_port(database.host or '', database.effective_port)}"
 
 
 def database_identity(database: Database) -> list[object]:

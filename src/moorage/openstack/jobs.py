@@ -1,11 +1,12 @@
 """Run a Job once for each version of its inputs.
 
 A Job is replaced when its input hash changes. A failed Job is retried after a minute, so that the service recovers
-from a database outage by itself.
+from a database outage by itself. A Job whose pod cannot run is replaced as soon as its template changes.
 """
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import datetime
 from typing import Final, Literal, NamedTuple
 
@@ -19,7 +20,10 @@ from .kinds import CRON_JOB, JOB
 from .profile import ServiceInstance
 
 INPUT_HASH: Final = "cobaltcore.c5c3.io/pod-spec-hash"
+TEMPLATE_HASH: Final = "moorage.internal/template-hash"
 RETRY_SECONDS: Final = 60.0
+MAX_POLL: Final = 10.0
+"""Most seconds between checks of a running Job. Its status does not change when its pod is refused or stuck."""
 
 
 class JobReasons(NamedTuple):
@@ -33,7 +37,7 @@ class JobReasons(NamedTuple):
 def job(instance: ServiceInstance, suffix: str, inputs: list[object], template: JsonObject) -> JsonObject:
     """Build a Job that runs again when `inputs` change. Their hash is public, so they must not contain secrets."""
     manifest = instance.child(JOB, suffix)
-    manifest["metadata"]["annotations"] = {INPUT_HASH: json_digest(inputs)}
+    manifest["metadata"]["annotations"] = {INPUT_HASH: json_digest(inputs), TEMPLATE_HASH: json_digest(template)}
     return {**manifest, "spec": {"backoffLimit": 4, "template": template}}
 
 
@@ -76,6 +80,10 @@ def job_state(job: JsonObject | None) -> JobState:
     return "failed" if "Failed" in found else "running"
 
 
+def unfinished_jobs(jobs: Iterable[JsonObject]) -> list[JsonObject]:
+    return [job for job in jobs if job_state(job) in ("running", "failed")]
+
+
 def failed_since(job: JsonObject) -> datetime | None:
     """Return the time at which a Job finally failed, if its status has one."""
     for condition in job["status"].get("conditions") or ():
@@ -109,8 +117,10 @@ def next_step(
     if input_hash(live) != input_hash(desired):
         return Remove(JOB, live, "Foreground")
     if state == "running":
-        detail = f"; {pod_failure}" if pod_failure else ""
-        return Waiting(reasons.running, f'Job "{name}" is running{detail}', after=reasons.poll)
+        if pod_failure and _is_idle_and_outdated(live, desired):
+            return Remove(JOB, live, "Foreground")
+        progress = f"has not completed: {pod_failure}" if pod_failure else "is running"
+        return Waiting(reasons.running, f'Job "{name}" {progress}', after=min(reasons.poll, MAX_POLL))
     if state == "complete":
         return None
     since = failed_since(live)
@@ -119,3 +129,9 @@ def next_step(
         return Remove(JOB, live, "Foreground")
     detail = f": {pod_failure}" if pod_failure else f"; see `kubectl logs -n {meta['namespace']} job/{name}`"
     return Waiting(reasons.failed, f'Job "{name}" failed{detail}. It will be retried within a minute', after=delay)
+
+
+def _is_idle_and_outdated(live: JsonObject, desired: JsonObject) -> bool:
+    """A Job's pod is ready while its command runs. That must not be interrupted, because it may be a migration."""
+    hashes = [(job["metadata"].get("annotations") or {}).get(TEMPLATE_HASH) for job in (live, desired)]
+    return hashes[0] != hashes[1] and not (live.get("status") or {}).get("ready")

@@ -25,6 +25,7 @@ SECURITY_CONTEXT: Final = {
     "readOnlyRootFilesystem": True,
     "capabilities": {"drop": ["ALL"]},
 }
+REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
 _SECRET_MODE: Final = 0o400
 _DEFAULT_RESOURCES: Final = {
     "requests": {"cpu": "100m", "memory": "256Mi"},
@@ -130,6 +131,9 @@ def manage_template(
         "env": [connection_env(instance), *env],
         "resources": resources(settings),
     }
+    if settings.affinity is not None:  # it is meant to spread replicas, and could leave no node for a Job
+        affinity = settings.affinity.model_copy(update={"pod_anti_affinity": None})
+        settings = settings.model_copy(update={"affinity": affinity})
     pod = {**_pod_spec(instance, settings, container, volumes), "restartPolicy": "Never"}
     return {"metadata": {"labels": instance.labels}, "spec": pod}
 
@@ -152,13 +156,11 @@ def _pod_spec(
             "fsGroup": uid,
             "seccompProfile": {"type": "RuntimeDefault"},
         },
+        **_placement(instance, settings),
     }
     if embedded:
         claim = {"persistentVolumeClaim": {"claimName": f"{instance.name}-data"}}
         volumes = [*volumes, Volume("state", instance.profile.state_dir, claim, read_only=False)]
-        # The volume attaches to one node, which the Jobs and both pods of a rollout must share.
-        term = {"labelSelector": {"matchLabels": instance.selector()}, "topologyKey": "kubernetes.io/hostname"}
-        pod["affinity"] = {"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
     volumes = [*volumes, *database_tls_volumes(instance)]
     pod["volumes"] = [{"name": volume.name, **volume.source} for volume in volumes]
     if not embedded:
@@ -170,6 +172,23 @@ def _pod_spec(
         "terminationMessagePolicy": "FallbackToLogsOnError",
     }
     return {**pod, "containers": [{**defaults, **container}]}
+
+
+def _placement(instance: ServiceInstance, settings: Deployment) -> JsonObject:
+    """Return the fields that choose a node and let it pull the images."""
+    affinity = settings.affinity.to_wire() if settings.affinity else {}
+    if instance.database.embedded is not None:
+        # The volume attaches to one node, which the Jobs and both pods of a rollout must share.
+        term = {"labelSelector": {"matchLabels": instance.selector()}, "topologyKey": "kubernetes.io/hostname"}
+        declared = affinity.get("podAffinity", {})
+        affinity = {**affinity, "podAffinity": {**declared, REQUIRED: [*(declared.get(REQUIRED) or ()), term]}}
+    fields = {
+        "imagePullSecrets": [item.to_wire() for item in settings.image_pull_secrets or ()],
+        "nodeSelector": settings.node_selector,
+        "tolerations": [item.to_wire() for item in settings.tolerations or ()],
+        "affinity": affinity,
+    }
+    return {name: value for name, value in fields.items() if value}
 
 
 def _database_check(instance: ServiceInstance, settings: Deployment) -> JsonObject:

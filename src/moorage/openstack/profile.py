@@ -22,6 +22,9 @@ class ServiceProfile:
         db_sync: the management command's arguments for migrating the schema.
         preload_module: a module to import once, before uWSGI forks its workers.
         major_of_2023_1: the service's major version in OpenStack 2023.1.
+        base_mib: the measured memory of uWSGI without its workers.
+        worker_mib: the measured memory of each uWSGI worker after light use.
+        preload_mib: what the master needs in addition when it preloads for several workers.
     """
 
     name: str
@@ -32,6 +35,9 @@ class ServiceProfile:
     db_sync: tuple[str, ...]
     preload_module: str | None = None
     major_of_2023_1: int = 0
+    base_mib: int = 0
+    worker_mib: int = 0
+    preload_mib: int = 0
 
     @property
     def config_dir(self) -> str:

@@ -167,6 +167,30 @@ class Resources(Model):
     limits: dict[str, Any] | None = field(None, doc="Maximum quantities by resource name.")
 
 
+class Toleration(Model):
+    """A node taint that the pods tolerate, as in a pod spec."""
+
+    key: str | None = field(None, doc="Key of the taint; empty matches all, with operator Exists.", max_length=317)
+    operator: Literal["Equal", "Exists"] | None = field(None, doc="How the value is compared; default Equal.")
+    value: str | None = field(None, doc="Value of the taint; empty with operator Exists.", max_length=63)
+    effect: Literal["", "NoSchedule", "PreferNoSchedule", "NoExecute"] | None = field(
+        None, doc="Effect of the taint; empty matches all."
+    )
+    toleration_seconds: int | None = field(
+        None, doc="Seconds that a pod stays on a node with a NoExecute taint; default: forever.", format="int64"
+    )
+
+
+class Affinity(Model):
+    """Scheduling constraints, as in a pod spec."""
+
+    node_affinity: dict[str, Any] | None = field(None, doc="A core/v1 NodeAffinity.")
+    pod_affinity: dict[str, Any] | None = field(None, doc="A core/v1 PodAffinity.")
+    pod_anti_affinity: dict[str, Any] | None = field(
+        None, doc="A core/v1 PodAntiAffinity. Jobs omit it, so that they can run when every node has a replica."
+    )
+
+
 class Deployment(Model):
     """Settings of a Deployment and its pods."""
 
@@ -202,6 +226,12 @@ class Deployment(Model):
     priority_class_name: str | None = field(
         None, doc="Priority class of the pods.", max_length=253, pattern=DNS_SUBDOMAIN
     )
+    image_pull_secrets: tuple[NameRef, ...] | None = field(
+        None, doc="Secrets with registry credentials for all images of the pods.", max_items=16
+    )
+    node_selector: dict[str, str] | None = field(None, doc="Labels that a node must have.", max_properties=64)
+    tolerations: tuple[Toleration, ...] | None = field(None, doc="Node taints that the pods tolerate.", max_items=64)
+    affinity: Affinity | None = field(None, doc="Node and pod affinity.")
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule(
             "(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) <"

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from .listening import listening
 from .profile import ServiceProfile
 from .types import Deployment, Uwsgi
 
@@ -39,10 +40,14 @@ _LOG_FORMAT: Final = '"%(method) %(uri) %(proto)" %(status) %(size) %(msecs)ms'
 
 
 def command(profile: ServiceProfile, server: Uwsgi, pods: Deployment, *, socket: str = "") -> list[str]:
-    """Build the server's arguments. It listens on the pod's address, or on a Unix socket behind a proxy."""
-    listen = [socket, "--chmod-socket=660"] if socket else [f"$(POD_IP):{profile.port}"]
+    """Build the server's command. It listens on the profile's port, or only on a Unix socket behind a proxy."""
     client = "%(var.HTTP_X_FORWARDED_FOR)" if socket else "%(addr)"
-    argv = ["uwsgi", "--http-socket", *listen, "--module", profile.wsgi_module]
+    argv = [
+        "uwsgi",
+        *(["--http-socket", socket, "--chmod-socket=660"] if socket else []),
+        "--module",
+        profile.wsgi_module,
+    ]
     argv += ["--master", "--lazy-apps", "--need-app", "--enable-threads", "--buffer-size", "65535"]
     argv += ["--processes", str(server.processes), "--threads", str(server.threads)]
     if server.processes > 1 and profile.preload_module:
@@ -52,7 +57,13 @@ def command(profile: ServiceProfile, server: Uwsgi, pods: Deployment, *, socket:
     argv += ["--worker-reload-mercy", str(min(WORKER_GRACE_SECONDS, max(1, pods.grace - pods.pre_stop)))]
     argv += ["--log-master", "--log-format", f"{client} {_LOG_FORMAT}", "--add-header", "Connection: close"]
     argv += ["--harakiri", str(server.harakiri or DEFAULT_HARAKIRI)]
-    return [*argv, f"--pyargv=--config-dir={profile.config_dir}"]
+    argv += [f"--pyargv=--config-dir={profile.config_dir}"]
+    return argv if socket else listening(argv, f'--http-socket "$POD_IP:{profile.port}"')
+
+
+def memory_mib(profile: ServiceProfile, processes: int) -> int:
+    """Return the least memory that the server needs once each worker has handled requests."""
+    return profile.base_mib + processes * profile.worker_mib + (profile.preload_mib if processes > 1 else 0)
 
 
 def drain_hook(pods: Deployment, port: int, wait_script: str = _WAIT_FOR_CONNECTIONS) -> list[str]:

@@ -13,11 +13,14 @@ from urllib.parse import urlsplit
 from moorage.core import cron
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
-from moorage.core.names import dns1123_subdomain
+from moorage.core.names import dns1123_subdomain, label_value, qualified_name
 from moorage.core.quantity import parse_quantity
 from moorage.core.urls import url_fault
 from moorage.schema.fielderror import FieldError, duplicate, forbidden, invalid, not_supported, required
 
+from .pods import REQUIRED
+from .pods import resources as effective_resources
+from .profile import ServiceProfile
 from .types import (
     Autoscaling,
     Cache,
@@ -29,9 +32,12 @@ from .types import (
     PolicyOverrides,
     Resources,
     SecretRef,
+    Toleration,
     Uwsgi,
 )
+from .uwsgi import memory_mib
 
+_PREFERRED: Final = "preferredDuringSchedulingIgnoredDuringExecution"
 _CONTROL: Final = "must not contain newline, carriage-return or other control characters"
 
 
@@ -44,19 +50,19 @@ def default_database(database: JsonObject) -> None:
         database["tls"].setdefault("mode", "require")
 
 
-def check_resources(path: str, resources: Resources | None) -> Iterator[FieldError]:
+def check_resources(path: str, resources: Resources | None, field: str = "resources") -> Iterator[FieldError]:
     parsed: dict[tuple[str, str], Decimal] = {}
     for block in ("requests", "limits"):
         for name, value in sorted((getattr(resources, block, None) or {}).items()):
             try:
                 parsed[block, name] = parse_quantity(value)
             except ValueError as error:
-                yield invalid(f"{path}.resources.{block}[{name}]", value, str(error))
+                yield invalid(f"{path}.{field}.{block}[{name}]", value, str(error))
     for (block, name), request in parsed.items():
         limit = parsed.get(("limits", name))
         if block == "requests" and limit is not None and request > limit and resources is not None:
             value = (resources.requests or {})[name]
-            yield invalid(f"{path}.resources.requests[{name}]", value, f"must not exceed the limit of {name}")
+            yield invalid(f"{path}.{field}.requests[{name}]", value, f"must not exceed the limit of {name}")
 
 
 def check_storage(database: Database) -> Iterator[FieldError]:
@@ -94,6 +100,39 @@ def check_spread(path: str, settings: Deployment, selector: dict[str, str]) -> I
             yield invalid(
                 f"{where}.labelSelector", item.get("labelSelector"), f"must have the matchLabels {labels}, no more"
             )
+
+
+def check_placement(path: str, settings: Deployment) -> Iterator[FieldError]:
+    for key, value in sorted((settings.node_selector or {}).items()):
+        for why in qualified_name(key):
+            yield invalid(f"{path}.nodeSelector", key, why)
+        for why in label_value(value):
+            yield invalid(f"{path}.nodeSelector[{key}]", value, why)
+    for i, item in enumerate(settings.tolerations or ()):
+        yield from _check_toleration(f"{path}.tolerations[{i}]", item)
+    for kind, rules in (settings.affinity.to_wire() if settings.affinity else {}).items():
+        for name, terms in rules.items():
+            where = f"{path}.affinity.{kind}"
+            if name not in (REQUIRED, _PREFERRED):
+                yield not_supported(where, name, (_PREFERRED, REQUIRED))
+            elif (kind, name) == ("nodeAffinity", REQUIRED):
+                if not isinstance(terms, dict) or not terms.get("nodeSelectorTerms"):
+                    yield required(f"{where}.{name}.nodeSelectorTerms", "list at least one term")
+            elif not isinstance(terms, list) or not all(isinstance(term, dict) for term in terms):
+                yield invalid(f"{where}.{name}", terms, "must be a list of terms")
+
+
+def _check_toleration(path: str, item: Toleration) -> Iterator[FieldError]:
+    for why in qualified_name(item.key) if item.key else ():
+        yield invalid(f"{path}.key", item.key, why)
+    for why in label_value(item.value or ""):
+        yield invalid(f"{path}.value", item.value, why)
+    if not item.key and item.operator != "Exists":
+        yield required(f"{path}.key", "name the taint, or set operator Exists to tolerate all")
+    if item.value and item.operator == "Exists":
+        yield invalid(f"{path}.value", item.value, "must be empty with operator Exists")
+    if item.toleration_seconds is not None and item.effect != "NoExecute":
+        yield invalid(f"{path}.effect", item.effect or "", "must be NoExecute when tolerationSeconds is set")
 
 
 def check_plugins(plugins: Sequence[Plugin]) -> Iterator[FieldError]:
@@ -163,6 +202,23 @@ def gateway_warnings(gateway: Gateway | None, public_endpoint: str | None) -> It
         and urlsplit(public_endpoint).hostname != gateway.hostname
     ):
         yield f"spec.bootstrap.publicEndpoint: clients are sent there, but the route matches only {gateway.hostname}"
+
+
+def memory_warnings(parent: str, profile: ServiceProfile, server: Uwsgi, settings: Deployment) -> Iterator[str]:
+    """Warn if the workers would be OOMKilled. `parent` is the path of the `uwsgi` and `deployment` blocks."""
+    limit = (effective_resources(settings).get("limits") or {}).get("memory", 0)
+    try:
+        limit_mib = parse_quantity(limit) / 2**20
+    except ValueError:  # check_resources reports it
+        return
+    needed = memory_mib(profile, server.processes)
+    if 0 < limit_mib < needed:
+        fitting = max((n for n in range(1, server.processes) if memory_mib(profile, n) <= limit_mib), default=0)
+        yield (
+            f"{parent}.uwsgi.processes: with {server.processes}, a pod needs at least {needed}Mi and would be OOMKilled"
+            f" at its limit of {limit}; raise {parent}.deployment.resources.limits.memory"
+            + (f", or run at most {fitting}" if fitting else "")
+        )
 
 
 def check_harakiri(path: str, server: Uwsgi, settings: Deployment) -> Iterator[FieldError]:

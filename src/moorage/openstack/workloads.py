@@ -9,6 +9,7 @@ from collections.abc import Collection
 from typing import Final
 
 from moorage.core.meta import JsonObject
+from moorage.runtime.pod_failures import with_rollout_causes
 
 from .kinds import DEPLOYMENT, NETWORK_POLICY, PDB, SERVICE
 from .pods import API, PORT_NAME
@@ -119,11 +120,7 @@ def rollout_progress(live: JsonObject | None, replicas: int, pod_failure: str | 
     text = f"{updated} of {replicas} replicas are updated, {status.get('readyReplicas', 0)} are ready"
     if (before := status.get("replicas", 0) - updated) > 0:
         text += f", {before} old {'pod is' if before == 1 else 'pods are'} still running"
-    for item in status.get("conditions") or ():
-        stuck = item["type"] == "Progressing" and item["status"] == "False"
-        if stuck or (item["type"] == "ReplicaFailure" and item["status"] == "True"):
-            text += f"; {item.get('message') or item.get('reason')}"
-    return f"{text}; {pod_failure}" if pod_failure else text
+    return with_rollout_causes(text, live, pod_failure)
 
 
 def _suffix(component: str) -> str:

@@ -19,6 +19,7 @@ ACCESS: Final = (
     Access("", ("services",), _APPLIED),
     Access("", ("persistentvolumeclaims",), _APPLIED),
     Access("", ("pods",), ("list",)),
+    Access("", ("events",), ("list",)),
     Access("apps", ("deployments",), _APPLIED),
     Access("apps", ("statefulsets",), ("get", "create", "patch")),
     Access("gateway.networking.k8s.io", ("httproutes",), ("get", "create", "patch", "delete")),

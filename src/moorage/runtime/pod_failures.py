@@ -1,46 +1,172 @@
-"""Extract failure messages from pod statuses, for use in conditions."""
+"""Explain from their statuses why pods do not work, for use in conditions.
+
+Messages keep Kubernetes' own terms, and stay the same while the cause does, so that a retry writes no status.
+"""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterable, Iterator
-from typing import Final
+from typing import Final, TypeAlias
 
 from moorage.core.meta import JsonObject, is_terminating
+
+from .log_lines import relevant_line
+
+Clean: TypeAlias = Callable[[str], str]
+"""Shortens and redacts text that comes from the cluster or from a container."""
 
 SERVING: Final = ""
 """The key of pods that belong to no Job."""
 _JOB: Final = "batch.kubernetes.io/job-name"
-_ORDINARY: Final = frozenset({"PodInitializing", "CrashLoopBackOff"})
+_CRASH_LOOP: Final = "CrashLoopBackOff"
+_ORDINARY: Final = frozenset({"PodInitializing", _CRASH_LOOP})
 _CREATING: Final = "ContainerCreating"
 """This state has a message only when a volume cannot be mounted."""
+_PULL_FAILURES: Final = frozenset(
+    {"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName", "ImageInspectError",
+     "RegistryUnavailable", "SignatureValidationFailed"}
+)  # fmt: skip
+_PULL_BACK_OFF: Final = re.compile(r'^Back-off pulling image "[^"]*"(: ErrImagePull: )?')
+_SIGKILL: Final = 137
 
 
-def failure_messages(pods: Iterable[JsonObject], clean: Callable[[str], str]) -> dict[str, str]:
-    """Return the newest failing pod's message for each Job name. `clean` shortens and redacts it."""
-    found = dict[str, str]()
-    for pod in sorted(pods, key=lambda item: str(item["metadata"].get("creationTimestamp", "")), reverse=True):
-        owner = str((pod["metadata"].get("labels") or {}).get(_JOB, SERVING))
-        if owner not in found and not _works(pod) and (message := next(_messages(pod), "")):
-            found[owner] = clean(message)
+def failure_messages(pods: Iterable[JsonObject], clean: Clean) -> dict[str, str]:
+    """Return the newest failing pod's message for each Job name."""
+    found = {}
+    for owner, members in troubled_pods(pods).items():
+        if message := next(filter(None, (pod_failure(pod, clean) for pod in members)), ""):
+            found[owner] = message
     return found
 
 
+def troubled_pods(pods: Iterable[JsonObject]) -> dict[str, list[JsonObject]]:
+    """Group the pods that do not work by Job name, newest first."""
+    found: dict[str, list[JsonObject]] = {}
+    replaced = False
+    for pod in sorted(pods, key=lambda item: str(item["metadata"].get("creationTimestamp", "")), reverse=True):
+        owner = job_name(pod)
+        # A Deployment's evicted pods stay until they are garbage collected, long after their replacement runs.
+        outdated = replaced and owner == SERVING and _status(pod).get("phase") == "Failed"
+        replaced = replaced or owner == SERVING
+        if not outdated and not _works(pod):
+            found.setdefault(owner, []).append(pod)
+    return found
+
+
+def job_name(pod: JsonObject) -> str:
+    return str((pod["metadata"].get("labels") or {}).get(_JOB, SERVING))
+
+
+def pod_failure(pod: JsonObject, clean: Clean) -> str:
+    """Return the first cause that a pod's status shows, or ""."""
+    return next(_causes(pod, clean), "")
+
+
+def has_container_error(pod: JsonObject) -> bool:
+    """Whether a container has failed or cannot be created, as opposed to a pod that still waits for a node."""
+    return not _works(pod) and any(
+        _last_exit(item).get("exitCode") or _waiting_error(item) for item in _unfinished_containers(pod)
+    )
+
+
+def with_rollout_causes(text: str, deployment: JsonObject | None, pod_cause: str | None) -> str:
+    """Append a pod's failure and the Deployment's own, such as a refusal by a quota."""
+    conditions = ((deployment or {}).get("status") or {}).get("conditions") or ()
+    stuck = (
+        str(item.get("message") or item.get("reason"))
+        for item in conditions
+        if (item["type"], item["status"]) in (("Progressing", "False"), ("ReplicaFailure", "True"))
+    )
+    return "; ".join(filter(None, (text, *stuck, pod_cause)))
+
+
+def pod_condition(pod: JsonObject, type_: str) -> JsonObject:
+    return next((item for item in _status(pod).get("conditions") or () if item["type"] == type_), {})
+
+
+def _status(pod: JsonObject) -> JsonObject:
+    return pod.get("status") or {}
+
+
 def _works(pod: JsonObject) -> bool:
-    status = pod.get("status") or {}
-    ready = any(item["type"] == "Ready" and item["status"] == "True" for item in status.get("conditions") or ())
-    return ready or is_terminating(pod) or status.get("phase") == "Succeeded"
+    ready = pod_condition(pod, "Ready").get("status") == "True"
+    return ready or is_terminating(pod) or _status(pod).get("phase") == "Succeeded"
 
 
-def _messages(pod: JsonObject) -> Iterator[str]:
-    """Yield the last output line of each failed container, then the reasons why containers are waiting."""
-    status = pod.get("status") or {}
+def _causes(pod: JsonObject, clean: Clean) -> Iterator[str]:
+    status, scheduled = _status(pod), pod_condition(pod, "PodScheduled")
+    if scheduled.get("status") == "False":
+        detail = str(scheduled.get("message") or "").partition(" preemption: ")[0]
+        yield _joined(f"the pod is {scheduled.get('reason') or 'Unschedulable'}", clean(detail))
+    if status.get("phase") == "Failed" and status.get("reason"):  # evicted, or rejected by the kubelet
+        yield _joined(f"the pod failed with {status['reason']}", clean(status.get("message") or ""))
+    containers = _unfinished_containers(pod)
+    yield from filter(None, (_crash(pod, item, clean) for item in containers))
+    yield from filter(None, (_not_started(pod, item, clean) for item in containers))
+
+
+def _unfinished_containers(pod: JsonObject) -> list[JsonObject]:
+    """Skip ready containers, which include completed init containers: their earlier failures no longer matter."""
+    status = _status(pod)
     states = [*(status.get("initContainerStatuses") or ()), *(status.get("containerStatuses") or ())]
-    for item in states:
-        for state in (item.get("state") or {}, item.get("lastState") or {}):
-            ended = state.get("terminated") or {}
-            if ended.get("exitCode") and (lines := str(ended.get("message") or "").strip().splitlines()):
-                yield lines[-1]
-    for item in states:
-        waiting = (item.get("state") or {}).get("waiting") or {}
-        if waiting.get("message") and waiting.get("reason") not in _ORDINARY:
-            yield f"{'FailedMount' if waiting['reason'] == _CREATING else waiting['reason']}: {waiting['message']}"
+    return [item for item in states if not item.get("ready")]
+
+
+def _last_exit(container: JsonObject) -> JsonObject:
+    current, last = (container.get(name) or {} for name in ("state", "lastState"))
+    return current.get("terminated") or last.get("terminated") or {}
+
+
+def _waiting(container: JsonObject) -> JsonObject:
+    return (container.get("state") or {}).get("waiting") or {}
+
+
+def _waiting_error(container: JsonObject) -> bool:
+    waiting = _waiting(container)
+    return waiting.get("reason") in _PULL_FAILURES or bool(
+        waiting.get("message") and waiting.get("reason") not in _ORDINARY
+    )
+
+
+def _declared(pod: JsonObject, container: JsonObject) -> JsonObject:
+    spec = pod.get("spec") or {}
+    declared = [*(spec.get("initContainers") or ()), *(spec.get("containers") or ())]
+    return next((item for item in declared if item["name"] == container.get("name")), {})
+
+
+def _crash(pod: JsonObject, container: JsonObject, clean: Clean) -> str:
+    ended, backs_off = _last_exit(container), _waiting(container).get("reason") == _CRASH_LOOP
+    code = ended.get("exitCode")
+    if _waiting_error(container) or not (code or backs_off):
+        return ""
+    # The kubelet shows the back-off only between runs, so a repeated failure counts too.
+    looping = backs_off or container.get("restartCount", 0) > 1
+    name = container.get("name")
+    subject = f'container "{name}"{f" is in {_CRASH_LOOP} and" if looping else ""}'
+    if ended.get("reason") == "OOMKilled":
+        limit = ((_declared(pod, container).get("resources") or {}).get("limits") or {}).get("memory")
+        cause = f"at its memory limit of {limit}; raise the limit" if limit else "because its node ran out of memory"
+        return f"{subject} was OOMKilled {cause}"
+    how = f"exited with code {code or 0}"
+    if code == _SIGKILL:
+        how = f"was killed (exit code {code}), possibly after a failed probe"
+    if line := clean(relevant_line(str(ended.get("message") or ""))):
+        return f"{subject} {how}: {line}"
+    meta, previous = pod["metadata"], " --previous" if container.get("restartCount") else ""
+    return f"{subject} {how}; see `kubectl logs -n {meta.get('namespace')} {meta['name']} -c {name}{previous}`"
+
+
+def _not_started(pod: JsonObject, container: JsonObject, clean: Clean) -> str:
+    if not _waiting_error(container):
+        return ""
+    reason, message = (str(_waiting(container).get(name) or "") for name in ("reason", "message"))
+    if reason not in _PULL_FAILURES:
+        return clean(f"{'FailedMount' if reason == _CREATING else reason}: {message}")
+    image = _declared(pod, container).get("image") or container.get("image")
+    reason = "ErrImagePull" if reason == "ImagePullBackOff" else reason  # the kubelet alternates between them
+    return _joined(f'cannot pull image "{image}" ({reason})', clean(_PULL_BACK_OFF.sub("", message)))
+
+
+def _joined(summary: str, detail: str) -> str:
+    return f"{summary}: {detail}" if detail else summary

@@ -6,13 +6,17 @@ import socket
 import ssl
 
 from moorage.core.errors import EnvironmentError_, InputError
+from moorage.core.urls import host_port
 from moorage.http import server
 
 _GRACE = 5.0
 
 
 def parse_bind(bind: str) -> tuple[str, int]:
-    """Parse `0.0.0.0:8080`, `[::]:8080`, `*:8080` or `:8080` into host and port, or raise InputError."""
+    """Parse `0.0.0.0:8080`, `[::]:8080`, `*:8080` or `:8080` into host and port, or raise InputError.
+
+    An IPv4 address may have brackets too, so that a pod can pass `[$(POD_IP)]:8080` in any cluster.
+    """
     host, colon, port = bind.rpartition(":")
     if not colon or not port.isdecimal() or int(port) > 65535:
         raise InputError(bind, "not an address", "Write it like 127.0.0.1:8080")
@@ -38,7 +42,7 @@ class Listener:
             else:
                 self.port = self._listener.listen(self._bind())
         except OSError as error:
-            raise EnvironmentError_(f"{self.host}:{self.port}", f"cannot listen: {error.strerror}") from error
+            raise EnvironmentError_(host_port(self.host, self.port), f"cannot listen: {error.strerror}") from error
 
     def _bind(self) -> socket.socket:
         family = socket.AF_INET6 if ":" in self.host else socket.AF_INET

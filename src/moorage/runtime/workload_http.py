@@ -6,6 +6,7 @@ import ssl
 from typing import Final, Protocol
 
 from moorage.core.meta import JsonObject
+from moorage.core.urls import host_port
 from moorage.http.client import RESPONSE_LIMIT, Sender, Servers
 from moorage.http.endpoint import Response, exact_timeout, read_response
 from moorage.http.errors import ConnectError, translate_errors
@@ -15,7 +16,7 @@ _CONNECT_TIMEOUT: Final = 10.0
 
 
 class WorkloadHttp(Servers, Protocol):
-    """URLs have the form `http://NAME.NAMESPACE.svc.cluster.local:PORT/PATH`. Failures raise HttpError or TimeoutError."""
+    """URLs have the form `http://NAME.NAMESPACE.svc.DOMAIN:PORT/PATH`. Failures raise HttpError or TimeoutError."""
 
     async def get(self, url: str, timeout: float) -> Response: ...
 
@@ -41,4 +42,4 @@ class DirectHttp:
         address = (pod.get("status") or {}).get("podIP")
         if not address:
             raise ConnectError("the pod has no address yet")
-        return await self.get(f"http://{f'[{address}]' if ':' in address else address}:{port}{path}", timeout)
+        return await self.get(f"http://{host_port(address, port)}{path}", timeout)

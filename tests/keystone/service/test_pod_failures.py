@@ -14,18 +14,23 @@ from tests.keystone.service.machine import StubApi, ToStub
 
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Waiting
+from moorage.core.remote_errors import redact
 from moorage.http.sessions import Sessions
 from moorage.keystone.service import manifests
-from moorage.keystone.service.observe import HEALTH_CHECK_PATH, probe, redacted_failures
+from moorage.keystone.service.observe import HEALTH_CHECK_PATH, probe
 from moorage.keystone.service.plan import Probe
 from moorage.openstack.database import CHECK_COMMAND, connection_url
 from moorage.openstack.jobs import JobReasons
-from moorage.runtime.pod_failures import SERVING
+from moorage.runtime.pod_failures import SERVING, failure_messages
 from moorage.runtime.workload_http import DirectHttp
 
 ENDED = {
     "terminated": {"exitCode": 1, "message": "Traceback\n  of many lines\nAccess denied for 'keystone', not hunter2\n"}
 }
+
+
+def redacted_failures(pods, secrets):
+    return failure_messages(pods, lambda text: redact(text, secrets))
 
 
 def pod(created: str, job: str = "", **status: object) -> JsonObject:
@@ -35,17 +40,24 @@ def pod(created: str, job: str = "", **status: object) -> JsonObject:
 
 def test_the_last_line_of_the_newest_pod_speaks_for_each_job_and_for_the_api() -> None:
     """One line each, secrets blotted out; a container that waits in CrashLoopBackOff tells what it ended with."""
-    restarting = {"lastState": ENDED, "state": {"waiting": {"reason": "CrashLoopBackOff", "message": "back-off 10s"}}}
+    restarting = {
+        "name": "database",
+        "lastState": ENDED,
+        "state": {"waiting": {"reason": "CrashLoopBackOff", "message": "back-off 10s"}},
+    }
     found = redacted_failures(
         [
             pod("2026-01-01", "keystone-db-sync", phase="Failed", containerStatuses=[{"state": {"terminated": {"exitCode": 2, "message": "old"}}}]),
-            pod("2026-01-02", "keystone-db-sync", phase="Failed", initContainerStatuses=[{"state": ENDED}]),
+            pod("2026-01-02", "keystone-db-sync", phase="Failed", initContainerStatuses=[{"name": "database", "state": ENDED}]),
             pod("2026-01-01", phase="Pending", initContainerStatuses=[restarting]),
         ],
         ["hunter2"],
     )  # fmt: skip
-    line = "Access denied for 'keystone', not ***"
-    assert found == {"keystone-db-sync": line, SERVING: line}
+    line = "exited with code 1: Access denied for 'keystone', not ***"
+    assert found == {
+        "keystone-db-sync": f'container "database" {line}',
+        SERVING: f'container "database" is in CrashLoopBackOff and {line}',
+    }
 
 
 def test_pods_that_work_or_wait_in_the_ordinary_way_say_nothing() -> None:

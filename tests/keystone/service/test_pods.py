@@ -25,6 +25,7 @@ from moorage.openstack import uwsgi
 from moorage.openstack.database import connection_url
 from moorage.openstack.jobs import input_hash
 from moorage.openstack.kinds import DEPLOYMENT
+from moorage.openstack.listening import listening
 
 HOST = {"database": {"host": "db.acme.test", "database": "keystone", "secretRef": {"name": "keystone-db"}}}
 
@@ -69,7 +70,8 @@ def test_text_of_the_resource_reaches_the_program_unchanged(word: str) -> None:
     case["keystone"]["spec"]["trustFlush"] = {"args": [word]}
     secret = {"OS_BOOTSTRAP_PASSWORD": "leaked", "OS_DATABASE__CONNECTION": "leaked"}
     commands = [t["spec"]["containers"][0]["command"] for t in templates(case)]
-    assert not {"sh", "bash", "/bin/sh", "/bin/bash", "-c"} & {command[0] for command in commands}
+    scripts = [command[2] for command in commands if command[0] != "keystone-manage"]
+    assert scripts == [listening([], '--http-socket "$POD_IP:5000"')[2]]
     bootstrap = [expand(item, secret) for item in commands[2]]
     assert f"--bootstrap-username={word}" in bootstrap
     assert [expand(item, secret) for item in commands[-1]][-1] == word

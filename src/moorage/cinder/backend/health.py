@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -18,7 +18,7 @@ from moorage.http.errors import HttpError
 from moorage.kube.errors import Forbidden
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.parsing import text_at
-from moorage.runtime.pod_failures import SERVING
+from moorage.runtime.pod_failures import SERVING, has_container_error
 from moorage.runtime.projection import replaced, rolled_out
 
 from .manifests import labels
@@ -74,14 +74,15 @@ async def _find_pod(
         pods = await list_pods(ctx, cinder, labels(cinder, backend, names.VOLUME))
     except Forbidden:
         return None, PodReport()
-    failure = pod_failures(ctx, cinder, pods).get(SERVING) if pods else None
+    cause = (await pod_failures(ctx, cinder, pods)).get(SERVING) if pods else None
+    report = PodReport(failure=cause) if any(map(has_container_error, pods)) else PodReport(obstacle=cause)
     for pod in pods:
         address = text_at(pod, "status", "podIP")
         if address and not is_terminating(pod) and text_at(pod, "status", "phase") in ("Pending", "Running"):
             location = {name: pod["metadata"][name] for name in ("namespace", "name")}
             slim = {"metadata": location, "status": {"podIP": address}}
-            return slim, PodReport(await _diagnosis(ctx, slim, host), failure=failure)
-    return None, PodReport(failure=failure)
+            return slim, replace(report, diagnosis=await _diagnosis(ctx, slim, host))
+    return None, report
 
 
 async def _diagnosis(ctx: ReconcileContext, pod: JsonObject, host: str) -> Diagnosis | None:

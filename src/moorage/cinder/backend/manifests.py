@@ -66,6 +66,8 @@ def volume_deployment(
     template = pods.service_template(instance, baseline, settings, names.VOLUME, container, volumes)
     pods.mount_sudo(template)
     monitor = _monitor(instance, backend, baseline, stale, [volume for volume in volumes if volume.name == "ceph"])
+    if (resources := cinder.spec.volume.sidecar_resources) is not None:
+        monitor["resources"] = resources.to_wire()
     if backend.spec.type == "NFS" and backend.spec.nfs is not None:
         _add_export(template, monitor, backend.spec.nfs, host_mount)
     template["spec"]["initContainers"].append(monitor)
@@ -148,7 +150,8 @@ def _add_export(template: JsonObject, monitor: JsonObject, nfs: Nfs, host_mount:
         command = pods.script("mount_nfs.py", nfs.share, mount_point(nfs), nfs.mount_options, _MOUNT_ERROR)
         mounts = [{**_MOUNTS.mount, "mountPropagation": "Bidirectional"}, _MOUNT_STATUS.mount]
         root = {"privileged": True, "runAsNonRoot": False, "runAsUser": 0}
-        pod["initContainers"].append({**_sidecar("mount", monitor["image"], command, mounts), "securityContext": root})
+        sidecar = _sidecar("mount", monitor["image"], command, mounts)
+        pod["initContainers"].append({**sidecar, "resources": monitor["resources"], "securityContext": root})
         monitor["volumeMounts"].append({**_MOUNT_STATUS.mount, "readOnly": True})
         volumes, shared = [_MOUNTS, _MOUNT_STATUS], {**_MOUNTS.mount, "mountPropagation": "HostToContainer"}
     pod["volumes"] += [{"name": volume.name, **volume.source} for volume in volumes]

@@ -99,7 +99,7 @@ async def _remaining_pods(ctx: ReconcileContext, state: BackendState, cinder: Ci
         if text_at(pod, "status", "phase") not in ("Succeeded", "Failed")
         and ((owner := controller_of(pod)) is None or owner.kind != JOB.kind)
     )
-    failure = next(iter(pod_failures(ctx, cinder, of_job).values()), None)
+    failure = next(iter((await pod_failures(ctx, cinder, of_job, filter(None, [state.job]))).values()), None)
     return PodReport(running=tuple(sorted(running)), failure=failure, volumes_left=_volumes_left(of_job))
 
 

@@ -93,16 +93,16 @@ def _service_up(state: BackendState) -> Condition:
     if deployment is None:
         return false(SERVICE_UP, "NotProjected", "the backend has no volume service")
     if diagnosis is not None and diagnosis.reason in _DIAGNOSES and not (failure and _is_silent(diagnosis.reason)):
-        return _one_machine_fault(state, diagnosis.reason) or false(
-            SERVICE_UP, diagnosis.reason, redact(diagnosis.message)
-        )
+        message = "; ".join(filter(None, (redact(diagnosis.message), state.pods.obstacle)))
+        return _one_machine_fault(state, diagnosis.reason) or false(SERVICE_UP, diagnosis.reason, message)
     if rolled_out(deployment):
         return true(SERVICE_UP, "ServiceUp", _not_nfs(state))
     stuck = failure or any(
         (item["type"], item["status"]) in (("ReplicaFailure", "True"), ("Progressing", "False"))
         for item in (deployment.get("status") or {}).get("conditions") or ()
     )
-    return false(SERVICE_UP, "PodFailing" if stuck else "ServiceStarting", rollout_progress(deployment, 1, failure))
+    progress = rollout_progress(deployment, 1, failure or state.pods.obstacle)
+    return false(SERVICE_UP, "PodFailing" if stuck else "ServiceStarting", progress)
 
 
 def _one_machine_fault(state: BackendState, reason: str) -> Condition | None:

@@ -70,6 +70,7 @@ class PodReport:
     Args:
         running: the names of the pods that have not terminated.
         failure: the last output of a failed container, or why one cannot start.
+        obstacle: another cause, such as a pod that has no node yet.
         volumes_left: the count that the removal Job's pod reported.
     """
 
@@ -77,6 +78,7 @@ class PodReport:
     running: tuple[str, ...] = ()
     failure: str | None = None
     volumes_left: int | None = None
+    obstacle: str | None = None
 
 
 @dataclass(frozen=True, slots=True)

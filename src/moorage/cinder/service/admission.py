@@ -7,6 +7,7 @@ from typing import Final
 
 from moorage.cinder.types.service import KIND, PROFILE, Cinder
 from moorage.cinder.validation import Finding, check_addresses, check_ceph_pool, to_verdict
+from moorage.cinder.workload.pods import with_defaults
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject
 from moorage.core.names import dns1035_label
@@ -115,11 +116,14 @@ def _check_text(cinder: Cinder) -> Iterator[Finding]:
 def _check_workloads(cinder: Cinder) -> Iterator[Finding]:
     spec = cinder.spec
     yield from validation.check_harakiri("spec.api.uwsgi", spec.api.uwsgi, spec.api.deployment or Deployment())
+    yield from validation.memory_warnings("spec.api", PROFILE, spec.api.uwsgi, with_defaults(spec.api.deployment))
+    yield from validation.check_resources("spec.volume", spec.volume.sidecar_resources, "sidecarResources")
     for component in ("api", "scheduler", *_SINGLE_PROCESS):
         path, settings = f"spec.{component}.deployment", getattr(spec, component).deployment
         if settings is None:
             continue
         yield from validation.check_resources(path, settings.resources)
+        yield from validation.check_placement(path, settings)
         yield from validation.check_spread(path, settings, PROFILE.selector(cinder.metadata.name, component))
         if component in _SINGLE_PROCESS:
             yield from _check_single_process(path, settings)

@@ -22,6 +22,7 @@ from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, NETWORK_PO
 from moorage.openstack.pods import API
 from moorage.runtime.children import Ensure, Project, Prune, Remove
 from moorage.runtime.pipeline import Groups, Rule, Satisfied, next_decision
+from moorage.runtime.pod_failures import with_rollout_causes
 from moorage.runtime.projection import KEEP, replaced, rolled_out
 
 from . import invariants, manifests
@@ -133,7 +134,10 @@ def data_migrated(state: CinderState) -> RuleResult:
     if not state.upgrading:
         return Satisfied("DatabaseSynced")
     if waits_for := _outdated(state, None):
-        return Waiting("UpgradeRollingUpdate", f"replacing {waits_for}", after=_POLL)
+        message = f"replacing {waits_for}"
+        for component in (SCHEDULER, API):  # the upgrade does not wait for the others to become ready
+            message = with_rollout_causes(message, _deployment(state, component), state.pod_failures.get(component))
+        return Waiting("UpgradeRollingUpdate", message, after=_POLL)
     job = manifests.db_migrate(state.cinder, state.baseline)
     step = state.job_step("Database", job, JobReasons("MigrateInProgress", "MigrateFailed", _POLL))
     return step or Waiting("MigrateInProgress", "the data migration has completed", after=1)

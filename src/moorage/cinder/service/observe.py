@@ -23,7 +23,7 @@ from moorage.openstack.external.rules import common_features, referenced
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, SECRET
 from moorage.runtime.children import Remove
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.pod_failures import SERVING
+from moorage.runtime.pod_failures import SERVING, job_name
 from moorage.runtime.projection import rolled_out
 
 from . import manifests
@@ -146,14 +146,17 @@ async def _pod_failures(ctx: ReconcileContext, state: CinderState, secrets: Secr
         for key, value in secret_data(secret or {}).items()
         if key != "username"
     ]
+    live_jobs = [child for (kind, _), child in state.live.items() if kind == JOB.kind]
+    live_jobs += filter(None, [state.last_purge])
+    found = await pod_failures(ctx, state.cinder, [pod for pod in pods if job_name(pod)], live_jobs, values)
     components: dict[str, list[JsonObject]] = {}
     for pod in pods:
-        components.setdefault(pod["metadata"]["labels"].get(_COMPONENT, ""), []).append(pod)
-    return {
-        component if job == SERVING else job: message
-        for component, members in components.items()
-        for job, message in pod_failures(ctx, state.cinder, members, values).items()
-    }
+        if not job_name(pod):
+            components.setdefault(pod["metadata"]["labels"].get(_COMPONENT, ""), []).append(pod)
+    for component, members in components.items():
+        if message := (await pod_failures(ctx, state.cinder, members, (), values)).get(SERVING):
+            found[component] = message
+    return found
 
 
 def _measure(state: CinderState) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar, Final, Literal
 
+from moorage.core.cluster_domain import service_host
 from moorage.core.meta import JsonObject
 from moorage.openstack.addresses import resolve_cache, resolve_database
 from moorage.openstack.profile import ServiceInstance, ServiceProfile
@@ -18,6 +19,7 @@ from moorage.openstack.types import (
     NameRef,
     NetworkPolicy,
     PolicyOverrides,
+    Resources,
     SecretStoreRef,
     Uwsgi,
 )
@@ -37,6 +39,8 @@ PROFILE: Final = ServiceProfile(
     health_path="/healthcheck",
     db_sync=("db", "sync"),
     major_of_2023_1=22,
+    base_mib=5,
+    worker_mib=120,
 )
 MAX_VOLUME_SERVICES: Final = 1000
 """Limit on `status.volumeServices`, which keeps the status small enough to store."""
@@ -147,7 +151,10 @@ class Api(Model):
 class Scheduler(Model):
     """The scheduler pods."""
 
-    deployment: Deployment | None = field(None, doc="Default: 1 replica, which requests 512Mi and is limited to 1Gi.")
+    deployment: Deployment | None = field(
+        None,
+        doc="Default: 1 replica, which requests 512Mi and is limited to 1Gi. Jobs use its resources, pull secrets and node placement too.",
+    )
 
 
 class Volume(Model):
@@ -155,6 +162,9 @@ class Volume(Model):
 
     deployment: Deployment | None = field(
         None, doc="Always 1 replica with the Recreate strategy. Default grace period: 60 s.", rules=_SINGLE_PROCESS
+    )
+    sidecar_resources: Resources | None = field(
+        None, doc="Resources of the monitor and mount sidecars. Default: requests 10m and 64Mi, limits 250m and 256Mi."
     )
     heartbeat_stale_seconds: int = field(
         180,
@@ -306,7 +316,7 @@ class Cinder(Resource):
 
     @property
     def internal_endpoint(self) -> str:
-        return f"http://{self.metadata.name}.{self.metadata.namespace}.svc.cluster.local:{PROFILE.port}/v3"
+        return f"http://{service_host(self.metadata.name, self.metadata.namespace)}:{PROFILE.port}/v3"
 
     @property
     def public_endpoint(self) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from urllib.parse import unquote, urlsplit
 
 from moorage.cinder.types.service import Cinder
@@ -10,9 +10,10 @@ from moorage.core.meta import JsonObject, Key
 from moorage.core.remote_errors import redact
 from moorage.core.secret_data import secret_data
 from moorage.openstack.database import CONNECTION_SECRET
+from moorage.openstack.jobs import unfinished_jobs
 from moorage.openstack.kinds import POD, SECRET
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.pod_failures import failure_messages
+from moorage.runtime.workload_failures import workload_failures
 
 from .pods import AUTHTOKEN_SECRET, TRANSPORT_SECRET
 
@@ -25,12 +26,16 @@ async def list_pods(
     return (await ctx.client.list(POD, cinder.metadata.namespace, labels=",".join(filter(None, [*terms, extra])))).items
 
 
-def pod_failures(
-    ctx: ReconcileContext, cinder: Cinder, pods: Iterable[JsonObject], more_secrets: Iterable[str] = ()
+async def pod_failures(
+    ctx: ReconcileContext,
+    cinder: Cinder,
+    pods: Collection[JsonObject],
+    jobs: Iterable[JsonObject] = (),
+    more_secrets: Iterable[str] = (),
 ) -> dict[str, str]:
-    """Return the newest failure of each Job's pods, and that of the other pods under `SERVING`."""
+    """Return the newest failure of each Job, and that of the other pods under `SERVING`."""
     secrets = [*_derived_values(ctx, cinder), *more_secrets]
-    return failure_messages(pods, lambda text: redact(text, secrets))
+    return await workload_failures(ctx, pods, unfinished_jobs(jobs), lambda text: redact(text, secrets))
 
 
 def _derived_values(ctx: ReconcileContext, cinder: Cinder) -> Iterable[str]:

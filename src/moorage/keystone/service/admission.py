@@ -75,6 +75,9 @@ def replicas(keystone: Keystone) -> Iterator[FieldError]:
 def workload(keystone: Keystone) -> Iterator[FieldError]:
     spec, path = keystone.spec, "spec.deployment"
     yield from validation.check_resources(path, spec.pods.resources)
+    if spec.federation is not None:
+        yield from validation.check_resources("spec.federation", spec.federation.proxy_resources, "proxyResources")
+    yield from validation.check_placement(path, spec.pods)
     yield from validation.check_storage(spec.database)
     yield from validation.check_strategy(path, spec.pods.strategy)
     yield from validation.check_spread(path, spec.pods, PROFILE.selector(keystone.metadata.name))
@@ -154,6 +157,7 @@ def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
         "spec.bootstrap.adminPasswordSecretRef": spec.bootstrap.admin_password_secret_ref,
     }
     yield from validation.ignored_settings("spec.uwsgi", spec.uwsgi, passwords)
+    yield from validation.memory_warnings("spec", PROFILE, spec.uwsgi, spec.pods)
     for url in (spec.federation.trusted_dashboards if spec.federation else None) or ():
         if url.startswith("http://"):
             yield f"spec.federation.trustedDashboards: {url} receives tokens over plain http"

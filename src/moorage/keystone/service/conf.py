@@ -22,13 +22,16 @@ from moorage.openstack.oslo import (
     policy_file,
     policy_rules,
 )
-from moorage.openstack.types import Middleware
+from moorage.openstack.types import Logging, Middleware
 from moorage.render.ini import UnsafeValue, render_ini
 
 CONFIG_DIR: Final = PROFILE.config_dir
 FERNET_KEYS: Final = "/etc/keystone/fernet-keys"
 CREDENTIAL_KEYS: Final = "/etc/keystone/credential-keys"
 DOMAINS: Final = "/etc/keystone/domains"
+KEY_LOGGER: Final = "keystone.common.fernet_utils"
+_DEFAULT_LEVELS: Final = {"amqp": "WARNING", "dogpile": "INFO", "oslo.messaging": "INFO", "routes": "INFO"}
+"""Keystone's defaults beyond the shared ones. Setting any level replaces the whole list."""
 PASTE_FILE: Final = "api-paste.ini"
 CALLBACK_FILE: Final = "sso_callback_template.html"
 AUTHORIZATION_TTL: Final = 720
@@ -61,7 +64,7 @@ def config_files(keystone: Keystone, facts: ConfigInputs) -> dict[str, bytes]:
             PASTE_FILE: _paste(spec.middleware or ()),
         }
         if needs_logging_file(spec.logging):
-            files[LOGGING_FILE] = render_ini(logging_sections(spec.logging))
+            files[LOGGING_FILE] = render_ini(logging_sections(_logging(keystone)))
     except UnsafeValue as error:
         raise ConfigFault(
             f"[{error.section}] {error.key}: contains a control character or is not a valid option name"
@@ -83,6 +86,7 @@ def sections(keystone: Keystone, facts: ConfigInputs) -> dict[str, dict[str, str
         merged.setdefault(plugin.config_section, {}).update(plugin.config or {})
     for section, keys in owned(keystone, facts).items():
         merged.setdefault(section, {}).update(keys)
+    merged["DEFAULT"].update(logging_options(PROFILE, _logging(keystone)))
     for section, keys in (spec.extra_config or {}).items():
         merged.setdefault(section, {}).update(keys)
     if spec.policy_overrides is not None:
@@ -116,6 +120,18 @@ def owned(keystone: Keystone, facts: ConfigInputs) -> dict[str, dict[str, str]]:
         "database": {"max_retries": "-1", "connection_recycle_time": "600", "connection": NO_DATABASE},
         **(_federation(facts.federation) if facts.federation else {}),
     }
+
+
+def _logging(keystone: Keystone) -> Logging:
+    """Log only errors about the key repositories, unless the spec sets that logger's level.
+
+    Keystone warns at every request if the directory's mode lets others in. The kubelet gives every directory of a
+    Secret volume such a mode, `..data` included, and only a copy could differ, which would miss rotations. The key files
+    themselves are readable by the pod's group alone.
+    """
+    declared = keystone.spec.logging
+    levels = {**_DEFAULT_LEVELS, KEY_LOGGER: "ERROR", **(declared.per_logger_levels or {})}
+    return declared.model_copy(update={"per_logger_levels": levels})
 
 
 def _federation(facts: FederationConfig) -> dict[str, dict[str, str]]:

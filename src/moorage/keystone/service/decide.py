@@ -23,7 +23,7 @@ from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, NETWORK_PO
 from moorage.openstack.workloads import rollout_progress
 from moorage.runtime.children import Ensure, Prune, Remove
 from moorage.runtime.pipeline import NOT_APPLICABLE, Groups, Rule, Satisfied, next_decision
-from moorage.runtime.pod_failures import SERVING
+from moorage.runtime.pod_failures import SERVING, with_rollout_causes
 from moorage.runtime.projection import rolled_out
 
 from . import invariants, old_pods
@@ -202,7 +202,8 @@ def saml_workload(state: KeystoneState) -> RuleResult:
     detail = f"{_replicas(state)} replicas run"
     if state.forwards_saml:
         if why := _saml_not_rolled_out(state):
-            return Waiting("WaitingForDeployment", why, after=10)
+            live, cause = state.child(DEPLOYMENT, state.name + SAML_SUFFIX), state.pod_failures.get(SERVING)
+            return Waiting("WaitingForDeployment", with_rollout_causes(why, live, cause), after=10)
         return Satisfied("DeploymentReady", f"{detail}, and one pod handles SAML for all of them")
     found = [(kind, state.child(kind, state.name + SAML_SUFFIX)) for kind in (DEPLOYMENT, SERVICE)]
     ours = [(kind, live) for kind, live in found if live and state.owns(live) and not is_terminating(live)]

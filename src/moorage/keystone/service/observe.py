@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Final
 
 from pydantic import ValidationError
@@ -29,7 +30,7 @@ from moorage.openstack.external.feature import Feature
 from moorage.openstack.external.observe import observe_features
 from moorage.openstack.external.rules import FeatureStep, common_features, referenced
 from moorage.openstack.health import TIMEOUT, check_api
-from moorage.openstack.jobs import duration, job_state
+from moorage.openstack.jobs import duration, job_state, unfinished_jobs
 from moorage.openstack.kinds import (
     CONFIG_MAP,
     CRON_JOB,
@@ -43,10 +44,10 @@ from moorage.openstack.kinds import (
     SECRET,
     SERVICE,
 )
-from moorage.runtime import pod_failures
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Caches, Index, Watch, by_index, owned
+from moorage.runtime.workload_failures import workload_failures
 from moorage.runtime.workload_http import WorkloadHttp
 
 from . import metrics, old_pods
@@ -230,14 +231,11 @@ async def _with_pods(ctx: ReconcileContext, state: KeystoneState) -> KeystoneSta
     secrets = [data_of(secret) or {} for secret in (inputs.database, inputs.admin, inputs.passphrase)]
     secrets += [data or {} for item in inputs.backends for data in item.inputs.secrets.values()]
     held = [data[key] for data in secrets for key in ("password", "passphrase", "clientSecret") if key in data]
-    failures = redacted_failures(found.items, [value.decode(errors="replace").rstrip("\r\n") for value in held])
+    clean = partial(redact, secrets=[value.decode(errors="replace").rstrip("\r\n") for value in held])
+    jobs = unfinished_jobs(child for (kind, _), child in state.live.items() if kind == JOB.kind)
+    failures = await workload_failures(ctx, found.items, jobs, clean)
     unfinished = (pod for pod in found.items if (pod.get("status") or {}).get("phase") not in ("Succeeded", "Failed"))
     return replace(state, pods=tuple(unfinished), pod_failures=failures)
-
-
-def redacted_failures(pods: Iterable[JsonObject], secrets: Sequence[str]) -> dict[str, str]:
-    """Return the newest pod failure message of each Job, and of the API under `SERVING`, with secrets masked."""
-    return pod_failures.failure_messages(pods, lambda text: redact(text, secrets))
 
 
 def _measure(state: KeystoneState) -> None:

@@ -17,6 +17,7 @@ ACCESS: Final = (
     Access("", ("services",), (*_APPLIED, "delete")),
     Access("", ("persistentvolumeclaims",), _APPLIED),
     Access("", ("pods",), ("list",)),
+    Access("", ("events",), ("list",)),
     Access("apps", ("deployments",), (*_APPLIED, "delete")),
     Access("batch", ("jobs",), (*_READ, "create", "delete")),
     Access("batch", ("cronjobs",), (*_APPLIED, "delete")),

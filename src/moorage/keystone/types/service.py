@@ -22,6 +22,7 @@ from moorage.openstack.types import (
     NetworkPolicy,
     Plugin,
     PolicyOverrides,
+    Resources,
     SecretRef,
     SecretStoreRef,
     Uwsgi,
@@ -41,6 +42,9 @@ PROFILE: Final = ServiceProfile(
     db_sync=("db_sync",),
     preload_module="keystone.server.wsgi",
     major_of_2023_1=23,
+    base_mib=25,
+    worker_mib=65,
+    preload_mib=50,
 )
 MAX_SKIPPED: Final = 200
 MAX_CAUSE_LENGTH: Final = 1024
@@ -111,6 +115,9 @@ class Federation(Model):
     """Settings shared by federated backends."""
 
     proxy_image: Image | None = field(None, doc="Image of the federation sidecar; there is no default.")
+    proxy_resources: Resources | None = field(
+        None, doc="Resources of the federation sidecar. Default: requests 25m and 64Mi, limits 1 and 256Mi."
+    )
     trusted_dashboards: tuple[str, ...] | None = field(
         None, doc="Dashboards that may receive a token by websso, each a URL.", max_items=8
     )
@@ -122,7 +129,9 @@ class KeystoneSpec(Model):
     image: Image = field(doc="Image of Keystone.")
     database: Database = field(doc="Where Keystone keeps its data.")
     cache: Cache | None = field(None, doc="The shared cache; without it nothing is cached between requests.")
-    deployment: Deployment | None = field(None, doc="How the API pods run.")
+    deployment: Deployment | None = field(
+        None, doc="How the API pods run. Jobs use its resources, pull secrets and node placement too."
+    )
     fernet: KeyRepository = field(KeyRepository(), doc="Keys that encrypt tokens.")
     credential_keys: KeyRepository = field(KeyRepository(), doc="Keys that encrypt stored credentials.")
     bootstrap: Bootstrap = field(doc="The first administrator, region and endpoints.")

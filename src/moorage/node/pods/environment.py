@@ -13,6 +13,8 @@ from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
 
+LISTEN_ENV = "moorage.internal/listen-env"
+"""A pod annotation that lists variables in which `0.0.0.0` means the pod's address, because pods share the host's."""
 _REFERENCE = re.compile(r"\$(\$)|\$\(([-._a-zA-Z][-._a-zA-Z0-9]*)\)")
 _SUBSCRIPT = re.compile(r"metadata\.(labels|annotations)\['([^']+)'\]")
 
@@ -56,6 +58,9 @@ def environment(container: JsonObject, facts: PodContext) -> dict[str, str]:
         value = _value(item, container, facts, values)
         if value is not None:
             values[item["name"]] = value
+    for name in (facts.pod["metadata"].get("annotations") or {}).get(LISTEN_ENV, "").split(","):
+        if values.get(name) == "0.0.0.0":  # noqa: S104 - replaced here
+            values[name] = facts.pod_ip
     return values
 
 

@@ -17,6 +17,7 @@ from moorage.core import json as wire
 from moorage.core.meta import JsonObject
 from moorage.core.remote_errors import redact
 from moorage.core.secret import SecretText
+from moorage.core.urls import host_port
 from moorage.http.client import Call, Servers
 from moorage.http.errors import ConnectError, HttpError, ResponseTooLarge
 
@@ -155,7 +156,7 @@ class Caller:
         except ResponseTooLarge as error:
             raise InvalidResponse(f"{method} {path}", str(error), error.status) from None
         except HttpError as error:
-            where = f"{server.host}:{server.port}"
+            where = host_port(server.host, server.port)
             raise Unreachable(f"{method} {path}", redact(_cause(error, where), self._secrets(token))) from None
         return _Response(response.status, response.headers, _decoded(response.body))
 

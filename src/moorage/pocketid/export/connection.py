@@ -5,13 +5,13 @@ The API key never appears in arguments or messages.
 
 from __future__ import annotations
 
-import re
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from moorage.core.cluster_domain import service_of
 from moorage.core.errors import EnvironmentError_, InputError
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.secret import SecretText
@@ -27,8 +27,6 @@ from .owners import instances_of
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
-
-_SERVICE: Final = re.compile(r"([a-z0-9-]+)\.([a-z0-9-]+)\.svc(?:\.cluster\.local)?")
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,11 +94,12 @@ async def connection_from_instance(client: Client, instance: JsonObject) -> Conn
 
 async def _service_ip(client: Client, url: str) -> str:
     """Resolve a Service hostname, which DNS outside the cluster cannot."""
-    found = _SERVICE.fullmatch(urlsplit(url).hostname or "")
+    found = service_of(urlsplit(url).hostname or "")
     if found is None:
         return ""
+    name, namespace = found
     try:
-        service = await client.get(SERVICES, Key(found[2], found[1]))
+        service = await client.get(SERVICES, Key(namespace, name))
     except NotFound:
         return ""
     return str((service.get("spec") or {}).get("clusterIP") or "")

@@ -8,6 +8,7 @@ from urllib.parse import SplitResult, urlsplit
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from moorage.core import names
+from moorage.core.cluster_domain import is_internal
 from moorage.core.meta import JsonObject
 from moorage.core.quantity import parse_quantity
 from moorage.pocketid.types.instance import DOWNGRADE, KIND, PocketIDInstance, Spec
@@ -24,7 +25,6 @@ _SHARED: Final = frozenset(
     {"external", "admin_namespaces", "allowed_namespaces", "client_rotation", "app_url", "deployment_type"}
 )
 """Fields that an external instance uses, or that a default fills in."""
-_LOCAL_SUFFIXES: Final = (".svc", ".svc.cluster.local", "localhost")
 _INLINE_WARNING: Final = "is visible to anyone who can read the resource; use a Secret (valueFrom)"
 
 
@@ -76,7 +76,8 @@ def _is_cleartext(url: str) -> bool:
     host = (parts.hostname or "") if parts else ""
     return (
         url.startswith("http://")
-        and not host.endswith(_LOCAL_SUFFIXES)
+        and not is_internal(host)
+        and not host.endswith("localhost")
         and host not in ("127.0.0.1", "::1")
         and "." in host
     )

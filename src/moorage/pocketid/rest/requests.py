@@ -25,6 +25,7 @@ from moorage.core.backoff import parse_retry_after
 from moorage.core.digest import concealed_digest
 from moorage.core.remote_errors import redact
 from moorage.core.secret import SecretText
+from moorage.core.urls import host_port
 from moorage.http import client as calls
 from moorage.http.errors import ConnectError, HttpError, ResponseTooLarge, TlsError
 from moorage.http.ssrf import UnusableRoots, trust
@@ -181,7 +182,7 @@ class Caller:
         except ResponseTooLarge as error:
             raise TooLarge(call.request, str(error), error.status) from None
         except HttpError as error:
-            where = f"{server.host}:{server.port}"
+            where = host_port(server.host, server.port)
             raise Unreachable(call.request, redact(_cause(error, where), self._hidden(call))) from None
         self._note_date(response.headers.get("date"))
         weight = decoded_size(response.body)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import ssl
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -10,6 +9,7 @@ from typing import Final
 from urllib.parse import unquote, urlsplit
 
 from moorage.core import json as wire
+from moorage.core.cluster_domain import service_of
 from moorage.core.meta import JsonObject, key_of
 from moorage.http.client import Call, Sender, Server
 from moorage.http.endpoint import Response
@@ -18,7 +18,6 @@ from moorage.http.resolver import SystemResolver
 from moorage.kube.config import Connection
 from moorage.kube.resources import PODS, SERVICES
 
-_SERVICE_HOST: Final = re.compile(r"([a-z0-9-]+)\.([a-z0-9-]+)\.svc(\.cluster\.local)?")
 _MAX_MESSAGE: Final = 500
 
 
@@ -32,11 +31,12 @@ class ProxiedHttp:
 
     def server(self, url: str, tls: ssl.SSLContext | None = None) -> Sender:
         parts = urlsplit(url)
-        service = _SERVICE_HOST.fullmatch(parts.hostname or "")
+        host = parts.hostname or ""
+        service = service_of(host)
         if service is None or parts.scheme != "http" or tls is not None:
             raise ValueError(f"{url} is not the plain HTTP address of a Service")
-        port = parts.port or 80
-        return _Service(self, service[0], port, SERVICES.path(service[2], f"{service[1]}:{port}", "proxy") + parts.path)
+        (name, namespace), port = service, parts.port or 80
+        return _Service(self, host, port, SERVICES.path(namespace, f"{name}:{port}", "proxy") + parts.path)
 
     async def get(self, url: str, timeout: float) -> Response:
         query = urlsplit(url).query

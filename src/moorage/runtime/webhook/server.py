@@ -19,6 +19,7 @@ from typing import Protocol
 
 import structlog
 
+from moorage.core.cluster_domain import service_host
 from moorage.core.errors import InputError, MoorageError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.core.secret import SecretText
@@ -70,8 +71,8 @@ class WebhookLocation:
     @property
     def names(self) -> tuple[str, ...]:
         """The DNS names that an API server may use to call the webhook."""
-        base = f"{self.service}.{self.namespace}.svc"
-        return (base, f"{base}.cluster.local", f"{self.service}.{self.namespace}", *self.extra_names)
+        short = f"{self.service}.{self.namespace}"
+        return (f"{short}.svc", service_host(self.service, self.namespace), short, *self.extra_names)
 
 
 _DEFAULT_LOCATION = WebhookLocation()

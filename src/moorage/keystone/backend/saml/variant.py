@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from datetime import datetime
 from typing import TYPE_CHECKING, Final
 
+from moorage.core.cluster_domain import service_host
 from moorage.core.invisible import escaped
 from moorage.keystone.backend.federation import sidecar as federation
 from moorage.keystone.backend.federation.admission import (
@@ -248,7 +249,7 @@ def _module(key: str, endpoints: str) -> apache.Lines:
 
 def _protect_or_forward(backend: KeystoneIdentityBackend, saml: Saml, path: str) -> apache.Lines:
     """Protect a path locally, or forward it to the sidecar that stores the sessions."""
-    there = f"http://{backend.spec.keystone_ref.name}-saml.{backend.metadata.namespace}.svc.cluster.local:5050{path}"
+    there = f"http://{service_host(f'{backend.spec.keystone_ref.name}-saml', backend.metadata.namespace)}:5050{path}"
     handed = (apache.directive("Require", "all", "granted"), apache.directive("ProxyPass", there, "disablereuse=on"))
     return (
         *apache.section("IfDefine", HERE, apache.section("Location", path, _protected(saml))),

@@ -1,6 +1,6 @@
 """Render httpd-base.conf, the sidecar configuration that is independent of backends.
 
-Apache runs unprivileged, writes only to /tmp and listens on the pod's address.
+Apache runs unprivileged and writes only to /tmp. Its start command sets POD_IP to the host to listen on.
 """
 
 from __future__ import annotations

@@ -13,6 +13,7 @@ from moorage.keystone.backend.federation.sidecar import FOLDER
 from moorage.keystone.service.federation import draining
 from moorage.keystone.types.service import PROFILE, Keystone
 from moorage.openstack import uwsgi
+from moorage.openstack.listening import listening
 from moorage.openstack.pods import PORT_NAME, SECURITY_CONTEXT
 
 from .projection import MELLON_VOLUME, Mount
@@ -23,6 +24,7 @@ NAME: Final = "federation-proxy"
 BASE: Final = f"{FOLDER}/httpd-base.conf"
 SAML: Final = "saml"
 """Component label of the pod that handles SAML when there are several replicas (ADR 0012)."""
+_RESOURCES: Final = {"requests": {"cpu": "25m", "memory": "64Mi"}, "limits": {"cpu": "1", "memory": "256Mi"}}
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,6 +107,7 @@ def _exec(script: str) -> JsonObject:
 
 
 def _proxy(keystone: Keystone, sidecar: Sidecar, *, here: bool) -> JsonObject:
+    resources = keystone.spec.federation.proxy_resources if keystone.spec.federation else None
     mounts = [
         *(
             _mount(volume, part)
@@ -116,11 +119,11 @@ def _proxy(keystone: Keystone, sidecar: Sidecar, *, here: bool) -> JsonObject:
     return {
         "name": NAME,
         "image": sidecar.image,
-        "command": ["apache2", "-DFOREGROUND", "-f", BASE, *(["-D", "SAML_HERE"] if here else [])],
+        "command": listening(["apache2", "-DFOREGROUND", "-f", BASE, *(["-D", "SAML_HERE"] if here else [])]),
         "env": [{"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}],
         # Pods without a sidecar use the same port name, so the Service matches both during a rollout.
         "ports": [{"name": PORT_NAME, "containerPort": PORT, "protocol": "TCP"}],
-        "resources": {"requests": {"cpu": "25m", "memory": "64Mi"}, "limits": {"cpu": "1", "memory": "256Mi"}},
+        "resources": _RESOURCES if resources is None else resources.to_wire(),
         # Detects Keystone's first response sooner than the readiness probe's five-second period.
         "startupProbe": {
             "httpGet": {"path": "/v3", "port": PORT}, "periodSeconds": 2, "timeoutSeconds": 8, "failureThreshold": 150,

@@ -13,9 +13,10 @@ from moorage.keystone.service import manifests
 from moorage.keystone.service.plan import Plan
 from moorage.keystone.service.state import KeystoneState
 from moorage.openstack.jobs import JobReasons
-from moorage.openstack.kinds import JOB
+from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.runtime.children import Remove
 from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
+from moorage.runtime.pod_failures import SERVING, with_rollout_causes
 
 from . import progress
 from .progress import CONTRACT, EXPAND, SCHEMA_JOBS, SYNC
@@ -52,6 +53,7 @@ def contracted(state: KeystoneState) -> Satisfied | Plan | Waiting | Stalled:
     phase = progress.phase(state)
     if phase == "RollingUpdate":
         message = f"the schema is expanded, and will be contracted once {progress.contract_waits_for(state)}"
+        message = with_rollout_causes(message, state.child(DEPLOYMENT, state.name), state.pod_failures.get(SERVING))
         return Waiting("UpgradeRollingUpdate", message, after=_POD_POLL)
     if phase is None:
         return _remove_other_jobs(state, CONTRACT if progress.current_job(state, CONTRACT) else SYNC) or _SYNCED

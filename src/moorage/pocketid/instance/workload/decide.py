@@ -23,6 +23,7 @@ from moorage.pocketid.lifecycle.client_factory import data_text
 from moorage.pocketid.rest.version import Version
 from moorage.pocketid.types.instance import DOWNGRADE, KEY_SUFFIX, KEY_TOKEN
 from moorage.pocketid.types.value_sources import read_by_pod, secret_of
+from moorage.runtime.pod_failures import with_rollout_causes
 from moorage.runtime.projection import rolled_out
 
 from . import pods, render
@@ -264,11 +265,7 @@ def workload_runs(state: InstanceState, deployed: WorkloadState) -> Decision:
     if rolled_out(live):
         return None
     text = f"{kind} {state.instance.metadata.name} has not rolled out yet"
-    for item in ((live or {}).get("status") or {}).get("conditions") or ():
-        stuck = item["type"] == "Progressing" and item["status"] == "False"
-        if stuck or (item["type"] == "ReplicaFailure" and item["status"] == "True"):
-            text += f"; {item.get('message') or item.get('reason')}"
-    return Waiting("Progressing", f"{text}; {deployed.failure}" if deployed.failure else text, after=ROLLOUT_POLL)
+    return Waiting("Progressing", with_rollout_causes(text, live, deployed.failure), after=ROLLOUT_POLL)
 
 
 def server_was_probed(state: InstanceState, _deployed: WorkloadState) -> Decision:

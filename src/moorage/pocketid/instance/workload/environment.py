@@ -26,6 +26,8 @@ DATA: Final = "/app/data"
 RESERVED_VARIABLES: Final = frozenset(
     {"ENCRYPTION_KEY", "ENCRYPTION_KEY_FILE", "STATIC_API_KEY", "STATIC_API_KEY_FILE", "PORT"}
 )
+ALL_ADDRESSES: Final = "0.0.0.0"  # noqa: S104 - inside the pod
+"""Go listens on IPv6 too for this host. It includes localhost, to which `kubectl port-forward` connects."""
 _PRIVATE_NETWORKS: Final = "10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,100.64.0.0/10,127.0.0.1/32,::1/128,fd00::/8"
 _CAMEL_BOUNDARY: Final = re.compile(r"(?<=[a-z0-9])(?=[A-Z])")
 
@@ -141,7 +143,7 @@ def secrets(spec: Spec, read: Callable[[str, str], str]) -> dict[str, str]:
 
 
 def env(instance: PocketIDInstance, secret: Collection[str], *, key_is_stored: bool = True) -> list[JsonObject]:
-    """Build the container's variables, with `spec.env` taking priority. The server binds only the pod's IP.
+    """Build the container's variables, with `spec.env` taking priority.
 
     Args:
         secret: names of the sensitive variables that have a value.
@@ -150,7 +152,7 @@ def env(instance: PocketIDInstance, secret: Collection[str], *, key_is_stored: b
     name, spec = instance.metadata.name, instance.spec
     found: list[JsonObject] = [
         {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
-        {"name": "HOST", "value": "$(POD_IP)"},
+        {"name": "HOST", "value": ALL_ADDRESSES},
         {"name": "PORT", "value": str(PORT)},
         {"name": "ACTORS_HOST", "value": "$(POD_IP)"},
         _of_secret("ENCRYPTION_KEY", name_of(instance, ENCRYPTION_KEY), KEY_TOKEN),
@@ -159,7 +161,7 @@ def env(instance: PocketIDInstance, secret: Collection[str], *, key_is_stored: b
     if not key_is_stored and spec.encryption_key and spec.encryption_key.value_from:
         found.append({"name": "ENCRYPTION_KEY", "valueFrom": spec.encryption_key.value_from.to_wire()})
     if spec.metrics is not None and spec.metrics.enabled:
-        found.append({"name": "OTEL_EXPORTER_PROMETHEUS_HOST", "value": "$(POD_IP)"})
+        found.append({"name": "OTEL_EXPORTER_PROMETHEUS_HOST", "value": ALL_ADDRESSES})
     for item in variables(spec):
         if isinstance(item.value, str):
             found.append({"name": item.name, "value": literal(item.value)})
@@ -170,6 +172,12 @@ def env(instance: PocketIDInstance, secret: Collection[str], *, key_is_stored: b
     return list({item["name"]: item for item in (*found, *_inherited(instance), *(spec.env or ()))}.values())
 
 
+def listen_variables(spec: Spec) -> list[str]:
+    """Name the variables that the operator sets to `ALL_ADDRESSES`."""
+    declared = [item.get("name") for item in spec.env or ()]
+    return [name for name in ("HOST", "OTEL_EXPORTER_PROMETHEUS_HOST") if name not in declared]
+
+
 def _inherited(instance: PocketIDInstance) -> Iterator[JsonObject]:
     inherited = instance.status.inherited_settings or ()
     if "AdminPage" in inherited and not instance.spec.declares_settings:
@@ -178,8 +186,6 @@ def _inherited(instance: PocketIDInstance) -> Iterator[JsonObject]:
         yield {"name": "LDAP_SOFT_DELETE_USERS", "value": "true"}
     if "PrivateProxies" in inherited and has_implicit_proxies(instance.spec):
         yield {"name": "TRUST_PROXY", "value": _PRIVATE_NETWORKS}
-    if "AllAddresses" in inherited:
-        yield {"name": "HOST", "value": "0.0.0.0"}  # noqa: S104 - the server's default, which sidecars may rely on
 
 
 def has_implicit_proxies(spec: Spec) -> bool:

@@ -18,8 +18,9 @@ from moorage.pocketid.settings import settings
 from moorage.pocketid.types.instance import KEY_SUFFIX, PocketIDInstance
 from moorage.pocketid.types.value_sources import secret_of
 from moorage.runtime.context import ReconcileContext
-from moorage.runtime.pod_failures import SERVING, failure_messages
+from moorage.runtime.pod_failures import SERVING
 from moorage.runtime.projection import rolled_out
+from moorage.runtime.workload_failures import workload_failures
 
 from .children import DATA, ENCRYPTION_KEY, SETTINGS, name_of, selector
 from .claims import controlled_claims
@@ -43,12 +44,10 @@ async def children(ctx: ReconcileContext, instance: PocketIDInstance) -> Workloa
     read = {name: ctx.cache.get(SECRETS, Key(namespace, name)) for name in referenced_secrets(instance)}
     sources = {name: secret for name, secret in read.items() if secret is not None}
     workload = live.get((instance.spec.deployment_type, instance.metadata.name))
-    rolling_out = workload is not None and not rolled_out(workload)
+    failure = await _pod_failure(ctx, instance, workload) if workload and not rolled_out(workload) else ""
     image = instance.spec.image or settings().image
     claims = controlled_claims(ctx, namespace, instance.metadata.uid)
-    return WorkloadState(
-        image, live, sources, await _pod_failure(ctx, instance) if rolling_out else "", controlled_claims=claims
-    )
+    return WorkloadState(image, live, sources, failure, controlled_claims=claims)
 
 
 def _names(instance: PocketIDInstance) -> Iterator[tuple[ResourceType, str]]:
@@ -84,11 +83,15 @@ async def _found(ctx: ReconcileContext, rt: ResourceType, key: Key) -> JsonObjec
         return None
 
 
-async def _pod_failure(ctx: ReconcileContext, instance: PocketIDInstance) -> str:
-    """Return a failing pod's last output, with the instance's secrets redacted."""
+async def _pod_failure(ctx: ReconcileContext, instance: PocketIDInstance, workload: JsonObject) -> str:
+    """Return why the pod does not run, with the instance's secrets redacted."""
     chosen = ",".join(f"{name}={value}" for name, value in selector(instance.metadata.name).items())
     found = await ctx.client.list(PODS, instance.metadata.namespace, labels=chosen)
-    return failure_messages(found.items, lambda text: redact(text, _secret_values(ctx, instance))).get(SERVING, "")
+    stateful = [workload] if workload["kind"] == STATEFUL_SETS.kind else []
+    causes = await workload_failures(
+        ctx, found.items, stateful, lambda text: redact(text, _secret_values(ctx, instance))
+    )
+    return causes.get(SERVING, "")
 
 
 def _secret_values(ctx: ReconcileContext, instance: PocketIDInstance) -> Iterator[str]:

@@ -18,7 +18,7 @@ from moorage.pocketid.types.instance import KEY_HASH, PORT, SETTINGS_HASH, Pocke
 
 from . import merging
 from .children import DATA, labels, name_of, selector
-from .environment import TLS_FOLDER, env
+from .environment import TLS_FOLDER, env, listen_variables
 
 CONTAINER: Final = "pocket-id"
 PUBLIC: Final = "http"
@@ -27,6 +27,8 @@ REFERENCE: Final = "<reference>"
 UID: Final = 1000
 """The user that the server's own image runs as."""
 ID_FIELDS: Final = ("runAsUser", "runAsGroup", "fsGroup")
+_LISTEN_ENV: Final = "moorage.internal/listen-env"
+"""Makes the one-machine node, whose pods share the host's network, narrow these variables to the pod's address."""
 _READ_ONLY: Final = 0o440
 _RESOURCES: Final[JsonObject] = {
     "requests": {"cpu": "50m", "memory": "64Mi"},
@@ -76,7 +78,7 @@ def template(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject:
         _default_resources(result)
     meta = result.get("metadata") or {}
     chosen = {**(meta.get("labels") or {}), **selector(name)}
-    noted = {**(meta.get("annotations") or {}), **_hashes(keys)}
+    noted = {**(meta.get("annotations") or {}), **_hashes(keys), _LISTEN_ENV: ",".join(listen_variables(spec))}
     return {**result, "metadata": {**meta, "labels": chosen, "annotations": noted}}
 
 

@@ -146,7 +146,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-171161e0
+          name: keystone-config-11f8c099
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -354,6 +354,10 @@ spec:
       - name: federation-proxy
         image: moorage/keystone-federation-proxy:2.4
         command:
+        - sh
+        - -c
+        - case "${POD_IP:?}" in 127.*) ;; *:*) POD_IP="[::]" ;; *) POD_IP=0.0.0.0 ;; esac; exec "$@"
+        - listen
         - apache2
         - -DFOREGROUND
         - -f
@@ -502,7 +506,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-171161e0
+          name: keystone-config-11f8c099
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -710,6 +714,10 @@ spec:
       - name: federation-proxy
         image: moorage/keystone-federation-proxy:2.4
         command:
+        - sh
+        - -c
+        - case "${POD_IP:?}" in 127.*) ;; *:*) POD_IP="[::]" ;; *) POD_IP=0.0.0.0 ;; esac; exec "$@"
+        - listen
         - apache2
         - -DFOREGROUND
         - -f
@@ -835,7 +843,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-171161e0
+  name: keystone-config-11f8c099
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -930,6 +938,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 2335d25003ea29da
+    moorage.internal/template-hash: b641a04b1611b06c
 spec:
   backoffLimit: 4
   template:
@@ -951,7 +960,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-171161e0
+          name: keystone-config-11f8c099
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -1054,6 +1063,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: c58283c0dec2a5bd
+    moorage.internal/template-hash: a1350bd42737a799
 spec:
   backoffLimit: 4
   template:
@@ -1075,7 +1085,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-171161e0
+          name: keystone-config-11f8c099
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -1263,7 +1273,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-171161e0
+              name: keystone-config-11f8c099
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

@@ -148,7 +148,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-b2e6a9c2
+          name: keystone-config-cd3e7c44
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -187,9 +187,11 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         name: keystone
         command:
+        - sh
+        - -c
+        - case "${POD_IP:?}" in 127.*) ;; *:*) POD_IP="[::]" ;; *) POD_IP=0.0.0.0 ;; esac; exec "$@" --http-socket "$POD_IP:5000"
+        - listen
         - uwsgi
-        - --http-socket
-        - $(POD_IP):5000
         - --eval
         - "import contextlib\nfrom keystone.wsgi.api import application as application\nfrom keystone.common import sql\n@contextlib.contextmanager\ndef\
           \ locked(begin=sql.session_for_write):\n    with begin() as session:\n        session.connection().exec_driver_sql(\"DELETE FROM alembic_version\
@@ -323,7 +325,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-b2e6a9c2
+  name: keystone-config-cd3e7c44
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -361,6 +363,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: f4eb230d49954efd
+    moorage.internal/template-hash: 02dc94a2e20760e9
 spec:
   backoffLimit: 4
   template:
@@ -390,7 +393,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-b2e6a9c2
+          name: keystone-config-cd3e7c44
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -465,6 +468,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 4b4936ec3a6076da
+    moorage.internal/template-hash: ac8ad9bf720fa220
 spec:
   backoffLimit: 4
   template:
@@ -494,7 +498,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-b2e6a9c2
+          name: keystone-config-cd3e7c44
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -613,7 +617,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-b2e6a9c2
+              name: keystone-config-cd3e7c44
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

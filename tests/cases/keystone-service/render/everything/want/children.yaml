@@ -114,7 +114,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-81fc0ada
+          name: keystone-config-d2d3f1ec
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -177,9 +177,11 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         name: keystone
         command:
+        - sh
+        - -c
+        - case "${POD_IP:?}" in 127.*) ;; *:*) POD_IP="[::]" ;; *) POD_IP=0.0.0.0 ;; esac; exec "$@" --http-socket "$POD_IP:5000"
+        - listen
         - uwsgi
-        - --http-socket
-        - $(POD_IP):5000
         - --module
         - keystone.wsgi.api:application
         - --master
@@ -308,7 +310,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-81fc0ada
+  name: keystone-config-d2d3f1ec
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -348,6 +350,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
+    moorage.internal/template-hash: 4af85af6bc56b0dd
 spec:
   backoffLimit: 4
   template:
@@ -369,7 +372,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-81fc0ada
+          name: keystone-config-d2d3f1ec
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -464,6 +467,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: d0db873e25a597ce
+    moorage.internal/template-hash: 715afcc37a4f2886
 spec:
   backoffLimit: 4
   template:
@@ -485,7 +489,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-81fc0ada
+          name: keystone-config-d2d3f1ec
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -616,7 +620,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-81fc0ada
+              name: keystone-config-d2d3f1ec
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

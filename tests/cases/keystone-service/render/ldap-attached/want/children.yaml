@@ -148,7 +148,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-ce99280d
+          name: keystone-config-bd58e6d9
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -194,9 +194,11 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         name: keystone
         command:
+        - sh
+        - -c
+        - case "${POD_IP:?}" in 127.*) ;; *:*) POD_IP="[::]" ;; *) POD_IP=0.0.0.0 ;; esac; exec "$@" --http-socket "$POD_IP:5000"
+        - listen
         - uwsgi
-        - --http-socket
-        - $(POD_IP):5000
         - --eval
         - "import contextlib\nfrom keystone.wsgi.api import application as application\nfrom keystone.common import sql\n@contextlib.contextmanager\ndef\
           \ locked(begin=sql.session_for_write):\n    with begin() as session:\n        session.connection().exec_driver_sql(\"DELETE FROM alembic_version\
@@ -330,7 +332,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-ce99280d
+  name: keystone-config-bd58e6d9
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -392,6 +394,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: f4eb230d49954efd
+    moorage.internal/template-hash: ddaf27840a905b7b
 spec:
   backoffLimit: 4
   template:
@@ -421,7 +424,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-ce99280d
+          name: keystone-config-bd58e6d9
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -496,6 +499,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 4b4936ec3a6076da
+    moorage.internal/template-hash: f97197d38498fc42
 spec:
   backoffLimit: 4
   template:
@@ -525,7 +529,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-ce99280d
+          name: keystone-config-bd58e6d9
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -644,7 +648,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-ce99280d
+              name: keystone-config-bd58e6d9
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

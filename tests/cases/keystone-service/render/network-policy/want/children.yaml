@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-7d480995
+          name: keystone-config-b33e04ee
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -191,9 +191,11 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         name: keystone
         command:
+        - sh
+        - -c
+        - case "${POD_IP:?}" in 127.*) ;; *:*) POD_IP="[::]" ;; *) POD_IP=0.0.0.0 ;; esac; exec "$@" --http-socket "$POD_IP:5000"
+        - listen
         - uwsgi
-        - --http-socket
-        - $(POD_IP):5000
         - --module
         - keystone.wsgi.api:application
         - --master
@@ -325,7 +327,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-7d480995
+  name: keystone-config-b33e04ee
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -386,6 +388,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
+    moorage.internal/template-hash: 0873497180da084f
 spec:
   backoffLimit: 4
   template:
@@ -407,7 +410,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-7d480995
+          name: keystone-config-b33e04ee
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -510,6 +513,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 3d0b5cdd50204701
+    moorage.internal/template-hash: 3b4c0143aba08f6a
 spec:
   backoffLimit: 4
   template:
@@ -531,7 +535,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-7d480995
+          name: keystone-config-b33e04ee
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -727,7 +731,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-7d480995
+              name: keystone-config-b33e04ee
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

@@ -148,7 +148,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-46bf9e84
+          name: keystone-config-b31b2802
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -310,6 +310,10 @@ spec:
       - name: federation-proxy
         image: moorage/keystone-federation-proxy:2.4
         command:
+        - sh
+        - -c
+        - case "${POD_IP:?}" in 127.*) ;; *:*) POD_IP="[::]" ;; *) POD_IP=0.0.0.0 ;; esac; exec "$@"
+        - listen
         - apache2
         - -DFOREGROUND
         - -f
@@ -431,7 +435,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-46bf9e84
+  name: keystone-config-b31b2802
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -498,6 +502,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: f4eb230d49954efd
+    moorage.internal/template-hash: 178f978e5b5ffe63
 spec:
   backoffLimit: 4
   template:
@@ -527,7 +532,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-46bf9e84
+          name: keystone-config-b31b2802
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -602,6 +607,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 4b4936ec3a6076da
+    moorage.internal/template-hash: d694ace985c610fa
 spec:
   backoffLimit: 4
   template:
@@ -631,7 +637,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-46bf9e84
+          name: keystone-config-b31b2802
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -750,7 +756,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-46bf9e84
+              name: keystone-config-b31b2802
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

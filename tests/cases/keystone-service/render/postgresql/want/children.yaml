@@ -117,7 +117,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-3b20e799
+          name: keystone-config-5d48bbbb
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -184,9 +184,11 @@ spec:
         terminationMessagePolicy: FallbackToLogsOnError
         name: keystone
         command:
+        - sh
+        - -c
+        - case "${POD_IP:?}" in 127.*) ;; *:*) POD_IP="[::]" ;; *) POD_IP=0.0.0.0 ;; esac; exec "$@" --http-socket "$POD_IP:5000"
+        - listen
         - uwsgi
-        - --http-socket
-        - $(POD_IP):5000
         - --module
         - keystone.wsgi.api:application
         - --master
@@ -318,7 +320,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-3b20e799
+  name: keystone-config-5d48bbbb
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -356,6 +358,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 4e0d38f29dca5c5b
+    moorage.internal/template-hash: 18652363edb15cd1
 spec:
   backoffLimit: 4
   template:
@@ -377,7 +380,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-3b20e799
+          name: keystone-config-5d48bbbb
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -480,6 +483,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: ba881242d2a91781
+    moorage.internal/template-hash: 1d4b501198e221b0
 spec:
   backoffLimit: 4
   template:
@@ -501,7 +505,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-3b20e799
+          name: keystone-config-5d48bbbb
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -640,7 +644,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-3b20e799
+              name: keystone-config-5d48bbbb
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

@@ -152,7 +152,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-8a462dc6
+          name: keystone-config-0e58d511
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -316,6 +316,10 @@ spec:
       - name: federation-proxy
         image: moorage/keystone-federation-proxy:2.4
         command:
+        - sh
+        - -c
+        - case "${POD_IP:?}" in 127.*) ;; *:*) POD_IP="[::]" ;; *) POD_IP=0.0.0.0 ;; esac; exec "$@"
+        - listen
         - apache2
         - -DFOREGROUND
         - -f
@@ -439,7 +443,7 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: keystone-config-8a462dc6
+  name: keystone-config-0e58d511
   namespace: openstack
   labels:
     app.kubernetes.io/name: keystone
@@ -507,6 +511,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: f4eb230d49954efd
+    moorage.internal/template-hash: 24873af7c20f7f04
 spec:
   backoffLimit: 4
   template:
@@ -536,7 +541,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-8a462dc6
+          name: keystone-config-0e58d511
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -611,6 +616,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: d04569193c2b9df2
+    moorage.internal/template-hash: 8d8f0ea8f5bd1602
 spec:
   backoffLimit: 4
   template:
@@ -640,7 +646,7 @@ spec:
       volumes:
       - name: config
         configMap:
-          name: keystone-config-8a462dc6
+          name: keystone-config-0e58d511
       - name: fernet-keys
         secret:
           secretName: keystone-fernet-keys
@@ -759,7 +765,7 @@ spec:
           volumes:
           - name: config
             configMap:
-              name: keystone-config-8a462dc6
+              name: keystone-config-0e58d511
           - name: fernet-keys
             secret:
               secretName: keystone-fernet-keys

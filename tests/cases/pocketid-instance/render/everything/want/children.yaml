@@ -172,6 +172,7 @@ spec:
         example.org/owner: id
         pocketid.internal/static-api-key-hash: 51215502af145dcb
         pocketid.internal/settings-hash: c20c8828bb5363d6
+        moorage.internal/listen-env: HOST,OTEL_EXPORTER_PROMETHEUS_HOST
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -187,7 +188,7 @@ spec:
             fieldRef:
               fieldPath: status.podIP
         - name: HOST
-          value: $(POD_IP)
+          value: 0.0.0.0
         - name: PORT
           value: '1411'
         - name: ACTORS_HOST
@@ -203,7 +204,7 @@ spec:
               name: main-static-api-key
               key: token
         - name: OTEL_EXPORTER_PROMETHEUS_HOST
-          value: $(POD_IP)
+          value: 0.0.0.0
         - name: APP_URL
           value: https://id.example.org
         - name: INTERNAL_APP_URL

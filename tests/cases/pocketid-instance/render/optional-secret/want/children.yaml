@@ -127,6 +127,7 @@ spec:
       annotations:
         pocketid.internal/static-api-key-hash: 51215502af145dcb
         pocketid.internal/settings-hash: 8e80f60e61071f4b
+        moorage.internal/listen-env: HOST,OTEL_EXPORTER_PROMETHEUS_HOST
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -147,7 +148,7 @@ spec:
             fieldRef:
               fieldPath: status.podIP
         - name: HOST
-          value: $(POD_IP)
+          value: 0.0.0.0
         - name: PORT
           value: '1411'
         - name: ACTORS_HOST

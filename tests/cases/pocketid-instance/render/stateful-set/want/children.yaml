@@ -106,6 +106,7 @@ spec:
         managed-by: pocket-id-operator
       annotations:
         pocketid.internal/static-api-key-hash: 51215502af145dcb
+        moorage.internal/listen-env: HOST,OTEL_EXPORTER_PROMETHEUS_HOST
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -126,7 +127,7 @@ spec:
             fieldRef:
               fieldPath: status.podIP
         - name: HOST
-          value: $(POD_IP)
+          value: 0.0.0.0
         - name: PORT
           value: '1411'
         - name: ACTORS_HOST

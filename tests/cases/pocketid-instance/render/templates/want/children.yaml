@@ -118,6 +118,7 @@ spec:
         tier: front
       annotations:
         pocketid.internal/static-api-key-hash: 51215502af145dcb
+        moorage.internal/listen-env: HOST,OTEL_EXPORTER_PROMETHEUS_HOST
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -133,7 +134,7 @@ spec:
             fieldRef:
               fieldPath: status.podIP
         - name: HOST
-          value: $(POD_IP)
+          value: 0.0.0.0
         - name: PORT
           value: '1411'
         - name: ACTORS_HOST

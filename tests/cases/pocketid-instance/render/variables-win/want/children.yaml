@@ -106,6 +106,7 @@ spec:
         managed-by: pocket-id-operator
       annotations:
         pocketid.internal/static-api-key-hash: 51215502af145dcb
+        moorage.internal/listen-env: OTEL_EXPORTER_PROMETHEUS_HOST
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

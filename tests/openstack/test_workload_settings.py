@@ -1,0 +1,183 @@
+"""Resources, node placement and the cluster's domain in everything that the examples render."""
+
+from pathlib import Path
+
+import pytest
+import yaml
+from tests.cinder.scene import KEY
+from tests.keystone.folders import CASES
+from tests.keystone.service import given
+
+from moorage.app.systems import ADMISSIONS
+from moorage.cinder import offline as cinder
+from moorage.cinder.types.service import parse_cinder
+from moorage.core import cluster_domain
+from moorage.core.secret import SecretText
+from moorage.keystone import offline as keystone
+from moorage.keystone.service import manifests
+from moorage.keystone.service.render import desired_state
+from moorage.node.pods.environment import PodContext, environment
+from moorage.openstack.jobs import JobReasons, next_step
+from moorage.openstack.pods import REQUIRED
+from moorage.pocketid.instance.workload.pods import Keys, server_container, template
+from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.runtime.children import Remove
+from moorage.runtime.offline import lint
+from moorage.runtime.serving import parse_bind
+from moorage.runtime.webhook.server import WebhookLocation
+
+EXAMPLES = Path(__file__).parents[2] / "examples"
+TERM = {"labelSelector": {"matchLabels": {"app": "x"}}, "topologyKey": "zone"}
+NODES = {REQUIRED: {"nodeSelectorTerms": [{"matchExpressions": [{"key": "zone", "operator": "Exists"}]}]}}
+PLACEMENT = {
+    "imagePullSecrets": [{"name": "registry"}],
+    "nodeSelector": {"example.org/role": "control"},
+    "tolerations": [{"key": "control", "operator": "Exists", "effect": "NoSchedule"}],
+}
+AFFINITY = {"nodeAffinity": NODES, "podAffinity": {REQUIRED: [TERM]}, "podAntiAffinity": {REQUIRED: [TERM]}}
+
+
+def linted(*patterns, **specs):
+    """Lint example files. `specs` are merged into the resources of those kinds."""
+    paths = [path for pattern in patterns for path in sorted(EXAMPLES.glob(pattern))]
+    documents = [item for path in paths for item in yaml.safe_load_all(path.read_text())]
+    metadata = {"name": "ceph-client-cinder", "namespace": "openstack"}
+    documents.append({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"userKey": KEY}})
+    changed = [given.bend(item, {"spec": specs[item["kind"]]}) if item["kind"] in specs else item for item in documents]
+    return lint([("", 0, item) for item in changed], (), ADMISSIONS)
+
+
+def children(settings=None, federation=None, **cinder_spec):
+    blocks = {name: {"deployment": settings} for name in ("api", "scheduler", "volume")} if settings else {}
+    specs = {"Keystone": {"deployment": settings} if settings else {}, "Cinder": given.bend(blocks, cinder_spec)}
+    specs["Keystone"]["federation"] = federation or {}
+    first = linted("keystone-oidc/*.yaml", **specs, KeystoneIdentityBackend={"oidc": {"caBundleSecretRef": None}})
+    second = linted("cinder/[14]*.yaml", "cinder-backends/*.yaml", **specs)
+    rendered = (keystone.render(first.admitted, first.others), cinder.render(second.admitted, second.others))
+    return [child for item in rendered for child in item.children]
+
+
+def pod_specs(objects):
+    for obj in objects:
+        if obj["kind"] in ("Deployment", "Job", "CronJob"):
+            spec = obj["spec"]["jobTemplate"]["spec"] if obj["kind"] == "CronJob" else obj["spec"]
+            yield obj["kind"], spec["template"]["spec"]
+
+
+def containers(objects):
+    return [item for _, pod in pod_specs(objects) for item in (*pod.get("initContainers", ()), *pod["containers"])]
+
+
+def findings(severity, **specs):
+    found = linted("cinder/[134]*.yaml", **specs).findings
+    return [item for item in found if item.severity == severity]
+
+
+def test_every_container_has_what_a_quota_counts():
+    found = containers(children())
+    assert {"keystone-manage", "federation-proxy", "cinder-manage", "monitor", "mount"} <= {c["name"] for c in found}
+    for container in found:
+        assert [set(container["resources"][block]) for block in ("requests", "limits")] == [{"cpu", "memory"}] * 2
+
+
+def test_sidecar_resources_can_be_set():
+    resources = {"limits": {"memory": "99Mi"}}
+    found = containers(children(volume={"sidecarResources": resources}))
+    assert {item["name"] for item in found if item["resources"] == resources} == {"monitor", "mount"}
+    found = containers(children(federation={"proxyResources": resources}))
+    assert {item["name"] for item in found if item["resources"] == resources} == {"federation-proxy"}
+
+
+def test_placement_reaches_every_pod_but_jobs_omit_anti_affinity():
+    pods = list(pod_specs(children({**PLACEMENT, "affinity": AFFINITY})))
+    assert {kind for kind, _ in pods} == {"Deployment", "Job", "CronJob"}
+    for kind, pod in pods:
+        assert {name: pod[name] for name in PLACEMENT} == PLACEMENT
+        assert pod["affinity"]["nodeAffinity"] == NODES
+        assert ("podAntiAffinity" in pod["affinity"]) == (kind == "Deployment")
+        # An embedded database adds its own term.
+        has_claim = any("persistentVolumeClaim" in volume for volume in pod["volumes"])
+        first, *more = pod["affinity"]["podAffinity"][REQUIRED]
+        assert (first, len(more)) == (TERM, has_claim)
+
+
+@pytest.mark.parametrize(
+    ("settings", "path"),
+    [
+        ({"nodeSelector": {"a b": "c"}}, "nodeSelector"),
+        ({"nodeSelector": {"a": "b c"}}, "nodeSelector[a]"),
+        ({"tolerations": [{"value": "x"}]}, "tolerations[0].key"),
+        ({"tolerations": [{"key": "a", "operator": "Exists", "value": "x"}]}, "tolerations[0].value"),
+        ({"tolerations": [{"key": "a", "tolerationSeconds": 5}]}, "tolerations[0].effect"),
+        ({"affinity": {"podAffinity": {"required": []}}}, "affinity.podAffinity"),
+        ({"affinity": {"podAffinity": {REQUIRED: TERM}}}, f"affinity.podAffinity.{REQUIRED}"),
+        ({"affinity": {"nodeAffinity": {REQUIRED: []}}}, f"affinity.nodeAffinity.{REQUIRED}.nodeSelectorTerms"),
+    ],
+)
+def test_bad_placement_is_refused(settings, path):
+    found = findings("error", Keystone={"deployment": settings}, Cinder={"volume": {"deployment": settings}})
+    assert {item.path for item in found} == {f"spec.deployment.{path}", f"spec.volume.deployment.{path}"}
+
+
+@pytest.mark.parametrize(
+    ("processes", "limit", "advice"),
+    [(6, None, ""), (7, None, "at most 6"), (7, "1Gi", ""), (1, "64Mi", "limits.memory"), (64, 0, "")],
+)
+def test_workers_that_exceed_the_memory_limit_get_a_warning(processes, limit, advice):
+    deployment = {} if limit is None else {"deployment": {"resources": {"limits": {"memory": limit} if limit else {}}}}
+    found = findings("warning", Keystone={"uwsgi": {"processes": processes}, **deployment})
+    messages = [item.message for item in found if item.message.startswith("spec.uwsgi.processes: ")]
+    assert [text.endswith(advice) for text in messages] == ([True] if advice else [])
+
+
+def test_cinder_workers_are_compared_with_cinders_default_limit():
+    found = findings("warning", Cinder={"api": {"uwsgi": {"processes": 9}}})
+    [message] = [item.message for item in found if item.message.startswith("spec.api.uwsgi.processes: ")]
+    assert "limit of 1Gi" in message
+    assert message.endswith("at most 8")
+
+
+@pytest.mark.parametrize(
+    ("changed", "ready", "cause", "replaced"),
+    [(True, 0, "stuck", True), (False, 0, "stuck", False), (True, 1, "an earlier pod failed", False), (True, 0, None, False)],
+)  # fmt: skip
+def test_a_new_template_replaces_only_a_job_that_is_stuck(changed, ready, cause, replaced):
+    live = {**manifests.db_sync(given.keystone(), "config"), "status": {"active": 1, "ready": ready}}
+    desired = manifests.db_sync(given.keystone({"deployment": PLACEMENT} if changed else None), "config")
+    step = next_step(desired, live, JobReasons("Running", "Failed", 60), given.time(given.NOW), cause)
+    assert isinstance(step, Remove) == replaced
+    assert replaced or step.after <= 10
+
+
+@pytest.fixture
+def other_domain():
+    cluster_domain.configure("k8s.example")
+    yield
+    cluster_domain.configure(cluster_domain.DEFAULT)
+
+
+@pytest.mark.usefixtures("other_domain")
+def test_generated_names_use_the_cluster_domain():
+    case = given.load(CASES / "keystone-service" / "render" / "all-types-on-three-replicas" / "given.yaml")
+    proxy_files = repr(desired_state(given.inputs(case)).federation_files.data)
+    assert "http://keystone-saml.openstack.svc.k8s.example:5050/" in proxy_files
+    assert given.keystone().internal_endpoint == "http://keystone.openstack.svc.k8s.example:5000/v3"
+    [declared] = linted("cinder/40-cinder.yaml").admitted
+    assert parse_cinder(declared).internal_endpoint == "http://cinder.openstack.svc.k8s.example:8776/v3"
+    assert "moorage-webhook.moorage-system.svc.k8s.example" in WebhookLocation().names
+    assert cluster_domain.service_of("a.b.svc.k8s.example") == cluster_domain.service_of("a.b.svc") == ("a", "b")
+    assert cluster_domain.service_of("a.b.svc.cluster.local") is None
+
+
+@pytest.mark.parametrize("host", ["10.0.0.1", "fd00::1"])
+def test_a_bind_address_may_have_brackets_in_both_families(host):
+    assert parse_bind(f"[{host}]:8080") == (host, 8080)
+
+
+@pytest.mark.parametrize(("env", "host"), [([], "127.96.0.5"), ([{"name": "HOST", "value": "0.0.0.0"}], "0.0.0.0")])
+def test_on_one_machine_pocket_id_keeps_to_its_address_unless_the_spec_sets_one(env, host):
+    [declared] = linted("pocketid-deployed/10-instance.yaml", PocketIDInstance={"env": env}).admitted
+    pod = template(INSTANCE.parse(declared), "pocket-id:v2.17.0", Keys(SecretText("a"), SecretText("b")))
+    [variable] = [item for item in server_container(pod)["env"] if item["name"] == "HOST"]
+    assert variable["value"] == "0.0.0.0"
+    assert environment({"env": [variable]}, PodContext(pod, lambda *_: None, "127.96.0.5")) == {"HOST": host}
