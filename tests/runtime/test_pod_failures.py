@@ -1,10 +1,13 @@
 """Causes in pod statuses, with the shapes that the kubelet and the scheduler write."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from moorage.core.remote_errors import redact
 from moorage.runtime.log_lines import relevant_line
 from moorage.runtime.pod_failures import SERVING, failure_messages, has_container_error, pod_failure
+from moorage.runtime.workload_failures import workload_failures
 
 IMAGE = "registry.example/keystone:30"
 OSLO = "2026-03-01 10:00:00.150 3"
@@ -104,3 +107,37 @@ def logged_traceback(last):
 )  # fmt: skip
 def test_the_relevant_line_skips_routine_output(output, expected):
     assert relevant_line(output) == expected
+
+
+def event(reason, message, at="2026-03-01T10:00:00Z"):
+    return {"metadata": {}, "type": "Warning", "reason": reason, "message": message, "lastTimestamp": at}
+
+
+async def explained(pods, workloads, events):
+    async def list_events(_kind, _namespace, fields):
+        assert fields == "involvedObject.uid=subject"
+        return SimpleNamespace(items=events)
+
+    return await workload_failures(SimpleNamespace(client=SimpleNamespace(list=list_events)), pods, workloads, redact)
+
+
+async def test_a_failed_mount_is_read_from_the_pods_events():
+    waiting = pod(phase="Pending", conditions=[{"type": "PodReadyToStartContainers", "status": "False"}])
+    waiting["metadata"]["uid"], waiting["spec"]["nodeName"] = "subject", "node"
+    message = 'MountVolume.SetUp failed for volume "tls" : secret "tls" not found'
+    events = [event("FailedMount", message), event("Scheduled", "Successfully assigned")]
+    assert await explained([waiting], [], events) == {SERVING: f"FailedMount: {message}"}
+
+
+@pytest.mark.parametrize(
+    ("refused_at", "expected"),
+    [("10:00:09", "cannot create a pod: exceeded quota: q"), ("09:59:00", 'container "api" exited with code 1: boom')],
+)
+async def test_a_job_reports_the_later_of_a_refusal_and_a_failed_pod(refused_at, expected):
+    job = {"kind": "Job", "metadata": {"name": "sync", "namespace": "cloud", "uid": "subject"}}
+    failed = pod(phase="Failed", containerStatuses=[{"name": "api", "state": ended(1, message="boom")}])
+    owner = {"apiVersion": "batch/v1", "kind": "Job", "name": "sync", "uid": "subject", "controller": True}
+    failed["metadata"] |= {"labels": {"batch.kubernetes.io/job-name": "sync"}, "ownerReferences": [owner]}
+    message = '(combined from similar events): Error creating: pods "sync-x7k2p" is forbidden: exceeded quota: q'
+    refusal = event("FailedCreate", message, f"2026-03-01T{refused_at}Z")
+    assert await explained([failed], [job], [refusal]) == {"sync": expected}

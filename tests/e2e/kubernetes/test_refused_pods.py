@@ -28,7 +28,7 @@ ROOMY = dict.fromkeys(("requests.cpu", "limits.cpu"), "99") | dict.fromkeys(
 def namespace(tmp_path_factory):
     """Create namespaces under Pod Security `restricted` and a quota, with the operator running on its own role."""
     folder = tmp_path_factory.mktemp("refusals")
-    with kubernetes(folder, controllers=f"{CONTROLLERS},{WORKLOAD_CONTROLLERS}") as api:
+    with kubernetes(folder, extra=("--allow-privileged",), controllers=f"{CONTROLLERS},{WORKLOAD_CONTROLLERS}") as api:
         system = Kubectl(api.kubeconfig, folder, "moorage-system", BUILT)
         _install(system)
         system("delete", "mutatingwebhookconfigurations,validatingwebhookconfigurations", "--all")
@@ -61,12 +61,15 @@ def apply(kubectl, *paths, **spec):
 
 def wait_for(kubectl, kind, *fragments):
     """Return the reason once both the Ready condition and `moorage status` contain the fragments."""
+    seen = set()
 
     def reason():
         [obj] = json.loads(kubectl("get", kind, "-o", "json"))["items"]
         state = state_of(obj)
         ready = "".join(item["message"] for item in state.conditions if item["type"] == "Ready")
-        print(state.reason, state.message)
+        if state.message not in seen:
+            seen.add(state.message)
+            print(state.reason, state.message)
         return all(text in ready and text in state.message for text in fragments) and state.reason
 
     poll(reason, what=f"{fragments} in the status of the {kind}", limit=45)
@@ -83,7 +86,7 @@ def stuck(namespace):
         apply(found[name], "keystone-ldap/10-secrets.yaml", "keystone-ldap/20-keystone.yaml")
     apply(found["cinder"], "cinder/10-secrets.yaml", "cinder/40-cinder.yaml")
     apply(found["deployment"], "pocketid-deployed/10-instance.yaml")
-    unsafe = {"deploymentType": "StatefulSet", "containerSecurityContext": {"privileged": True}}
+    unsafe = {"deploymentType": "StatefulSet", "containerSecurityContext": {"allowPrivilegeEscalation": True}}
     apply(found["security"], "pocketid-deployed/10-instance.yaml", **unsafe)
     return found
 
