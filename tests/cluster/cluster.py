@@ -93,8 +93,9 @@ class Cluster:
 
     def create_namespace(self, name, quota=QUOTA):
         """Create a namespace under Pod Security `restricted`, with a quota unless it is None."""
-        labels = {"pod-security.kubernetes.io/enforce": "restricted"}
-        self.apply(name, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels}})
+        self.apply(name, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
+        # Not part of the manifest, or applying an example's Namespace would remove the label.
+        self.kubectl("label", "namespace", name, "pod-security.kubernetes.io/enforce=restricted", "--overwrite")
         if quota:
             self.set_quota(name, quota)
 
@@ -167,7 +168,7 @@ class Cluster:
         script = f"""
             moorage status -A
             kubectl get pods -A
-            kubectl get events -A --field-selector type=Warning | tail -30
+            kubectl get events -A --field-selector type=Warning,reason!=Unhealthy | tail -20
             kubectl -n {SYSTEM} logs --selector app.kubernetes.io/name=moorage --tail 20 --prefix
             true"""
         return self.run("bash", "-c", f"exec 2>&1; {script}")

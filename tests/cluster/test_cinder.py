@@ -74,7 +74,7 @@ def test_the_nfs_sidecars_mount_reaches_the_unprivileged_volume_service(cluster,
         return " ".join(item["message"] for item in status.get("conditions", ()))
 
     cluster.apply(NAMESPACE, *cluster.example("cinder-backends/nfs.yaml"))
-    eventually(lambda: "PodSecurity" in messages())
+    eventually(lambda: "PodSecurity" in messages(), 60)
 
     cluster.follow("1. Prepare the mount", "docs/guides/cinder-nfs.md")
     cluster.wait(NAMESPACE, "cinderbackend/nfs-a", "ServiceUp")
