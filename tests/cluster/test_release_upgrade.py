@@ -16,6 +16,8 @@ BACKEND = "keystoneidentitybackend/planetexpress"
 @pytest.fixture
 def released(cluster, directory):
     """The release's chart, image and example. Its Jobs have no resources, so there is no quota yet."""
+    if ":" in cluster.get("default", "service/kubernetes")["spec"]["clusterIP"]:
+        pytest.skip("that release does not work on IPv6")
     tree = Path(os.environ["CLUSTER_HOME"], RELEASE)
     cluster.create_namespace(SYSTEM)
     image = f"image.repository={cluster.registry}/moorage,image.tag={RELEASE}"
