@@ -4,7 +4,7 @@ import pytest
 from tests.cluster.cluster import QUOTA, condition, eventually
 
 NAMESPACE, FULL = "moorage-test-causes", "moorage-test-full"
-MEMORY = {"requests": {"memory": "16Mi"}, "limits": {"memory": "16Mi"}}
+MEMORY = {"requests": {"cpu": "50m", "memory": "16Mi"}, "limits": {"memory": "16Mi"}}
 CASES = {
     "quota": ({}, ["exceeded quota"]),
     "claim": ({"database": {"embedded": {"storageClassName": "absent"}}}, ["unbound"]),
@@ -14,7 +14,7 @@ CASES = {
         ["cannot pull image", "localhost/absent"],
     ),
     "memory": ({"deployment": {"replicas": 1, "resources": MEMORY}}, ["oomkilled"]),
-    "crash": ({"extraConfig": {"token": {"provider": "absent"}}}, ["absent"]),
+    "crash": ({"extraConfig": {"token": {"provider": "absent"}}}, ["crashloopbackoff", "unable to find 'absent'"]),
 }
 
 
