@@ -22,7 +22,7 @@ _BOUNDS = ("enum", "const", "minimum", "maximum", "exclusiveMinimum")
 def systems() -> str:
     """Each system's kinds, API group and RBAC rules, from which the chart selects."""
     found = {
-        system.package.removeprefix("moorage."): {
+        system.name: {
             "group": system.kinds[0].group,
             "kinds": list(system.folders),
             "rules": rules(system.kinds, system.rules),

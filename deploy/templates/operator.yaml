@@ -45,9 +45,12 @@ spec:
             # The API server keeps sending admission requests to a terminating pod for a few seconds.
             - --shutdown-delay=10s
             {{- if not $selected.everything }}
-            {{- range $selected.kinds }}
-            - --kinds={{ . }}
+            {{- range $selected.names }}
+            - --systems={{ . }}
             {{- end }}
+            {{- end }}
+            {{- range .Values.kinds }}
+            - --kinds={{ . }}
             {{- end }}
             {{- if ne (include "moorage.clusterDomain" .) "cluster.local" }}
             - --cluster-domain={{ .Values.clusterDomain }}

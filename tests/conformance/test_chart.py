@@ -6,10 +6,12 @@ cannot differ.
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import subprocess
 import sys
+import urllib.request
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -17,7 +19,9 @@ from typing import Any
 import pytest
 import yaml
 from tests.real.kubectl import Kubectl, programs
-from tests.real.kubernetes import BIN, Kubernetes, built, kubernetes
+from tests.real.kubernetes import BIN, Kubernetes, built, kubernetes, write_kubeconfig
+from tests.real.ports import free_port
+from tests.real.process import Command, running
 
 from moorage import __version__
 from moorage.app.systems import KINDS, SYSTEMS
@@ -267,9 +271,9 @@ def test_the_delegation_service_loads_the_rendered_configuration(tmp_path):
     assert config.keystone.username == "a#b c"
 
 
-@pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: system.package)
+@pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: system.name)
 def test_one_system_gets_only_its_own_rules_webhooks_and_controllers(system):
-    documents = rendered(*NO_OPERATOR, f"systems.{system.package.removeprefix('moorage.')}=true")
+    documents = rendered(*NO_OPERATOR, f"systems.{system.name}=true")
     named = {(item["kind"], item["metadata"]["name"]): item for item in documents}
 
     granted = named["ClusterRole", "moorage-operator"]["rules"]
@@ -278,8 +282,7 @@ def test_one_system_gets_only_its_own_rules_webhooks_and_controllers(system):
     for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"):
         hooked = {hook["rules"][0]["resources"][0] for hook in named[kind, "moorage"]["webhooks"]}
         assert hooked == {item.plural for item in system.kinds}
-    selected = [word.removeprefix("--kinds=") for word in container(documents)["args"] if word.startswith("--kinds=")]
-    assert selected == list(system.folders)
+    assert [word for word in container(documents)["args"] if "--systems" in word] == [f"--systems={system.name}"]
 
 
 def test_a_namespaced_installation_has_cluster_wide_rules_only_for_cluster_scoped_kinds():
@@ -306,4 +309,31 @@ def test_the_chart_renders_without_the_values_added_since_the_first_release():
     assert [item for item in documents if item["kind"] != "Deployment"] == [
         item for item in rendered() if item["kind"] != "Deployment"
     ]
-    assert not [word for word in container(documents)["args"] if word.startswith(("--kinds", "--cluster"))]
+    assert not [word for word in container(documents)["args"] if word.startswith(("--systems", "--cluster"))]
+
+
+def is_ready(port):
+    with contextlib.suppress(OSError), urllib.request.urlopen(f"http://127.0.0.1:{port}/readyz", timeout=5):
+        return True
+    return False
+
+
+@pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: system.name)
+def test_one_system_in_one_namespace_becomes_ready_with_the_charts_roles(api, tmp_path, system):
+    documents = rendered(*NO_OPERATOR, f"systems.{system.name}=true", "watchNamespace=default")
+    kubectl = Kubectl(api.kubeconfig, tmp_path, "", programs()[-1])
+    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": SPACE}}
+    kubectl("apply", "--server-side", "--force-conflicts", "-f", "-", given=yaml.safe_dump_all([namespace, *documents]))
+    kubectl("wait", "--for=condition=Established", "crd", "--all")
+    token = kubectl("create", "token", "moorage", "--namespace", SPACE).strip()
+    health = free_port()
+    argv = [
+        *(sys.executable, "-m", "moorage.cli", *container(documents)["args"]),
+        *("--kubeconfig", str(write_kubeconfig(tmp_path / "kubeconfig", api.url, token)), "--shutdown-delay=0s"),
+        *(f"--health-bind=127.0.0.1:{health}", "--metrics-bind=127.0.0.1:0", "--webhook-bind=127.0.0.1:0"),
+    ]
+
+    with running(Command("operator", argv, tmp_path), ready=lambda: is_ready(health)) as process:
+        process.wait_until(lambda: '"leading"' in process.log.read_text())
+
+    assert "forbidden" not in process.log.read_text()

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-from moorage.app.systems import ADMISSIONS, CONTROLLERS, KINDS
+from moorage.app.systems import CONTROLLERS, KINDS, SYSTEMS, admissions_of
 from moorage.core import cluster_domain as dns_domain
 from moorage.core.addresses import Network, UnusableNetwork, parse_networks
 from moorage.core.errors import InputError
@@ -50,8 +50,18 @@ class RunOptions:
     clusters_namespace: str = CLUSTERS_NAMESPACE
     shutdown_delay: float = 0.0
     cluster_domain: str = dns_domain.DEFAULT
+    systems: tuple[str, ...] = ()
+    """Empty means all. Unlike `kinds`, this also limits the webhooks, and so the kinds that are watched."""
 
     def __post_init__(self) -> None:
+        known = [system.name for system in SYSTEMS]
+        if unknown := sorted(set(self.systems) - set(known)):
+            raise InputError("--systems", f"no such system: {', '.join(unknown)}", f"Known systems: {', '.join(known)}")
+        for kind in self.kinds if self.systems else ():
+            if kind.lower() not in {name.lower() for name in _kinds_of(self.systems)}:
+                raise InputError(
+                    "--kinds", f"{kind} is not a kind of the selected systems", "Add its system to --systems"
+                )
         if dns1123_label(self.clusters_namespace):
             why = f"{self.clusters_namespace!r} is not a namespace name"
             raise InputError("--clusters-namespace", why, "Use lowercase letters, digits and hyphens")
@@ -76,8 +86,10 @@ async def _run(options: RunOptions) -> None:
         loop.add_signal_handler(name, stop.set)
     async with Client(_connection(options)) as client:
         if options.webhooks and options.webhook_url:
-            await first_of(stop.wait(), _register(client, options.webhook_url))
-        await Operator(_controllers(options.kinds), client, _options(options, client)).run(stop)
+            await first_of(stop.wait(), _register(client, options.webhook_url, options.systems))
+        await Operator(
+            _controllers(options.kinds or _kinds_of(options.systems)), client, _options(options, client)
+        ).run(stop)
 
 
 def _connection(options: RunOptions) -> Connection:
@@ -86,6 +98,10 @@ def _connection(options: RunOptions) -> Connection:
     if not named and os.environ.get("KUBERNETES_SERVICE_HOST"):
         return in_cluster()
     return load_kubeconfig(options.kubeconfig, options.context)
+
+
+def _kinds_of(systems: Sequence[str]) -> list[str]:
+    return [kind for system in SYSTEMS if not systems or system.name in systems for kind in system.folders]
 
 
 def _controllers(kinds: Sequence[str]) -> list[ControllerSpec[Any, Any]]:
@@ -106,7 +122,7 @@ def _options(options: RunOptions, client: Client) -> Options:
         leadership=Leadership(Key(namespace, "moorage")) if options.leader_elect else None,
         health_bind=options.health_bind,
         metrics_bind=options.metrics_bind,
-        admissions=ADMISSIONS,
+        admissions=admissions_of(_kinds_of(options.systems)),
         webhooks=WebhookServing(options.webhook_bind, source) if options.webhooks else None,
         allowed=options.allowed,
         clusters_namespace=options.clusters_namespace,
@@ -129,14 +145,14 @@ def allowed_networks(text: str) -> tuple[Network, ...]:
         raise InputError("--federation-metadata-allow-cidrs", str(error)) from error
 
 
-async def _register(client: Client, url: str) -> None:
+async def _register(client: Client, url: str, systems: Sequence[str] = ()) -> None:
     """Point the webhook configurations at a URL. The webhook server adds the CA bundle later.
 
     The list is replaced whole, because a webhook cannot have both a URL and the Service reference from `moorage crds`.
     """
     if not url.startswith("https://"):
         raise InputError("--webhook-url", f"{url} is not https", "The API server calls webhooks over https only")
-    for configuration in webhook_configurations(ADMISSIONS, {"url": url}):
+    for configuration in webhook_configurations(admissions_of(_kinds_of(systems)), {"url": url}):
         mutating = configuration["kind"] == "MutatingWebhookConfiguration"
         await _registered(client, MUTATING_WEBHOOKS if mutating else VALIDATING_WEBHOOKS, configuration)
 

@@ -14,6 +14,11 @@ from moorage.cli.options import (
 
 
 @click.command("run")
+@click.option(
+    "--systems",
+    multiple=True,
+    help="Run only this system's controllers and webhooks: keystone, cinder, pocketid or delegation. Repeatable.",
+)
 @click.option("--kinds", multiple=True, help="Reconcile only this kind. Repeatable. Default: all.")
 @click.option("--namespace", "-n", help="Watch only this namespace. Default: the whole cluster.")
 @click.option("--leader-elect/--no-leader-elect", default=True, help="Elect a leader among replicas with a Lease.")
@@ -59,6 +64,7 @@ def command(
     federation_metadata_allow_cidrs: str,
     kubeconfig: str | None,
     context: str | None,
+    systems: tuple[str, ...] = (),
 ) -> None:
     """Run the operator against a Kubernetes cluster.
 
@@ -69,6 +75,7 @@ def command(
     run_operator(
         RunOptions(
             kinds=tuple(kinds or ()),
+            systems=systems,
             namespace=namespace or "",
             leader_elect=leader_elect,
             webhooks=webhooks,

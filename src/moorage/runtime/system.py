@@ -33,6 +33,10 @@ class System:
     access: str
     types: str = "types.{folder}"
 
+    @property
+    def name(self) -> str:
+        return self.package.rpartition(".")[2]
+
     @cached_property
     def kinds(self) -> tuple[Kind[Any], ...]:
         return tuple(self._import(self.types.format(folder=folder)).KIND for folder in self.folders.values())
