@@ -10,7 +10,7 @@ imagePullSecrets: []
 # Operator replicas. One leads and the others wait for its Lease. All of them serve the webhooks.
 replicas: 2
 
-# A disabled system gets no controllers, webhooks or RBAC rules. With all four disabled, no operator is installed.
+# A disabled system gets no controllers, webhooks or RBAC rules. Disable all four to run only `delegationService`.
 systems:
   keystone: true
   cinder: true
@@ -68,6 +68,7 @@ resources:
 nodeSelector: {}
 tolerations: []
 affinity: {}
+# Also applies to the delegation service.
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
@@ -88,6 +89,7 @@ delegationService:
     spiffe: {}
     storage: {master_key_file: master.key}
   # Each replica's claim holds its audit log, and the store unless that is etcd. Uninstalling keeps the claims.
+  # An empty class means the cluster's default, and "-" means no class.
   volume: {size: 10Gi, storageClassName: ""}
   service: {type: ClusterIP, annotations: {}}
   # For the SPIFFE Workload API socket, a trust bundle or certificates.

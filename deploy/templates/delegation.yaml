@@ -113,7 +113,7 @@ spec:
       spec:
         accessModes: [ReadWriteOnce]
         {{- with $service.volume.storageClassName }}
-        storageClassName: {{ . | quote }}
+        storageClassName: {{ trimSuffix "-" . | quote }}
         {{- end }}
         resources:
           requests: {storage: {{ $service.volume.size | quote }}}

@@ -6,8 +6,20 @@
 {{- if not (or $service.enabled (include "moorage.selected" . | fromYaml).kinds) }}
 {{- fail "systems: nothing to install. Enable a system, or set delegationService.enabled=true" }}
 {{- end }}
+{{- range $field, $labels := dict "podLabels" .Values.podLabels "delegationService.podLabels" $service.podLabels }}
+{{- range $name, $_ := $labels }}
+{{- if hasPrefix "app.kubernetes.io/" $name }}
+{{- fail (printf "%s: '%s' is reserved, because the chart's selectors use app.kubernetes.io labels. Remove it" $field $name) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- if $service.enabled }}
 {{- $config := $service.config }}
+{{- range $section, $options := $config }}
+{{- if ne (empty $options.cert_file) (empty $options.key_file) }}
+{{- fail (printf "delegationService.config.%s: set both cert_file and key_file, or neither" $section) }}
+{{- end }}
+{{- end }}
 {{- $etcd := eq (dig "storage" "backend" "sqlite" $config) "etcd" }}
 {{- if and (gt (int $service.replicas) 1) (not $etcd) }}
 {{- fail "delegationService.replicas: replicas cannot share SQLite, so a revocation would reach only one. Use 1, or set config.storage.backend=etcd" }}

@@ -48,6 +48,7 @@ EVERYTHING = (
     "env[0].name=HTTPS_PROXY",
     "env[0].value=http://proxy.example:3128",
     "clusterDomain=cloud.example",
+    "image.repository=images.example.com:5000/moorage",
     "clustersNamespaceAccess=true",
     "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0].matchExpressions[0].key=a",
     "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0].matchExpressions[0].operator=Exists",
@@ -168,7 +169,8 @@ def test_the_options_in_the_chart_are_options_of_moorage_run() -> None:
         ("systems.nova=true", "'nova' not allowed"), ("systems.cinder=no", "/systems/cinder"), ("clusterDomain=a b", "/clusterDomain"),
         ("resources.limit.memory=1Gi", "'limit' not allowed"), ("resources.limits.memory=1GB", "/resources/limits/memory"),
         ("systems.cinder=false,kinds={Cinder}", "systems.cinder"), (",".join(NO_OPERATOR), "systems: nothing"),
-        ("delegationService.enabled=true", "'public_endpoint'"),
+        ("delegationService.enabled=true", "'public_endpoint'"), ("image.repository=host:5000/moorage:1", "/image/repository"),
+        ("federationMetadataAllowCIDRs={10.0.0.0/33}", "/federationMetadataAllowCIDRs/0"),
     ],
 )  # fmt: skip
 def test_values_that_cannot_work_are_refused_by_name(setting: str, named: str) -> None:
@@ -238,6 +240,7 @@ def test_the_logo_values_reach_the_operator_unless_env_sets_them():
     ("setting", "named"),
     [
         ("replicas=2", "delegationService.replicas"),
+        ("config.interface_public.cert_file=a.crt", "delegationService.config.interface_public"),
         ("config.storage.backend=etcd", "delegationService.config.storage"),
         ("config.spiffe.bundle_file=bundle.json", "delegationService.config.spiffe"),
         ("config.keystone.password=secret", "'password' not allowed"),

@@ -141,3 +141,9 @@ async def test_a_job_reports_the_later_of_a_refusal_and_a_failed_pod(refused_at,
     message = '(combined from similar events): Error creating: pods "sync-x7k2p" is forbidden: exceeded quota: q'
     refusal = event("FailedCreate", message, f"2026-03-01T{refused_at}Z")
     assert await explained([failed], [job], [refusal]) == {"sync": expected}
+
+
+def test_the_cause_of_a_failed_pull_is_not_buried_under_repetitions_of_the_image():
+    message = f'failed to pull and unpack image "{IMAGE}": failed to resolve reference "{IMAGE}": 401 Unauthorized'
+    failing = with_container(state={"waiting": {"reason": "ErrImagePull", "message": message}})
+    assert pod_failure(failing, redact) == f'cannot pull image "{IMAGE}" (ErrImagePull): 401 Unauthorized'

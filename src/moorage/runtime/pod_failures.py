@@ -27,6 +27,8 @@ _PULL_FAILURES: Final = frozenset(
     {"ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName", "ImageInspectError",
      "RegistryUnavailable", "SignatureValidationFailed"}
 )  # fmt: skip
+_PULL_STEPS: Final = re.compile(r'failed to (?:pull and unpack image|resolve reference) "[^"]*": ')
+"""containerd repeats the image's name in these, which would push the cause past the length limit."""
 _PULL_BACK_OFF: Final = re.compile(r'^Back-off pulling image "[^"]*"(: ErrImagePull: )?')
 _SIGKILL: Final = 137
 
@@ -98,6 +100,7 @@ def _causes(pod: JsonObject, clean: Clean) -> Iterator[str]:
     status, scheduled = _status(pod), pod_condition(pod, "PodScheduled")
     if scheduled.get("status") == "False":
         detail = str(scheduled.get("message") or "").partition(" preemption: ")[0]
+        detail = detail.removesuffix(" no new claims to deallocate,")  # about devices, which our pods do not claim
         yield _joined(f"the pod is {scheduled.get('reason') or 'Unschedulable'}", clean(detail))
     if status.get("phase") == "Failed" and status.get("reason"):  # evicted, or rejected by the kubelet
         yield _joined(f"the pod failed with {status['reason']}", clean(status.get("message") or ""))
@@ -165,7 +168,9 @@ def _not_started(pod: JsonObject, container: JsonObject, clean: Clean) -> str:
         return clean(f"{'FailedMount' if reason == _CREATING else reason}: {message}")
     image = _declared(pod, container).get("image") or container.get("image")
     reason = "ErrImagePull" if reason == "ImagePullBackOff" else reason  # the kubelet alternates between them
-    return _joined(f'cannot pull image "{image}" ({reason})', clean(_PULL_BACK_OFF.sub("", message)))
+    return _joined(
+        f'cannot pull image "{image}" ({reason})', clean(_PULL_STEPS.sub("", _PULL_BACK_OFF.sub("", message)))
+    )
 
 
 def _joined(summary: str, detail: str) -> str:
