@@ -27,6 +27,7 @@ COMMANDS = {
     "explain": ("explain", "Describe a kind or one of its fields."),
     "crds": ("crds", "Print the CRDs, RBAC rules and webhook configurations."),
     "migrate": ("migrate", "Prepare the switch from another operator."),
+    "keystone": ("keystone", "Use and administer a Keystone."),
     "pocketid": ("pocketid", "Export a Pocket-ID, or find its unmanaged objects."),
     "delegation": ("delegation", "Run and administer the service delegation API."),
     "support-bundle": ("support_bundle", "Collect diagnostics in an archive."),
