@@ -2,18 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeVar
 
+from moorage.core import names
 from moorage.core.errors import InputError
-from moorage.core.meta import ResourceType
+from moorage.core.meta import JsonObject, Key, ResourceType
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
+    from moorage.runtime.manifests import Manifest
     from moorage.schema import Kind
 
 T = TypeVar("T")
+
+FIELD_MANAGER: Final = "kubectl"
+"""Shared with `kubectl apply --server-side`, so that either tool removes the fields that a manifest no longer has."""
+SERVER_METADATA: Final = (
+    "managedFields",
+    "resourceVersion",
+    "generation",
+    "uid",
+    "creationTimestamp",
+    "selfLink",
+    "deletionTimestamp",
+)
+"""Server-managed metadata, which exported manifests often include."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +70,44 @@ def kind_named(name: str) -> Kind[Any]:
     raise InputError(name, "not a Moorage kind", f"Use one of {known}")
 
 
+def resource_named(name: str) -> ResourceType:
+    """Find a Moorage kind or a common built-in one, or raise InputError."""
+    from moorage.kube import resources
+
+    built_in = {
+        "ns": resources.NAMESPACES,
+        "secret": resources.SECRETS,
+        "cm": resources.CONFIG_MAPS,
+        "svc": resources.SERVICES,
+        "pvc": resources.PVCS,
+        "po": resources.PODS,
+        "deploy": resources.DEPLOYMENTS,
+        "sts": resources.STATEFUL_SETS,
+        "job": resources.JOBS,
+    }
+    for short, resource in built_in.items():
+        if name.lower() in (short, resource.kind.lower(), resource.plural):
+            return resource
+    try:
+        return kind_named(name).resource
+    except InputError as error:
+        others = ", ".join(resource.kind for resource in built_in.values())
+        raise InputError(name, "unknown kind", f"{error.fix}, {others}") from None
+
+
+def key_named(resource: ResourceType, namespace: str, name: str) -> Key:
+    """Build a key, or raise InputError. An empty name or one with a slash would address other objects."""
+    if name in ("", ".", "..") or any(character in name for character in "/%?#"):
+        raise InputError(f"{resource.kind} {name!r}", "not a valid name", "Give the object's metadata.name")
+    if resource.namespaced and names.dns1123_label(namespace):
+        raise InputError(f"namespace {namespace!r}", "not a valid name", "Use lowercase letters, digits and hyphens")
+    return Key(namespace if resource.namespaced else "", name)
+
+
+def label_of(kind: str, name: str) -> str:
+    return f"{kind.lower()}/{name}"
+
+
 def _qualified(kind: Kind[Any]) -> tuple[str, ...]:
     return f"{kind.plural}.{kind.group}", f"{kind.plural}.{kind.version}.{kind.group}"
 
@@ -84,3 +137,53 @@ async def resource_of(client: Client, api_version: str, kind: str) -> ResourceTy
         if item["kind"] == kind and "/" not in item["name"]:
             return ResourceType(group, version, kind, item["name"], item["namespaced"])
     raise InputError(f"{api_version} {kind}", "the server does not serve this kind", "Are its CRDs installed?")
+
+
+def desired_state(obj: JsonObject, resource: ResourceType, namespace: str) -> JsonObject:
+    """Drop status and server-managed metadata, and default the namespace."""
+    meta = {name: value for name, value in obj.get("metadata", {}).items() if name not in SERVER_METADATA}
+    if resource.namespaced:
+        meta["namespace"] = meta.get("namespace") or namespace
+    return {**{name: value for name, value in obj.items() if name != "status"}, "metadata": meta}
+
+
+class Located(NamedTuple):
+    """A manifest in its namespace. `resource` is None if the server does not serve its kind."""
+
+    manifest: Manifest
+    resource: ResourceType | None
+
+    @property
+    def key(self) -> Key:
+        key = self.manifest.key
+        return key if self.resource is None or self.resource.namespaced else Key("", key.name)
+
+    @property
+    def label(self) -> str:
+        return label_of(self.manifest.kind, self.key.name)
+
+    @property
+    def place(self) -> str:
+        return f"{self.manifest.file}: document {self.manifest.document}: {self.manifest.kind} {self.key}"
+
+
+async def locate(client: Client, namespace: str, found: Sequence[Manifest], *, only_namespace: bool) -> list[Located]:
+    """Resolve each manifest's type and namespace. With `only_namespace`, another namespace raises InputError."""
+    served: dict[tuple[str, str], ResourceType | None] = {}
+    located = []
+    for manifest in found:
+        type_ = (manifest.object["apiVersion"], manifest.kind)
+        if type_ not in served:
+            try:
+                served[type_] = await resource_of(client, *type_)
+            except InputError:
+                served[type_] = None
+        resource = served[type_]
+        obj = desired_state(manifest.object, resource, namespace) if resource else manifest.object
+        item = Located(manifest._replace(object=obj), resource)
+        if resource and resource.namespaced and only_namespace and item.key.namespace != namespace:
+            raise InputError(item.place, f"is not in namespace {namespace}", "Omit -n, or change metadata.namespace")
+        if resource and item.key.name:
+            key_named(resource, *item.key)
+        located.append(item)
+    return located

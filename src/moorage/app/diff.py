@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 import yaml
 
-from moorage.app.cluster import resource_of
+from moorage.app.cluster import FIELD_MANAGER, SERVER_METADATA, desired_state, resource_of
 from moorage.app.projected import digest, rendered
 from moorage.app.systems import admissions_of
 from moorage.core.meta import JsonObject, ResourceType, key_of
@@ -17,16 +17,6 @@ from moorage.kube.errors import BadRequest, Forbidden, Invalid, NotFound
 from moorage.runtime.manifests import Manifest
 from moorage.runtime.offline import Finding, kinds_in, lint, path_of
 
-_SERVER_METADATA = (
-    "managedFields",
-    "resourceVersion",
-    "generation",
-    "uid",
-    "creationTimestamp",
-    "selfLink",
-    "deletionTimestamp",
-)
-"""Server-managed metadata, which exported manifests often include."""
 _INLINE_SECRET_KINDS = ("PocketIDInstance",)
 """Kinds that accept inline secrets."""
 _LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
@@ -51,7 +41,7 @@ async def compare_manifests(client: Client, namespace: str, found: list[Manifest
     after: list[JsonObject] = []
     for manifest in found:
         resource = await resource_of(client, manifest.object["apiVersion"], manifest.kind)
-        desired = _desired(manifest.object, resource, namespace)
+        desired = desired_state(manifest.object, resource, namespace)
         from_server.clear()
         try:
             live, future = await _dry_run(client, resource, desired)
@@ -73,14 +63,6 @@ async def compare_manifests(client: Client, namespace: str, found: list[Manifest
     return Comparison(lines, refused, list(dict.fromkeys(warnings)))
 
 
-def _desired(obj: JsonObject, resource: ResourceType, namespace: str) -> JsonObject:
-    """Drop status and server-managed metadata, and default the namespace."""
-    meta = {name: value for name, value in obj["metadata"].items() if name not in _SERVER_METADATA}
-    if resource.namespaced:
-        meta.setdefault("namespace", namespace)
-    return {**{name: value for name, value in obj.items() if name != "status"}, "metadata": meta}
-
-
 def _where(obj: JsonObject) -> str:
     meta = obj["metadata"]
     return f"{meta['namespace']}/{meta['name']}" if meta.get("namespace") else str(meta["name"])
@@ -92,7 +74,7 @@ async def _dry_run(client: Client, resource: ResourceType, desired: JsonObject) 
     except NotFound:
         live = None
     try:
-        future = await client.apply(resource, desired, force=True, dry_run=True)
+        future = await client.apply(resource, desired, force=True, dry_run=True, field_manager=FIELD_MANAGER)
     except NotFound:  # its namespace is among the files and does not exist yet
         future = desired
     return live, future
@@ -101,7 +83,7 @@ async def _dry_run(client: Client, resource: ResourceType, desired: JsonObject) 
 def _shown(obj: JsonObject | None) -> Any:
     if obj is None:
         return None
-    meta = {name: value for name, value in obj["metadata"].items() if name not in _SERVER_METADATA}
+    meta = {name: value for name, value in obj["metadata"].items() if name not in SERVER_METADATA}
     notes = {k: v for k, v in (meta.get("annotations") or {}).items() if k != _LAST_APPLIED}
     meta.pop("annotations", None)
     if notes:

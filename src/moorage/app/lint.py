@@ -19,22 +19,27 @@ _PLAIN_METADATA = frozenset({"name", "namespace"})
 
 
 def lint_files(paths: Sequence[str], old: Sequence[str]) -> LintResult:
-    result, given = _admit(paths, old)
+    notes: list[Note] = []
+    given = manifests.read(paths, notes)
+    stored = [item.object for item in manifests.read(old, notes)]
+    return lint_manifests(given, stored)._replace(notes=tuple(notes))
+
+
+def lint_manifests(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:
+    result = _admit(given, stored)
     return result._replace(findings=(*result.findings, *_secret_warnings(result, given)))
 
 
 def admit_files(paths: Sequence[str]) -> LintResult:
     """Like `lint_files`, without the warnings about the content of Secrets, which rendering finds itself."""
-    return _admit(paths, ())[0]
-
-
-def _admit(paths: Sequence[str], old: Sequence[str]) -> tuple[LintResult, list[Manifest]]:
     notes: list[Note] = []
-    given = manifests.read(paths, notes)
-    stored = manifests.read(old, notes)
-    admissions = admissions_of(kinds_in(item.object for item in (*given, *stored)))
+    return _admit(manifests.read(paths, notes), ())._replace(notes=tuple(notes))
+
+
+def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:
+    admissions = admissions_of(kinds_in((*(item.object for item in given), *stored)))
     ours = {(admission.kind.resource.api_version, admission.kind.kind) for admission in admissions}
-    previous = {(item.kind, item.key): item.object for item in stored if _is_data(item.object)}
+    previous = {(obj["kind"], Manifest("", 0, obj).key): obj for obj in stored if _is_data(obj)}
     findings: list[Finding] = []
     passed: list[Manifest] = []
     refused = 0
@@ -53,10 +58,10 @@ def _admit(paths: Sequence[str], old: Sequence[str]) -> tuple[LintResult, list[M
             refused += is_ours
         else:
             passed.append(item)
-    result = lint(passed, [item.object for item in stored], admissions)
+    result = lint(passed, stored, admissions)
     order = {place: at for at, place in enumerate(dict.fromkeys((item.file, item.document) for item in given))}
     findings = sorted((*findings, *result.findings), key=lambda finding: order[finding.file, finding.document])
-    return result._replace(objects=result.objects + refused, findings=tuple(findings), notes=tuple(notes)), given
+    return result._replace(objects=result.objects + refused, findings=tuple(findings))
 
 
 def _is_data(obj: JsonObject) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import random
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, TypeVar
 
@@ -106,7 +106,7 @@ async def retrying(read: Callable[[], Awaitable[T]], on_lost: OnLost) -> T:
 
 async def until(
     client: Client, resource: ResourceType, key: Key, on_lost: OnLost = _ignore
-) -> AsyncIterator[JsonObject | None]:
+) -> AsyncGenerator[JsonObject | None, None]:
     """Yield each state of one object, or None while it does not exist."""
     async for obj, exists in objects(client, resource, key.namespace, f"metadata.name={key.name}", on_lost):
         yield obj if exists else None

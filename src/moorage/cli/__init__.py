@@ -11,14 +11,21 @@ import inspect
 import os
 import sys
 from importlib import import_module
+from typing import TYPE_CHECKING
 
 import click
+
+if TYPE_CHECKING:
+    from click.shell_completion import CompletionItem
 
 COMMANDS = {
     "up": ("up", "Run everything on one machine, without Kubernetes."),
     "run": ("run", "Run the operator against a Kubernetes cluster."),
+    "apply": ("apply", "Create or update the objects in manifests."),
+    "delete": ("delete", "Delete resources and wait until they are gone."),
     "status": ("status", "Show whether each resource is ready and, if not, why."),
-    "tree": ("tree", "Show a resource's conditions, children and recent events."),
+    "tree": ("tree", "Show a resource's conditions, children and events."),
+    "logs": ("logs", "Print the logs of a resource's pods."),
     "wait": ("wait", "Wait for a condition and show the progress."),
     "lint": ("lint", "Validate manifests without a server."),
     "mapping": ("mapping", "Test mapping rules without a server."),
@@ -31,9 +38,11 @@ COMMANDS = {
     "pocketid": ("pocketid", "Export a Pocket-ID, or find its unmanaged objects."),
     "delegation": ("delegation", "Run and administer the service delegation API."),
     "support-bundle": ("support_bundle", "Collect diagnostics in an archive."),
+    "completion": ("completion", "Print a shell completion script."),
     "version": ("version", "Print the versions of Moorage and Python."),
 }
 """The module and summary of each command. Summaries are repeated here so that `--help` imports no command."""
+COMPLETION_VARIABLE = "_MOORAGE_COMPLETE"
 
 
 class Moorage(click.Group):
@@ -49,21 +58,39 @@ class Moorage(click.Group):
         return command
 
     def format_commands(self, _ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        width = formatter.width - 6 - max(map(len, COMMANDS))
         with formatter.section("Commands"):
-            formatter.write_dl(
-                [
-                    (name, click.Command(name, help=summary).get_short_help_str(width))
-                    for name, (_, summary) in COMMANDS.items()
-                ]
-            )
+            formatter.write_dl([(name, summary) for name, (_, summary) in COMMANDS.items()])
+
+    def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
+        from click.shell_completion import CompletionItem
+
+        commands = [
+            CompletionItem(name, help=text) for name, (_, text) in COMMANDS.items() if name.startswith(incomplete)
+        ]
+        return commands + click.Command.shell_complete(self, ctx, incomplete)
+
+
+def _print_version(context: click.Context, _option: click.Parameter, given: bool) -> None:
+    if given and not context.resilient_parsing:
+        from moorage import __version__
+
+        click.echo(f"moorage {__version__}")
+        context.exit()
 
 
 def build() -> Moorage:
     debug = click.Option(["--debug"], is_flag=True, help="Show a traceback when something fails.")
+    version = click.Option(
+        ["--version"],
+        is_flag=True,
+        is_eager=True,
+        expose_value=False,
+        callback=_print_version,
+        help="Print the version and exit.",
+    )
     return Moorage(
         "moorage",
-        params=[debug],
+        params=[debug, version],
         callback=_options,
         help=inspect.getdoc(_options),
         no_args_is_help=True,
@@ -72,7 +99,7 @@ def build() -> Moorage:
 
 
 def _options(debug: bool) -> None:
-    """Manage Keystone identity backends, Pocket-ID clients and OpenStack service delegation.
+    """Manage Keystone identity backends, Cinder volume backends, OpenStack service delegation and Pocket-ID clients.
 
     Start one-machine mode:  moorage up
 
@@ -90,6 +117,10 @@ def main() -> None:
     if sys.stderr is None:  # closed by the caller
         sys.stderr = open(os.devnull, "w")  # noqa: SIM115
     root = build()
+    if instruction := os.environ.get(COMPLETION_VARIABLE):
+        from click.shell_completion import shell_complete
+
+        sys.exit(shell_complete(root, {}, "moorage", COMPLETION_VARIABLE, instruction))
     try:
         with root.make_context("moorage", sys.argv[1:]) as context:
             root.invoke(context)

@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 def command(
     kind: str, name: str, output: Output, namespace: str | None, kubeconfig: str | None, context: str | None
 ) -> None:
-    """Show a resource's conditions, children and recent events.
+    """Show a resource's conditions, children and events.
 
     The backends of a Cinder and the resources bound to a PocketIDInstance are shown too.
 

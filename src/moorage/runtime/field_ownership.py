@@ -34,7 +34,7 @@ async def take_over(ctx: ReconcileContext, rt: ResourceType, live: JsonObject) -
         fields = dict(entry.get("fieldsV1") or {})
         if not entry.get("subresource"):
             mine = (entry.get("manager"), entry.get("operation")) == (ctx.client.field_manager, "Apply")
-            ours = _union(ours, {name: fields.pop(name) for name in list(fields) if mine or name in _REPLACED})
+            ours = union(ours, {name: fields.pop(name) for name in list(fields) if mine or name in _REPLACED})
         if fields:
             entries.append({**entry, "fieldsV1": fields})
     manager = {"manager": ctx.client.field_manager, "operation": "Apply", "apiVersion": rt.api_version}
@@ -43,5 +43,6 @@ async def take_over(ctx: ReconcileContext, rt: ResourceType, live: JsonObject) -
     return await ctx.patch(rt, key_of(live), {"metadata": metadata})
 
 
-def _union(first: JsonObject, second: JsonObject) -> JsonObject:
-    return {name: _union(first.get(name, {}), second.get(name, {})) for name in {**first, **second}}
+def union(first: JsonObject, second: JsonObject) -> JsonObject:
+    """Merge two field sets of `managedFields`."""
+    return {name: union(first.get(name, {}), second.get(name, {})) for name in {**first, **second}}

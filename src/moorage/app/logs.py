@@ -1,0 +1,170 @@
+"""Find the containers behind a resource, and read their logs."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import Final, NamedTuple
+
+from moorage.app.cluster import label_of
+from moorage.app.tree import read_tree
+from moorage.app.waiting import objects, retrying
+from moorage.core import selectors
+from moorage.core.errors import InputError, RefusedError
+from moorage.core.meta import JsonObject, Key, ResourceType, key_of
+from moorage.kube.client import Client
+from moorage.kube.errors import ApiError, ConnectionFailed, Forbidden, NotFound
+from moorage.kube.resources import DEPLOYMENTS, JOBS, PODS, STATEFUL_SETS
+from moorage.runtime.parsing import text_at
+
+_WITH_SELECTOR: Final = (DEPLOYMENTS, STATEFUL_SETS, JOBS)
+_WITH_PODS: Final = ("Keystone", "Cinder", "CinderBackend", "PocketIDInstance")
+
+
+class Source(NamedTuple):
+    """One run of a container. `waiting` is the reason why it has no log yet."""
+
+    pod: Key
+    container: str
+    uid: str
+    restarts: int
+    waiting: str
+
+    def __str__(self) -> str:
+        return f"{self.pod.name}/{self.container}"
+
+
+@dataclass(slots=True)
+class LogReader:
+    """Passes log lines to `line`, with a prefix if there are several containers, and problems to `note`."""
+
+    client: Client
+    resource: ResourceType
+    key: Key
+    container: str | None
+    tail: int | None
+    line: Callable[[str], None]
+    note: Callable[[str], None]
+    _prefixed: bool = False
+
+    async def read(self) -> None:
+        """Print each container's log in turn. Raises RefusedError if there is none."""
+        sources = await self._sources()
+        self._prefixed = len(sources) > 1
+        printed = [await self._copy(source, self.tail, follow=False) for source in sources]
+        if not any(printed):
+            fix = "`moorage status` shows why; an external service has no pods"
+            raise RefusedError(label_of(self.resource.kind, self.key.name), "no container has started", fix)
+
+    async def follow(self) -> None:
+        """Stream the logs, including those of new and restarted containers, until a Pod or Job has finished."""
+        initial = await self._sources()
+        if not initial:
+            self.note("waiting for a pod")
+        streams: dict[Source, asyncio.Task[bool]] = {}
+        try:
+            sources = initial
+            async for _ in objects(self.client, PODS, self.key.namespace):
+                if streams or not initial:
+                    sources = await retrying(self._remaining_sources, lambda error: self.note(str(error)))
+                self._prefixed |= len(sources) > 1
+                for source in sources:
+                    if source not in streams:
+                        tail = self.tail if source in initial else None
+                        streams[source] = asyncio.create_task(self._copy(source, tail, follow=True))
+                if await self._finished():
+                    await asyncio.gather(*streams.values())
+                    return
+                for task in streams.values():
+                    if task.done():
+                        task.result()
+        finally:
+            for task in streams.values():
+                task.cancel()
+            await asyncio.gather(*streams.values(), return_exceptions=True)
+
+    async def _finished(self) -> bool:
+        if self.resource not in (PODS, JOBS):
+            return False
+        try:
+            pods = await self._pods()
+        except RefusedError:
+            return True
+        return bool(pods) and all(text_at(pod, "status", "phase") in ("Succeeded", "Failed") for pod in pods)
+
+    async def _remaining_sources(self) -> list[Source]:
+        try:
+            return await self._sources()
+        except (RefusedError, InputError):  # deleted, or between two generations of pods
+            return []
+
+    async def _copy(self, source: Source, tail: int | None, *, follow: bool) -> bool:
+        if source.waiting:
+            self.note(f"{source} has not started: {source.waiting}")
+            return False
+        try:
+            async for text in self.client.logs(source.pod, container=source.container, follow=follow, tail=tail):
+                self.line(f"[{source}] {text}" if self._prefixed else text)
+        except (ApiError, ConnectionFailed) as error:
+            if isinstance(error, Forbidden | ConnectionFailed) and not follow:
+                raise
+            self.note(f"{source}: {error}")
+            return False
+        return True
+
+    async def _sources(self) -> list[Source]:
+        pods = await self._pods()
+        found = [source for pod in pods for source in _containers(pod, self.container)]
+        if pods and not found:
+            names = sorted({item["name"] for pod in pods for item in _all_containers(pod)})
+            raise InputError(f"--container {self.container}", "no pod has this container", f"Use {', '.join(names)}")
+        return found
+
+    async def _pods(self) -> list[JsonObject]:
+        resource, key = self.resource, self.key
+        if resource.kind not in (*_WITH_PODS, "KeystoneIdentityBackend") and resource not in (*_WITH_SELECTOR, PODS):
+            kinds = ", ".join((*_WITH_PODS, "KeystoneIdentityBackend", "deployment", "statefulset", "job"))
+            raise InputError(resource.kind, "this kind has no pods", f"Use {kinds} or pod")
+        try:
+            root = await self.client.get(resource, key)
+        except NotFound as error:
+            raise RefusedError(f"{resource.kind} {key}", "does not exist", "Name another namespace with -n") from error
+        if resource == PODS:
+            return [root]
+        if resource in _WITH_SELECTOR:
+            labels = selectors.text_of(root["spec"]["selector"])
+            return [*(await self.client.list(PODS, key.namespace, labels=labels)).items]
+        if resource.kind == "KeystoneIdentityBackend":
+            resource = resource._replace(kind="Keystone", plural="keystones")
+            key = Key(key.namespace, text_at(root, "spec", "keystoneRef", "name"))
+        names = set(_pod_names(await read_tree(self.client, resource, key)))
+        pods = [pod for pod in (await self.client.list(PODS, key.namespace)).items if key_of(pod).name in names]
+        # The output of completed Jobs would bury the service's own log.
+        return [pod for pod in pods if self.container or text_at(pod, "status", "phase") != "Succeeded"] or pods
+
+
+def _pod_names(node: JsonObject) -> Iterator[str]:
+    if node["kind"] == PODS.kind:
+        yield node["name"]
+    for child in node["children"]:
+        yield from _pod_names(child)
+
+
+def _all_containers(pod: JsonObject) -> list[JsonObject]:
+    return [*(pod["spec"].get("initContainers") or ()), *pod["spec"]["containers"]]
+
+
+def _containers(pod: JsonObject, only: str | None) -> Iterator[Source]:
+    """Yield the named container, or all except the init containers that have succeeded."""
+    status = pod.get("status") or {}
+    init = {item["name"]: item for item in status.get("initContainerStatuses") or ()}
+    statuses = init | {item["name"]: item for item in status.get("containerStatuses") or ()}
+    for name in (item["name"] for item in _all_containers(pod)):
+        found = statuses.get(name, {})
+        state = found.get("state") or {}
+        succeeded = name in init and (state.get("terminated") or {}).get("exitCode") == 0
+        if name == only if only else not succeeded:
+            started = "running" in state or "terminated" in state or found.get("lastState")
+            waiting = "" if started else text_at(state, "waiting", "reason") or "Pending"
+            yield Source(key_of(pod), name, pod["metadata"]["uid"], found.get("restartCount", 0), waiting)
