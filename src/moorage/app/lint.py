@@ -9,6 +9,7 @@ from typing import Literal
 
 from moorage.app.systems import admissions_of
 from moorage.core.meta import JsonObject, Key
+from moorage.core.unfilled import unfilled
 from moorage.runtime import gitops, manifests
 from moorage.runtime.manifests import Manifest, Note
 from moorage.runtime.offline import Finding, LintResult, kinds_in, lint
@@ -49,6 +50,10 @@ def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResul
         if is_ours or _is_data(item.object):
             errors = _server_errors(item.object, previous.get((item.kind, item.key)))
             findings += [_finding(item, "error", error.path, error.type.value, error.message) for error in errors]
+            findings += [
+                _finding(item, "error", path, "Unfilled", f"{path}: is still the placeholder {text}")
+                for path, text in unfilled(item.object)
+            ]
             findings += [_finding(item, "warning", *found) for found in gitops.suspect_values(item.object)]
         elif meant := _misspelt_data_kind(item.object):
             findings.append(

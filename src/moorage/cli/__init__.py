@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 COMMANDS = {
     "up": ("up", "Run everything on one machine, without Kubernetes."),
     "run": ("run", "Run the operator against a Kubernetes cluster."),
+    "init": ("init", "Write commented starter manifests."),
     "apply": ("apply", "Create or update the objects in manifests."),
     "delete": ("delete", "Delete resources and wait until they are gone."),
     "status": ("status", "Show whether each resource is ready and, if not, why."),

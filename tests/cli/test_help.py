@@ -1,0 +1,48 @@
+"""Help texts, --version and shell completion."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import click
+import pytest
+
+from moorage import __version__
+from moorage.cli import build
+
+
+def groups(group, parent=None):
+    context = click.Context(group, parent, info_name=group.name, terminal_width=78)  # click's width at 80 columns
+    commands = {name: group.get_command(context, name) for name in group.list_commands(context)}
+    yield context, commands
+    for command in commands.values():
+        if isinstance(command, click.Group):
+            yield from groups(command, context)
+
+
+def test_no_summary_is_cut_off_at_80_columns():
+    cut = []
+    for context, commands in groups(build()):
+        listing = context.get_help().partition("Commands:")[2]
+        for name, command in commands.items():
+            if not command.hidden and command.get_short_help_str(1000) not in listing:
+                cut.append(f"{context.command_path} {name}")
+    assert cut == []
+
+
+def test_version(moorage):
+    assert moorage("--version").stdout == f"moorage {__version__}\n"
+
+
+@pytest.mark.parametrize("shell", ["zsh", "fish"])
+def test_a_completion_script_calls_moorage(moorage, shell):
+    assert f"_MOORAGE_COMPLETE={shell}_complete" in moorage("completion", shell).stdout
+
+
+@pytest.mark.parametrize(("words", "want"), [("app", "apply"), ("logs --fo", "--follow"), ("mapping t", "test")])
+def test_bash_completes_commands_and_options(moorage, words, want):
+    script = moorage("completion", "bash").stdout
+    script += f'\nCOMP_WORDS=(moorage {words}); COMP_CWORD={len(words.split())}; _moorage_completion moorage; echo "${{COMPREPLY[@]}}"'
+    env = os.environ | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
+    assert subprocess.run(["bash", "-c", script], env=env, capture_output=True, text=True).stdout.split() == [want]
