@@ -29,6 +29,7 @@ from moorage.kube.client import Client
 from moorage.node.images.recipe import load
 from moorage.node.images.store import Recipe
 from moorage.node.network.addresses import SERVICES, claim
+from moorage.node.network.publish import Publication
 from moorage.node.node import Node
 from moorage.node.options import NodeOptions
 from moorage.runtime import logs
@@ -58,6 +59,7 @@ class UpOptions:
     images: tuple[Recipe, ...] = ()
     metrics_bind: str = ""
     nfs_mounts: Mapping[str, str] = field(default_factory=dict)
+    publications: tuple[Publication, ...] = ()
 
 
 def run_machine(options: UpOptions) -> None:
@@ -104,7 +106,8 @@ async def _run(options: UpOptions) -> None:
         controllers = [backends if spec.kind is backends.kind else spec for spec in CONTROLLERS]
         operator = Operator(controllers, client, wanted)
         handlers.operator = operator
-        node = Node(client, options.data, NodeOptions(recipes=(*options.images, *IMAGES), say=click.echo))
+        settings = NodeOptions(recipes=(*options.images, *IMAGES), say=click.echo, publications=options.publications)
+        node = Node(client, options.data, settings)
         await _until_stopped(stop, operator, node, kubeconfig)
 
 

@@ -25,6 +25,12 @@ from moorage.cli.options import (
     metavar="SERVER:PATH=FOLDER",
     help="Where this host has mounted the export of an NFS CinderBackend.",
 )
+@click.option(
+    "--publish",
+    multiple=True,
+    metavar="NAMESPACE/SERVICE[:PORT]=[ADDRESS:]PORT",
+    help="Serve a Service on a host port, on 127.0.0.1 unless an address is given.",
+)
 def command(
     data: str,
     port: int,
@@ -34,6 +40,7 @@ def command(
     federation_metadata_allow_cidrs: str,
     image: tuple[str, ...],
     nfs_mount: tuple[str, ...],
+    publish: tuple[str, ...],
 ) -> None:
     """Run everything on one machine, without Kubernetes.
 
@@ -46,6 +53,7 @@ def command(
     from moorage.app.operator import allowed_networks
     from moorage.core.durations import parse_duration
     from moorage.core.errors import InputError
+    from moorage.node.network.publish import parse_publications
 
     try:
         seconds = parse_duration(history)
@@ -58,4 +66,5 @@ def command(
     allowed = allowed_networks(federation_metadata_allow_cidrs)
     images = extra_images(image or ())
     folder, mounts = Path(data).expanduser().resolve(), nfs_mounts(nfs_mount)
-    run_machine(UpOptions(folder, port, seconds, log_level, allowed, images, metrics_bind, mounts))
+    published = parse_publications(publish)
+    run_machine(UpOptions(folder, port, seconds, log_level, allowed, images, metrics_bind, mounts, published))

@@ -45,7 +45,7 @@ class Node:
     def __init__(self, client: Client, data_dir: Path, options: NodeOptions | None = None) -> None:
         self.options = options or NodeOptions()
         self.api = Api.over(client)
-        self.traffic = ServiceProxy(self.api)
+        self.traffic = ServiceProxy(self.api, self.options.publications)
         self._data = data_dir.resolve()
         self._workers: dict[str, tuple[Worker, asyncio.Task[None]]] = {}
         self._stopping = False
@@ -63,6 +63,7 @@ class Node:
 
         Raises:
             AddressesExhausted: no loopback block is free.
+            EnvironmentError_: a published address cannot be bound.
         """
         self._data.chmod(0o700)
         os.umask(0o022)  # pod users read images and hosts files; the data directory itself is private
@@ -78,6 +79,7 @@ class Node:
         try:
             await first_of(self.api.synced(), stop.wait(), asyncio.shield(watching))
             if not stop.is_set():
+                await self.traffic.publish()
                 await self.traffic.resume()
                 serving()
                 await self._end_orphans(self._host)

@@ -8,6 +8,7 @@ from pathlib import Path
 
 from moorage.core.backoff import Backoff
 from moorage.node.images.store import Recipe, default_cache
+from moorage.node.network.publish import Publication
 
 HOST_IMAGE = Recipe(("moorage/host",), Path(__file__).parent / "images" / "host")
 """The machine's own `/usr`; for tests, the demo and quick trials."""
@@ -32,6 +33,7 @@ class NodeOptions:
         job_backoff: the delay after a Job's first failed pod. It doubles with each failure.
         steady_after: the run time after which a container's backoff resets.
         resync: the longest interval between syncs of a pod or controller.
+        publications: Services to serve on chosen host addresses.
     """
 
     recipes: Sequence[Recipe] = ()
@@ -42,3 +44,4 @@ class NodeOptions:
     job_backoff: float = 10.0
     steady_after: float = 600.0
     resync: float = 300.0
+    publications: Sequence[Publication] = ()

@@ -4,7 +4,13 @@ from __future__ import annotations
 
 import click
 
+from moorage.cli.keystone import credentials, manage
+
 
 @click.group("keystone", no_args_is_help=True)
 def command() -> None:
     """Use and administer a Keystone."""
+
+
+command.add_command(credentials.command)
+command.add_command(manage.command)

@@ -1,4 +1,4 @@
-"""The Service controller: runs a TCP proxy on each ClusterIP and node port, and maintains Endpoints.
+"""The Service controller: runs a TCP proxy on each ClusterIP, node port and published address, and maintains Endpoints.
 
 Backends are read from the same cache as pod workers use, so a terminating pod gets no new connections.
 """
@@ -8,11 +8,13 @@ from __future__ import annotations
 import asyncio
 import errno
 import itertools
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 
 import structlog
 
+from moorage.core.errors import EnvironmentError_
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
 from moorage.kube.errors import AlreadyExists
 from moorage.kube.resources import ENDPOINTS, PODS, SERVICES
@@ -21,6 +23,7 @@ from moorage.node.controllers.loop import Controller
 from moorage.node.network.affinity import Affinity
 from moorage.node.network.forward import Backend, Forwarder
 from moorage.node.network.names import address_of, service_lines
+from moorage.node.network.publish import PUBLISHED, Publication, annotation
 from moorage.node.network.services import (
     backends,
     backends_of_endpoints,
@@ -35,6 +38,11 @@ _log = structlog.get_logger("moorage.node.traffic")
 _BIND_AGAIN = 5.0
 _NODE_ADDRESS = "127.0.0.1"
 """Node ports are served on loopback only, so a Service never exposes the machine to its network."""
+_PUBLISH_ERRORS = {
+    errno.EADDRINUSE: ("is in use", "Choose another port, or stop the process that listens there"),
+    errno.EADDRNOTAVAIL: ("is not an address of this machine", "Choose one that `ip address` lists"),
+    errno.EACCES: ("needs root", "Choose a port above 1023"),
+}
 
 
 @dataclass(slots=True)
@@ -50,6 +58,8 @@ class ServiceProxy:
     """All Services of a node."""
 
     api: Api
+    publications: Sequence[Publication] = ()
+    _published: dict[Publication, _Listener] = field(default_factory=dict)
     _open: dict[tuple[Key, int, Backend], _Listener] = field(default_factory=dict)
     _written: set[Key] = field(default_factory=set)
     _turn: itertools.count[int] = field(default_factory=itertools.count)
@@ -88,6 +98,16 @@ class ServiceProxy:
                     headless[key_of(service)] = ready[0]
         return service_lines(services, headless)
 
+    async def publish(self) -> None:
+        """Bind the published addresses, whether or not their Services exist yet. Raises EnvironmentError_."""
+        for item in self.publications:
+            listener = self._published[item] = self._make(partial(self._behind_published, item))
+            try:
+                await listener.forwarder.listen(item.host, item.port)
+            except OSError as error:
+                why, fix = _PUBLISH_ERRORS.get(error.errno or 0, (f"cannot be bound: {error.strerror or error}", ""))
+                raise EnvironmentError_(f"--publish {item}", f"{item.address} {why}", fix) from error
+
     async def resume(self) -> None:
         """Start proxying to the pods that a previous node left running, without writing to the API."""
         for service in self.api.list(SERVICES):
@@ -95,13 +115,14 @@ class ServiceProxy:
 
     async def drain(self) -> None:
         """Stop accepting connections, and leave established ones open."""
-        for item in self._open.values():
+        for item in [*self._open.values(), *self._published.values()]:
             await item.forwarder.stop_listening()
 
     async def close(self) -> None:
         """Close all proxies and their connections."""
-        for item in self._open.values():
+        for item in [*self._open.values(), *self._published.values()]:
             await item.forwarder.close()
+        self._published.clear()
         self._open.clear()
 
     def _pods(self, service: JsonObject) -> Sequence[JsonObject]:
@@ -115,8 +136,28 @@ class ServiceProxy:
             return backends(service, self._pods(service)).get(port, [])
         return backends_of_endpoints(service, self.api.get(ENDPOINTS, key)).get(port, [])
 
+    def _behind_published(self, item: Publication) -> list[Backend]:
+        service = self.api.get(SERVICES, item.service)
+        port = item.port_of(service) if service is not None else None
+        return self._behind(item.service, port) if port else []
+
+    async def _record_published(self, service: JsonObject) -> None:
+        """Annotate the Service with its published addresses, or remove those of an earlier run."""
+        own = [item for item in self._published if item.service == key_of(service)]
+        for item in own:
+            self._published[item].affinity.configure(service["spec"])
+            if item.port_of(service) is None:
+                ports = ", ".join(str(port["port"]) for port in tcp_ports(service)) or "none"
+                text = f"--publish {item} must name one of the Service's TCP ports: {ports}"
+                self.api.record_event(service, Event("Warning", "ListenFailed", text))
+                _log.warning("service is not published", why=text)
+        value = annotation(service, own)
+        if (service["metadata"].get("annotations") or {}).get(PUBLISHED) != value:
+            await self.api.patch(SERVICES, service, {"metadata": {"annotations": {PUBLISHED: value}}})
+
     async def _reconcile(self, service: JsonObject) -> float | None:
         listens = await self._listen(service)
+        await self._record_published(service)
         if service["spec"].get("selector") and not is_terminating(service):
             await self._write_endpoints(service)
         return None if listens else _BIND_AGAIN
@@ -144,7 +185,7 @@ class ServiceProxy:
         key = key_of(service)
         item = self._open.get((key, number, where))
         if item is None:
-            item = self._open[key, number, where] = self._make(key, number)
+            item = self._open[key, number, where] = self._make(partial(self._behind, key, number))
         item.affinity.configure(service["spec"])
         if not self._behind(key, number):
             await item.forwarder.stop_listening()
@@ -160,11 +201,11 @@ class ServiceProxy:
             return False
         return True
 
-    def _make(self, key: Key, number: int) -> _Listener:
+    def _make(self, ready: Callable[[], list[Backend]]) -> _Listener:
         affinity = Affinity()
 
         def choose(client: str) -> Sequence[Backend]:
-            behind = self._behind(key, number)
+            behind = ready()
             if not behind:
                 return ()
             start = next(self._turn) % len(behind)

@@ -1,0 +1,154 @@
+"""Build a clouds.yaml or an openrc for a Keystone's administrator."""
+
+from __future__ import annotations
+
+import base64
+import shlex
+from dataclasses import dataclass, field
+from ipaddress import ip_address
+from urllib.parse import urlsplit
+
+import yaml
+
+from moorage.cinder.types.service import KIND as CINDER
+from moorage.cinder.types.service import Cinder
+from moorage.core.errors import RefusedError
+from moorage.core.meta import JsonObject, Key
+from moorage.keystone.types.service import Keystone
+from moorage.kube.client import Client
+from moorage.kube.errors import Forbidden, NotFound
+from moorage.kube.resources import SECRETS, SERVICES
+from moorage.node.network.publish import published_address
+
+CLOUD = "moorage"
+_OVERRIDES = {"identity": "identity_endpoint_override", "block-storage": "block_storage_endpoint_override"}
+
+
+@dataclass(frozen=True, slots=True)
+class Credentials:
+    """The administrator's login, the URL of each service type, and notes for the user."""
+
+    username: str
+    password: str = field(repr=False)
+    region: str
+    endpoints: dict[str, str]
+    notes: tuple[str, ...] = ()
+
+    @property
+    def auth(self) -> dict[str, str]:
+        return {
+            "auth_url": self.endpoints["identity"],
+            "username": self.username,
+            "password": self.password,
+            "project_name": "admin",
+            "user_domain_id": "default",
+            "project_domain_id": "default",
+        }
+
+    @property
+    def settings(self) -> dict[str, str]:
+        overrides = {_OVERRIDES[service]: url for service, url in self.endpoints.items()}
+        return {"auth_type": "v3password", "identity_api_version": "3", "region_name": self.region, **overrides}
+
+
+def clouds_yaml(credentials: Credentials) -> str:
+    return yaml.safe_dump({"clouds": {CLOUD: {"auth": credentials.auth, **credentials.settings}}}, sort_keys=False)
+
+
+def openrc(credentials: Credentials) -> str:
+    """Return a script for a POSIX shell. It first unsets the variables with which another cloud would take priority."""
+    stale = (
+        "OS_CLOUD OS_TOKEN OS_ENDPOINT OS_SYSTEM_SCOPE OS_USER_ID OS_USER_DOMAIN_NAME OS_PROJECT_ID",
+        "OS_PROJECT_DOMAIN_NAME OS_DOMAIN_ID OS_DOMAIN_NAME OS_TENANT_ID OS_TENANT_NAME",
+        " ".join(f"OS_{name.upper()}" for name in _OVERRIDES.values()),
+    )
+    values = credentials.auth | credentials.settings
+    exports = [f"export OS_{name.upper()}={shlex.quote(value)}" for name, value in values.items()]
+    return "".join(f"{line}\n" for line in [*(f"unset {names}" for names in stale), *exports])
+
+
+async def read_credentials(client: Client, keystone: Keystone) -> Credentials:
+    """Read the password, and find addresses of Keystone and its Cinder that work outside pods."""
+    password = await _password(client, keystone)
+    notes: list[str] = []
+    identity = await _endpoint(client, keystone, notes)
+    if identity is None:
+        raise RefusedError(f"Keystone {keystone.metadata.name}", "has no Service yet", _wait_hint(keystone))
+    endpoints = {"identity": identity}
+    cinders = [item for item in await _cinders(client, keystone.metadata.namespace) if _uses(item, keystone)]
+    if cinders:
+        chosen = Key(cinders[0].metadata.namespace, cinders[0].metadata.name)
+        if len(cinders) > 1:
+            notes.append(f"{len(cinders)} Cinders use this Keystone; the block storage endpoint is that of {chosen}")
+        if url := await _endpoint(client, cinders[0], notes):
+            endpoints["block-storage"] = url
+        else:
+            notes.append(f"Cinder {chosen} has no Service yet; run this command again once it is Ready")
+    settings = keystone.spec.bootstrap
+    return Credentials(settings.admin_user, password, settings.region, endpoints, tuple(notes))
+
+
+async def _password(client: Client, keystone: Keystone) -> str:
+    """Read the operator's copy, which is exactly what `keystone-manage bootstrap` was given."""
+    key = Key(keystone.metadata.namespace, f"{keystone.metadata.name}-bootstrap")
+    try:
+        secret = await client.get(SECRETS, key)
+        return base64.b64decode(secret["data"]["password"]).decode()
+    except (NotFound, KeyError) as error:
+        raise RefusedError(
+            f"Keystone {keystone.metadata.name}", "has no administrator yet", _wait_hint(keystone)
+        ) from error
+
+
+def _wait_hint(keystone: Keystone) -> str:
+    return f"Run `moorage wait Keystone {keystone.metadata.name} -n {keystone.metadata.namespace}` first"
+
+
+async def _cinders(client: Client, namespace: str) -> list[Cinder]:
+    """List the Cinders that the user may see, those of `namespace` first."""
+    for where in ("", namespace):
+        try:
+            listing = await client.list(CINDER, where)
+        except (Forbidden, NotFound):
+            continue
+        return sorted(listing.items, key=lambda item: item.metadata.namespace != namespace)
+    return []
+
+
+def _uses(cinder: Cinder, keystone: Keystone) -> bool:
+    url, meta = urlsplit(cinder.spec.keystone_endpoint), keystone.metadata
+    labels = (url.hostname or "").split(".")
+    if labels == [meta.name]:
+        return cinder.metadata.namespace == meta.namespace
+    by_service = labels[:2] == [meta.name, meta.namespace] and labels[2:3] in ([], ["svc"])
+    return by_service or url.netloc == urlsplit(keystone.public_endpoint).netloc
+
+
+async def _endpoint(client: Client, owner: Keystone | Cinder, notes: list[str]) -> str | None:
+    """Return the URL for clients outside pods, or None if there is none yet."""
+    key, port = Key(owner.metadata.namespace, owner.metadata.name), owner.instance.profile.port
+    public = owner.public_endpoint.rstrip("/").removesuffix("/v3") + "/v3"
+    internal = urlsplit(public).netloc == urlsplit(owner.internal_endpoint).netloc
+    try:
+        service = await client.get(SERVICES, key)
+    except (Forbidden, NotFound) as error:
+        if internal and isinstance(error, NotFound):
+            return None
+        service = None
+    if service is not None and _on_one_machine(service):
+        address = published_address(service, port) or f"{service['spec']['clusterIP']}:{port}"
+        return f"http://{address}/v3"
+    if internal:
+        notes.append(
+            f"{public} resolves only inside the cluster. From outside, run `kubectl -n {key.namespace} port-forward "
+            f"service/{key.name} {port}` and replace that host with 127.0.0.1, or set spec.bootstrap.publicEndpoint"
+        )
+    return public
+
+
+def _on_one_machine(service: JsonObject) -> bool:
+    """Only one-machine mode has loopback ClusterIPs."""
+    try:
+        return ip_address(service["spec"].get("clusterIP", "")).is_loopback
+    except ValueError:
+        return False

@@ -1,0 +1,114 @@
+"""Run `keystone-manage` once, in a Job derived from a Keystone's Deployment."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+
+from moorage.core.errors import EnvironmentError_, MoorageError, RefusedError
+from moorage.core.expansion import literal
+from moorage.core.meta import JsonObject, Key, key_of
+from moorage.keystone.types.service import PROFILE, Keystone
+from moorage.kube.client import Client
+from moorage.kube.errors import NotFound
+from moorage.kube.resources import CORE_EVENTS, DEPLOYMENTS, JOBS, PODS
+
+_POLL = 0.25
+_KEPT_SECONDS = 600
+"""How long a finished Job remains if this process was killed before it could delete it."""
+_SERVER_ONLY = ("args", "ports", "startupProbe", "readinessProbe", "livenessProbe", "lifecycle")
+
+
+def manage_job(keystone: Keystone, deployment: JsonObject, args: Sequence[str]) -> JsonObject:
+    """Build the Job. Its pod lacks the API's component label, so the Service sends it no requests."""
+    pod = dict(deployment["spec"]["template"]["spec"])
+    api = next(item for item in pod["containers"] if item["name"] == PROFILE.name)
+    container = {name: value for name, value in api.items() if name not in _SERVER_ONLY}
+    container["command"] = [PROFILE.manage_command, f"--config-dir={PROFILE.config_dir}", *map(literal, args)]
+    setup = [item for item in pod.get("initContainers") or () if item.get("restartPolicy") != "Always"]
+    mounted = {mount["name"] for item in [container, *setup] for mount in item.get("volumeMounts") or ()}
+    pod |= {
+        "containers": [container],
+        "initContainers": setup,
+        "volumes": [volume for volume in pod["volumes"] if volume["name"] in mounted],
+        "restartPolicy": "Never",
+    }
+    # These rules spread the replicas, and could leave no node for the Job.
+    pod.pop("topologySpreadConstraints", None)
+    if "affinity" in pod:
+        pod["affinity"] = {name: rule for name, rule in pod["affinity"].items() if name != "podAntiAffinity"}
+    template = {"metadata": {"labels": keystone.instance.labels}, "spec": pod}
+    return {
+        "apiVersion": "batch/v1",
+        "kind": "Job",
+        "metadata": {"generateName": f"{keystone.metadata.name}-manage-", "namespace": keystone.metadata.namespace},
+        "spec": {"backoffLimit": 0, "ttlSecondsAfterFinished": _KEPT_SECONDS, "template": template},
+    }
+
+
+async def run_manage(
+    client: Client, keystone: Keystone, args: Sequence[str], emit: Callable[[str], None], start_timeout: float
+) -> int:
+    """Run the command, pass each line of its output to `emit`, and return its exit code."""
+    key = Key(keystone.metadata.namespace, keystone.metadata.name)
+    try:
+        deployment = await client.get(DEPLOYMENTS, key)
+    except NotFound as error:
+        fix = f"Run `moorage wait Keystone {key.name} -n {key.namespace}` first"
+        raise RefusedError(f"Keystone {key.name}", "has no Deployment yet", fix) from error
+    job = key_of(await client.create(JOBS, manage_job(keystone, deployment, args)))
+    try:
+        pod = await _started_pod(client, job, start_timeout)
+        async for line in client.logs(pod, container=PROFILE.name, follow=True):
+            emit(line)
+        while True:
+            current = await client.get(PODS, pod)
+            if ended := _state(current).get("terminated"):
+                return int(ended["exitCode"])
+            _raise_if_failed(current)
+            await asyncio.sleep(_POLL)
+    finally:
+        with suppress(MoorageError):  # must not mask the result; the Job also expires by itself
+            await client.delete(JOBS, job, propagation="Background")
+
+
+async def _started_pod(client: Client, job: Key, timeout: float) -> Key:
+    loop = asyncio.get_running_loop()
+    deadline = loop.time() + timeout
+    while True:
+        pods = (await client.list(PODS, job.namespace, labels=f"batch.kubernetes.io/job-name={job.name}")).items
+        for pod in pods:
+            if _state(pod).keys() & {"running", "terminated"}:
+                return key_of(pod)
+            _raise_if_failed(pod)
+        if loop.time() >= deadline:
+            cause = await _last_warning(client, key_of(pods[0]) if pods else job)
+            raise EnvironmentError_(
+                f"Job {job.name}", f"did not start within {timeout:g}s{cause}", "Fix that, or raise --start-timeout"
+            )
+        await asyncio.sleep(_POLL)
+
+
+def _state(pod: JsonObject) -> JsonObject:
+    statuses = (pod.get("status") or {}).get("containerStatuses") or [{}]
+    return statuses[0].get("state") or {}
+
+
+def _raise_if_failed(pod: JsonObject) -> None:
+    """Report a pod that failed without an exit code of keystone-manage, such as when the database is unreachable."""
+    status = pod.get("status") or {}
+    if status.get("phase") != "Failed":
+        return
+    ends = [(item.get("state") or {}).get("terminated") or {} for item in status.get("initContainerStatuses") or ()]
+    causes = [end.get("message", "").strip() for end in ends if end.get("exitCode")]
+    cause = next(filter(None, [*causes, status.get("message"), status.get("reason")]), "no cause was reported")
+    raise EnvironmentError_(f"Pod {pod['metadata']['name']}", f"failed: {cause}")
+
+
+async def _last_warning(client: Client, subject: Key) -> str:
+    with suppress(MoorageError):
+        events = await client.list(CORE_EVENTS, subject.namespace, fields=f"involvedObject.name={subject.name}")
+        if warnings := [item for item in events.items if item.get("type") == "Warning"]:
+            return f": {warnings[-1].get('message', '')}"
+    return ""
