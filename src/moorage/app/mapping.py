@@ -50,6 +50,17 @@ def load_rules(file: str, name: str | None) -> Any:
     return _declared(file, chosen[0].object)
 
 
+def mapping_in(file: str, text: str) -> KeystoneMapping:
+    """Parse one mapping in any of Keystone's JSON forms, or raise InputError."""
+    try:
+        count = sum(document is not None for document in load_all(text))
+    except Unreadable as error:
+        raise InputError(f"{file}:{error.line}:{error.column}", error.why, "Correct the syntax there") from error
+    if count != 1 or (bare := _bare(text)) is None:
+        raise InputError(file, "is not a single mapping", "Give the output of `openstack mapping show NAME -f json`")
+    return _checked_rules(file, *bare)
+
+
 def _bare(text: str) -> tuple[Any, Any] | None:
     """Return the rules and schema version from any of Keystone's JSON forms, or None for a manifest."""
     try:

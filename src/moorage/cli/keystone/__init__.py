@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import click
 
-from moorage.cli.keystone import credentials, manage
+from moorage.cli.keystone import credentials, import_, manage
 
 
 @click.group("keystone", no_args_is_help=True)
@@ -13,4 +13,5 @@ def command() -> None:
 
 
 command.add_command(credentials.command)
+command.add_command(import_.command)
 command.add_command(manage.command)

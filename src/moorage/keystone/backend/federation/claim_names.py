@@ -33,11 +33,16 @@ def environ_key(name: str, prefix: str) -> str:
     return f"HTTP_{plain}" if _HEADER.match(name) else prefix + plain
 
 
+def bare_name(written: str) -> str:
+    """Remove the prefix that Apache's OIDC or SAML module adds to a claim's name."""
+    return _MODULE_PREFIX.sub("", written)
+
+
 def suggested_key(written: str, prefix: str) -> str:
     """Return the key for a remote type from another deployment's mapping, such as OIDC-email, or ""."""
     if written == "REMOTE_USER":
         return prefix + ("SUB" if prefix == OIDC else "NAME_ID")
     if is_key(written) or _REQUEST_KEY.fullmatch(written):
         return ""
-    key = environ_key(_MODULE_PREFIX.sub("", written), prefix)
+    key = environ_key(bare_name(written), prefix)
     return key if is_key(key) and key != prefix else ""

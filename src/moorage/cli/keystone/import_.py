@@ -1,0 +1,71 @@
+"""The `moorage keystone import` command."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import click
+
+from moorage.core.printable import printable
+
+
+@click.command("import")
+@click.argument(
+    "files", nargs=-1, required=True, help="keystone.DOMAIN.conf or mapping files, or - for standard input."
+)
+@click.option("--keystone", default="keystone", help="Name of the Keystone that the backends attach to.")
+@click.option("--namespace", "-n", default="openstack", help="Namespace of that Keystone.")
+@click.option(
+    "--out",
+    default=".",
+    type=click.Path(),
+    metavar="FOLDER",
+    help="Folder for the manifests, or - for standard output.",
+)
+@click.option("--domain", help="Name of the existing domain. Default: from the name of a domain file.")
+@click.option("--name", help="Name of the backend. Default: from the domain or the file name.")
+@click.option(
+    "--type",
+    "type_",
+    type=click.Choice(["oidc", "saml"], case_sensitive=False),
+    help="Protocol of a mapping. Default: detected from its claim names.",
+)
+@click.option("--issuer", help="OIDC issuer or SAML entity ID, for a mapping.")
+@click.option("--client-id", help="OIDC client ID, for a mapping.")
+def command(
+    files: tuple[str, ...],
+    keystone: str,
+    namespace: str,
+    out: str,
+    domain: str | None,
+    name: str | None,
+    type_: str | None,
+    issuer: str | None,
+    client_id: str | None,
+) -> None:
+    """Convert domain files and mappings into manifests.
+
+    Writes a KeystoneIdentityBackend that adopts the existing domain to NAME.yaml, and its Secrets to NAME.secrets.yaml,
+    with mode 0600. No file is overwritten. Exits with status 1 if a setting could not be carried over.
+
+    Example:  moorage keystone import /etc/keystone/domains/keystone.corp.conf --out corp
+    """
+    from moorage.app.keystone_import import ImportOptions, files_of, import_files, to_fill_in
+    from moorage.app.new_files import create_files
+    from moorage.keystone.importing.federation import Provider
+
+    results = import_files(files, ImportOptions(keystone, namespace, name, domain, Provider(type_, issuer, client_id)))
+    if out == "-":
+        click.echo("---\n".join(files_of(results).values()), nl=False)
+    else:
+        for path in create_files(Path(out), files_of(results)):
+            click.echo(printable(f"wrote {path}"))
+    for file, result in results.items():
+        for label, lines in (
+            ("note", result.notes),
+            ("not imported", result.left_out),
+            ("fill in", to_fill_in(result)),
+        ):
+            for line in lines:
+                click.echo(printable(f"{file}: {label}: {line}"), err=True)
+    raise click.exceptions.Exit(1 if any(result.left_out for result in results.values()) else 0)

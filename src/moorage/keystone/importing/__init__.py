@@ -1,0 +1,1 @@
+"""Convert the configuration of an existing Keystone into backend manifests."""

@@ -1,0 +1,148 @@
+"""Convert Keystone mapping rules into an OIDC or SAML backend.
+
+A condition that cannot be carried over becomes a placeholder, so that the backend cannot be applied without it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+from typing import Any, Final, NamedTuple
+
+from moorage.core.errors import InputError
+from moorage.core.meta import JsonObject
+from moorage.core.unfilled import placeholder
+from moorage.keystone.backend.federation.claim_names import MELLON, OIDC, bare_name, is_key, suggested_key
+from moorage.keystone.mapping.rules import LISTS
+from moorage.keystone.types.federation import MappingLocal, MappingRemote
+
+from .result import Imported
+
+_PLAIN: Final = re.compile(r"[A-Za-z0-9_]+")
+_TYPE_HINTS: Final = {"oidc": re.compile(r"(?i)(HTTP_)?OIDC[-_]"), "saml": re.compile(r"(?i)(HTTP_)?(MELLON|Shib)[-_]")}
+_ALWAYS_FORWARDED: Final = (f"{MELLON}IDP", f"{MELLON}NAME_ID")
+
+
+class Provider(NamedTuple):
+    """The facts that a mapping does not contain. `type` is oidc or saml, and `issuer` is also the SAML entity ID."""
+
+    type: str | None = None
+    issuer: str | None = None
+    client_id: str | None = None
+
+
+def convert(file: str, rules: Sequence[JsonObject], provider: Provider, result: Imported, *, schema_2: bool) -> None:
+    """Fill in `result` from rules that match Keystone's schema."""
+    type_ = provider.type or _detect_type(file, rules, provider)
+    claims = _Claims(OIDC if type_ == "oidc" else MELLON, result)
+    mappings = [
+        {
+            "remote": [_remote(f"rules[{at}].remote[{n}]", item, claims) for n, item in enumerate(rule["remote"])],
+            "local": [{MappingLocal.alias_of(name): value for name, value in item.items()} for item in rule["local"]],
+        }
+        for at, rule in enumerate(rules)
+    ]
+    if schema_2 and any("domain" in local for rule in rules for local in rule["local"]):
+        result.left_out.append(
+            "schema_version: with 2.0, a local entry's domain is also the default for users and projects;"
+            " set the domain of each user and project"
+        )
+    if type_ == "oidc":
+        block = {
+            "issuer": provider.issuer or placeholder("the issuer URL"),
+            "clientID": provider.client_id or placeholder("the client ID"),
+            "clientSecretRef": result.add_secret("client", {"clientSecret": placeholder("the client secret")}),
+        }
+    else:
+        block = {
+            "idpEntityID": provider.issuer or placeholder("the provider's entity ID"),
+            "idpMetadata": {"url": placeholder("the https URL of the provider's metadata")},
+            **claims.forwarding(),
+        }
+    result.spec = {"type": type_.upper(), type_: block, "mappings": mappings}
+
+
+def _detect_type(file: str, rules: Sequence[JsonObject], provider: Provider) -> str:
+    names = [remote["type"] for rule in rules for remote in rule["remote"]]
+    found = {type_ for type_, hint in _TYPE_HINTS.items() if any(map(hint.match, names))}
+    if provider.client_id:
+        found.add("oidc")
+    if len(found) != 1:
+        raise InputError(file, "the claim names do not show the protocol", "Add --type oidc or --type saml")
+    return found.pop()
+
+
+@dataclass(slots=True)
+class _Claims:
+    """Translates claim names to the keys under which the federation proxy forwards them."""
+
+    prefix: str
+    result: Imported
+    keys: dict[str, str] = field(default_factory=dict)
+    attributes: dict[str, str] = field(default_factory=dict)
+    """The SAML attribute behind each key."""
+
+    def key(self, written: str, *, has_condition: bool) -> str:
+        if written not in self.keys:
+            self.keys[written] = self._translate(written)
+        if written == "REMOTE_USER" and has_condition:  # a deny list in the old format would stop matching
+            return placeholder("the key of the claim that REMOTE_USER held")
+        return self.keys[written]
+
+    def _translate(self, written: str) -> str:
+        key = self._key_of(written)
+        if not key:
+            self.result.left_out.append(f"claim {written}: the federation proxy does not forward it")
+            return placeholder(f"a key that starts with {self.prefix}")
+        if written == "REMOTE_USER":
+            self.result.left_out.append(
+                f"claim REMOTE_USER: its value depends on the old Apache configuration; check that {key} is the same"
+            )
+            return key
+        if key != written:
+            self.result.notes.append(f"claim {written} is now {key}")
+        if self.prefix == MELLON and key not in _ALWAYS_FORWARDED:
+            name = bare_name(written).lower() if is_key(written) else bare_name(written)
+            if self.attributes.setdefault(key, name) != name:
+                self.result.left_out.append(f"claim {written}: another attribute also becomes {key}")
+                return placeholder(f"a key that starts with {self.prefix}")
+            self.result.notes.append(f"{key} is read from the attribute {name}; check that the provider uses this name")
+        return key
+
+    def _key_of(self, written: str) -> str:
+        if self.prefix == MELLON and written.lower() == "shib-identity-provider":
+            return f"{MELLON}IDP"
+        if any(
+            hint.match(written) for type_, hint in _TYPE_HINTS.items() if (type_ == "oidc") != (self.prefix == OIDC)
+        ):
+            return ""
+        if written.startswith(self.prefix) and is_key(written):
+            return self.prefix + bare_name(written)
+        if self.prefix == MELLON and not written.startswith("HTTP_"):
+            written = written.replace(".", "_")  # an alias gives it a plain name
+        return suggested_key(written, self.prefix)
+
+    def forwarding(self) -> JsonObject:
+        plain = [name for name in self.attributes.values() if _PLAIN.fullmatch(name)]
+        aliases = {key.removeprefix(MELLON).lower(): name for key, name in self.attributes.items() if name not in plain}
+        return {name: value for name, value in (("forwardAttributes", plain), ("attributeAliases", aliases)) if value}
+
+
+def _remote(path: str, remote: JsonObject, claims: _Claims) -> JsonObject:
+    lists = {name: remote[name] for name in LISTS if name in remote and (remote[name] or name != "blacklist")}
+    entry: JsonObject = {"type": claims.key(remote["type"], has_condition=bool(lists))}
+    for name, values in lists.items():
+        entry[MappingRemote.alias_of(name)] = _values(f"{path}.{name}", values, claims.result)
+    if lists and remote.get("regex"):
+        entry["regex"] = True
+    return entry
+
+
+def _values(path: str, values: Sequence[Any], result: Imported) -> list[str]:
+    if not values:
+        result.left_out.append(f"{path} is empty. A backend ignores an empty list, which would change the rule")
+        return [placeholder("a value, or remove the rule")]
+    if not all(isinstance(value, str) for value in values):
+        result.left_out.append(f"{path} has a value that is not text, which never equals a claim")
+    return [value if isinstance(value, str) else placeholder("the value in quotes") for value in values]

@@ -1,0 +1,163 @@
+"""Convert the options of a domain file into an LDAP backend.
+
+A value that cannot be carried over becomes a placeholder, so that the backend cannot be applied without it.
+"""
+
+from __future__ import annotations
+
+import difflib
+import re
+from collections.abc import Callable
+from typing import Final
+
+from moorage.core.errors import InputError
+from moorage.core.meta import JsonObject
+from moorage.core.unfilled import placeholder
+from moorage.keystone.backend.ldap.options import KNOWN, TRUE_WORDS, WRITABLE, unreadable
+from moorage.keystone.backend.ldap.trust import SYSTEM_CA_DIR
+from moorage.keystone.backend.ldap.variant import OPTIONS, uses_enabled_defaults
+from moorage.render.ini import UnsafeValue, encode
+
+from .conf_file import Settings
+from .result import Imported
+
+ReadFile = Callable[[str], str]
+"""Returns a file's text, or raises InputError."""
+
+_DRIVERS: Final = ("ldap", "keystone.identity.backends.ldap.Identity")
+_REMOVED: Final = WRITABLE | {"use_dumb_member", "dumb_member", "allow_subtree_delete"}
+"""Options for writing to the directory, which Keystone no longer does."""
+_EMPTY_IS_UNSET: Final = ("user_filter", "group_filter", "user_tree_dn", "group_tree_dn", "pool_size")
+_CERTIFICATE: Final = re.compile(r"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
+_OPTION_NAME: Final = re.compile(r"[A-Za-z]+([_-][A-Za-z]+)+|driver|debug|caching")
+
+
+def convert(file: str, settings: Settings, result: Imported, read_file: ReadFile) -> None:
+    """Fill in `result`, or raise InputError if Keystone would not use the file as an LDAP domain."""
+    driver = settings.get(("identity", "driver"))
+    if driver is None or driver.value not in _DRIVERS:
+        fix = "Only LDAP domains can be imported. Without this option, Keystone uses its SQL database"
+        raise InputError(file, "[identity] driver is not ldap", fix)
+    values = _known_values(settings, result)
+    for name, expected in unreadable(values):
+        line = settings["ldap", name].line
+        raise InputError(f"{file}:{line}", f"Keystone cannot read {name}", f"It expects {expected}")
+    _replace_unwritable(values, result)
+    references = {"bindCredentialsSecretRef": _bind_secret(values, result), **_tls(values, result, read_file)}
+    ldap = _typed_fields(values, result) | references
+    if uses_enabled_defaults(values):
+        values["user_enabled_invert"] = "false"
+        result.notes.append("user_enabled_invert is set to false, because Moorage's default differs from Keystone's")
+    if values.get("page_size", "").strip():
+        values["page_size"] = str(int(values["page_size"]))
+    result.spec = {"type": "LDAP", "ldap": ldap, "extraOptions": dict(sorted(values.items()))}
+
+
+def _known_values(settings: Settings, result: Imported) -> dict[str, str]:
+    values = {}
+    for (section, name), setting in settings.items():
+        where = f"line {setting.line}"
+        if section == "ldap" and name in KNOWN:
+            values[name] = setting.value
+            if setting.repeated:
+                result.notes.append(f"{where}: {name} is set more than once; the last value applies")
+        elif section == "ldap" and name in _REMOVED:
+            result.notes.append(f"{where}: {name} is omitted, because Keystone no longer writes to directories")
+        elif (section, name) != ("identity", "driver"):
+            result.left_out.append(f"{where}: {_why_unknown(section, name)}")
+    return values
+
+
+def _why_unknown(section: str, name: str) -> str:
+    close = difflib.get_close_matches(name.lower(), KNOWN, n=1, cutoff=0.8)
+    # A stray line may be part of a password.
+    shown = name if _OPTION_NAME.fullmatch(name) or name.lower() in KNOWN else "this option"
+    if section != "ldap":
+        return f"{shown} is in [{section}], and a backend sets only [ldap] options"
+    return f"Keystone does not know {shown} and ignores it" + (f"; did you mean {close[0]}?" if close else "")
+
+
+def _replace_unwritable(values: dict[str, str], result: Imported) -> None:
+    for name, value in values.items():
+        try:
+            encode(value)
+        except UnsafeValue:
+            result.left_out.append(f"{name} spans several lines or has a control character; check for an indented line")
+            values[name] = placeholder(f"{name} on one line")
+    if "@" in values.get("url", ""):
+        result.left_out.append("url contains a user name or password, which Keystone does not use")
+        values["url"] = placeholder("the url without credentials")
+
+
+def _bind_secret(values: dict[str, str], result: Imported) -> JsonObject:
+    user, password = values.pop("user", ""), values.pop("password", "")
+    if not (user and password):
+        result.left_out.append("user or password is not set, and Moorage does not support anonymous binds")
+    bind = {"username": user or placeholder("the bind DN"), "password": password or placeholder("the bind password")}
+    return result.add_secret("bind", bind)
+
+
+def _tls(values: dict[str, str], result: Imported, read_file: ReadFile) -> JsonObject:
+    """Move the trusted CAs into a Secret, since the paths do not exist in Keystone's pods."""
+    file, folder = values.pop("tls_cacertfile", ""), values.pop("tls_cacertdir", "")
+    if "ldaps://" not in values.get("url", "").lower() and values.get("use_tls", "").lower() not in TRUE_WORDS:
+        if file or folder:
+            result.notes.append("the CA settings are omitted, because the connection does not use TLS")
+        return {}
+    if not file and folder.rstrip("/") in ("", SYSTEM_CA_DIR):
+        result.notes.append("the public CAs of the Keystone image are trusted; for a private CA, set spec.ldap.tls")
+        return {}
+    bundle = ""
+    if file:
+        if folder:
+            result.notes.append("tls_cacertdir is omitted, because Keystone ignores it when tls_cacertfile is set")
+        try:
+            bundle = "".join(f"{found}\n" for found in _CERTIFICATE.findall(read_file(file).replace("\r\n", "\n")))
+            why = "contains no PEM certificate"
+        except InputError as error:
+            why = error.why
+        if bundle:
+            result.notes.append(f"tls_cacertfile: copied the certificates in {file} into a Secret")
+        else:
+            result.left_out.append(f"tls_cacertfile: {file}: {why}")
+    else:
+        result.left_out.append(f"tls_cacertdir: {folder} does not exist in Keystone's pods")
+    secret = result.add_secret("ca", {"ca.crt": bundle or placeholder("the PEM certificates of the directory's CAs")})
+    return {"tls": {"caBundleSecretRef": secret}}
+
+
+def _typed_fields(values: dict[str, str], result: Imported) -> JsonObject:
+    """Move the options that have a field out of `values`."""
+    typed = {option.name: values.pop(option.name) for option in OPTIONS if option.name in values}
+    for name in [name for name, value in typed.items() if not value or (name == "pool_size" and not value.strip())]:
+        del typed[name]
+        if name not in _EMPTY_IS_UNSET:
+            result.left_out.append(f"{name} is empty, which a backend cannot express; Keystone's default applies")
+    _add_required_defaults(typed, result)
+    ldap: JsonObject = {}
+    for option in OPTIONS:
+        if option.name in typed:
+            *parents, last = option.path.removeprefix("spec.ldap.").split(".")
+            block = ldap.setdefault(parents[0], {}) if parents else ldap
+            block[last] = _field_value(option.name, typed[option.name])
+    return ldap
+
+
+def _add_required_defaults(typed: dict[str, str], result: Imported) -> None:
+    """Spell out Keystone's defaults where a backend requires the field or has another default."""
+    suffix = typed.get("suffix", "cn=example,cn=com")
+    defaults = {"url": "ldap://localhost", "suffix": suffix, "user_tree_dn": f"ou=Users,{suffix}"}
+    if any(name.startswith("group_") for name in typed):
+        defaults["group_tree_dn"] = f"ou=UserGroups,{suffix}"
+    if "pool_size" in typed:
+        defaults["use_pool"] = "true"
+    for name, value in defaults.items():
+        if name not in typed:
+            typed[name] = value
+            result.notes.append(f"{name} is set to Keystone's default, {value}")
+
+
+def _field_value(name: str, value: str) -> str | int | bool:
+    if name == "use_pool":
+        return value.lower() in TRUE_WORDS
+    return int(value) if name == "pool_size" and not value.startswith("<") else value

@@ -1,0 +1,41 @@
+"""The manifests of one imported file, and what the user must know about them."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+
+from moorage.core.meta import JsonObject, Key
+from moorage.keystone.types.backend import KIND
+
+
+@dataclass(slots=True)
+class Imported:
+    """`left_out` lists the settings that were not carried over, and `notes` the harmless changes."""
+
+    key: Key
+    keystone: str
+    domain: str
+    spec: JsonObject = field(default_factory=dict)
+    secrets: list[JsonObject] = field(default_factory=list, repr=False)
+    left_out: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
+
+    def add_secret(self, suffix: str, values: dict[str, str]) -> JsonObject:
+        """Add a Secret, and return a reference to it."""
+        name = f"{self.key.name}-{suffix}"
+        metadata = {"name": name, "namespace": self.key.namespace}
+        self.secrets.append({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": values})
+        return {"name": name}
+
+    @property
+    def backend(self) -> JsonObject:
+        return {
+            "apiVersion": KIND.resource.api_version,
+            "kind": KIND.kind,
+            "metadata": {"name": self.key.name, "namespace": self.key.namespace},
+            "spec": {
+                "keystoneRef": {"name": self.keystone},
+                "domain": {"name": self.domain, "mode": "Adopt"},
+                **self.spec,
+            },
+        }
