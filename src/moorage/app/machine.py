@@ -5,11 +5,9 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import errno
-import fcntl
-import os
 import signal
 import sys
-from collections.abc import AsyncIterator, Iterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -17,13 +15,13 @@ import click
 
 from moorage import cinder, keystone
 from moorage.apiserver import Server
+from moorage.app.data_lock import lock_data
 from moorage.app.local_connection import local_connection
 from moorage.app.systems import ADMISSIONS, CONTROLLERS, KINDS
 from moorage.cinder.backend import controller as cinder_backends
 from moorage.core.addresses import Network
 from moorage.core.errors import EnvironmentError_, InputError, StorageError
 from moorage.core.meta import JsonObject
-from moorage.files import create_directory
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.node.images.recipe import load
@@ -67,29 +65,8 @@ def run_machine(options: UpOptions) -> None:
     import uvloop
 
     logs.configure(level=options.log_level)
-    with _lock_data(options.data):
+    with lock_data(options.data):
         uvloop.run(_run(options))
-
-
-@contextlib.contextmanager
-def _lock_data(data: Path) -> Iterator[None]:
-    """Lock the data directory. The kernel releases the lock when the process exits."""
-    try:
-        create_directory(data, 0o700)
-        data.chmod(0o700)  # it holds every Secret, and may have existed with wider permissions
-        handle = os.open(data / "lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
-    except OSError as error:
-        raise StorageError(str(data), f"cannot be used: {error.strerror}", "Name another folder with --data") from error
-    try:
-        fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except OSError as error:
-        os.close(handle)
-        fix = f"Use it: kubeconfig {data / 'kubeconfig'}; or name another folder with --data"
-        raise EnvironmentError_(str(data), "another `moorage up` runs on this data", fix) from error
-    try:
-        yield
-    finally:
-        os.close(handle)
 
 
 async def _run(options: UpOptions) -> None:

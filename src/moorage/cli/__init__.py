@@ -38,6 +38,8 @@ COMMANDS = {
     "keystone": ("keystone", "Use and administer a Keystone."),
     "pocketid": ("pocketid", "Export a Pocket-ID, or find its unmanaged objects."),
     "delegation": ("delegation", "Run and administer the service delegation API."),
+    "backup": ("backup", "Back up the data of one-machine mode."),
+    "restore": ("restore", "Restore a backup of one-machine mode."),
     "support-bundle": ("support_bundle", "Collect diagnostics in an archive."),
     "completion": ("completion", "Print a shell completion script."),
     "version": ("version", "Print the versions of Moorage and Python."),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import enum
+from pathlib import Path
 
 import click
 
@@ -33,6 +34,13 @@ def positive_seconds(option: str, text: str) -> float:
     return seconds
 
 
+def data_directory(text: str) -> Path:
+    """Resolve `--data`, or raise InputError."""
+    if not text.strip():
+        raise InputError("--data", "is empty", "Name a folder")
+    return Path(text).expanduser().resolve()
+
+
 class Output(enum.StrEnum):
     text = "text"
     json = "json"
@@ -42,6 +50,9 @@ paths_argument = click.argument("paths", nargs=-1, required=True, help="Files, d
 kind_argument = click.argument("kind", help="Kind of the resource, such as Keystone.")
 name_argument = click.argument("name", help="Name of the resource.")
 output_option = click.option("--output", "-o", type=click.Choice(Output), default=Output.text, help="Output format.")
+data_option = click.option(
+    "--data", default="~/.local/share/moorage", help="Directory for the database, keys, volumes and logs."
+)
 kubeconfig_option = click.option("--kubeconfig", help="Path of the kubeconfig. Default: the one that kubectl uses.")
 context_option = click.option("--context", help="Context of the kubeconfig.")
 namespace_option = click.option("--namespace", "-n", help="Namespace. Default: that of the context.")

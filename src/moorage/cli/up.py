@@ -2,17 +2,24 @@
 
 from __future__ import annotations
 
-from pathlib import Path
+import getpass
+import sys
+from typing import TYPE_CHECKING
 
 import click
 
 from moorage.cli.options import (
     allowed_networks_option,
+    data_directory,
+    data_option,
 )
+
+if TYPE_CHECKING:
+    from moorage.app.machine import UpOptions
 
 
 @click.command("up")
-@click.option("--data", default="~/.local/share/moorage", help="Directory for the database, keys, volumes and logs.")
+@data_option
 @click.option("--port", type=click.IntRange(0, 65535), default=0, help="Port of the API server; 0 picks a free one.")
 @click.option("--history", default="5m", help="How far back watches can be resumed.")
 @click.option("--log-level", default="warning", help="debug, info, warning or error.")
@@ -31,6 +38,7 @@ from moorage.cli.options import (
     metavar="NAMESPACE/SERVICE[:PORT]=[ADDRESS:]PORT",
     help="Serve a Service on a host port, on 127.0.0.1 unless an address is given.",
 )
+@click.option("--print-unit", is_flag=True, help="Print a systemd unit that runs this command, and exit.")
 def command(
     data: str,
     port: int,
@@ -41,6 +49,7 @@ def command(
     image: tuple[str, ...],
     nfs_mount: tuple[str, ...],
     publish: tuple[str, ...],
+    print_unit: bool,
 ) -> None:
     """Run everything on one machine, without Kubernetes.
 
@@ -61,10 +70,32 @@ def command(
         raise InputError("--history", str(error)) from error
     if seconds < 0:
         raise InputError("--history", "is negative", "Write it like 5m")
-    if not data.strip():
-        raise InputError("--data", "is empty", "Name a folder")
     allowed = allowed_networks(federation_metadata_allow_cidrs)
     images = extra_images(image or ())
-    folder, mounts = Path(data).expanduser().resolve(), nfs_mounts(nfs_mount)
+    folder, mounts = data_directory(data), nfs_mounts(nfs_mount)
     published = parse_publications(publish)
-    run_machine(UpOptions(folder, port, seconds, log_level, allowed, images, metrics_bind, mounts, published))
+    options = UpOptions(folder, port, seconds, log_level, allowed, images, metrics_bind, mounts, published)
+    if print_unit:
+        click.echo(_unit(options), nl=False)
+    else:
+        run_machine(options)
+
+
+def _unit(options: UpOptions) -> str:
+    """Build the unit for this interpreter, user and options. Paths are absolute, because systemd starts it in `/`."""
+    from moorage.app.systemd import unit
+
+    context = click.get_current_context()
+    argv = [sys.executable, "-P", "-m", "moorage.cli", "up", f"--data={options.data}"]
+    resolved = {
+        "data": [],
+        "print_unit": [],
+        "image": [f"{item.names[0]}={item.folder}" for item in options.images],
+        "nfs_mount": [f"{share}={folder}" for share, folder in options.nfs_mounts.items()],
+        "publish": [str(item) for item in options.publications],
+    }
+    for option in context.command.params:
+        name = option.name or ""
+        if context.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE:
+            argv += [f"{option.opts[0]}={value}" for value in resolved.get(name, [context.params[name]])]
+    return unit(argv, getpass.getuser())

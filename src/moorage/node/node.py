@@ -33,6 +33,7 @@ from moorage.node.pods.host import Host
 from moorage.node.pods.launch import install
 from moorage.node.pods.orphans import stop_orphans
 from moorage.node.pods.state_files import read_state
+from moorage.node.pods.users import record_user_seed
 from moorage.node.pods.worker import Worker
 from moorage.runtime.tasks import first_of
 
@@ -67,6 +68,8 @@ class Node:
         """
         self._data.chmod(0o700)
         os.umask(0o022)  # pod users read images and hosts files; the data directory itself is private
+        with contextlib.suppress(OSError):  # a full disk must not prevent the start; the next one records it
+            record_user_seed(self._data)
         pool = claim(POD_NETWORK, self._data / "node" / "addresses")
         recipes = (*self.options.recipes, HOST_IMAGE)
         images = ImageStore(recipes, self.options.cache, self.options.say, self.wake_all)

@@ -16,12 +16,28 @@ from ipaddress import IPv4Address
 from pathlib import Path
 
 from moorage.core.meta import JsonObject
+from moorage.files import create_directory, write_if_changed
 from moorage.node.network.addresses import PODS
 
 FIRST_OF_PODS = 1_900_000_000
 FIRST_OF_NAMESPACES = 1_902_000_000
 STABLE_USER = "moorage.internal/stable-user"
+USER_SEED = "node/user-seed"
+"""The file that keeps the namespaces' users the same when the data directory moves, as files in a hostPath need."""
 _SPAN = PODS.num_addresses
+
+
+def user_seed(data: Path) -> bytes:
+    """Return the value from which the namespaces' users derive: the first path of the data directory."""
+    try:
+        return (data / USER_SEED).read_bytes() or bytes(data)
+    except FileNotFoundError:
+        return bytes(data)
+
+
+def record_user_seed(data: Path) -> None:
+    create_directory((data / USER_SEED).parent)
+    write_if_changed(data / USER_SEED, user_seed(data))
 
 
 def user_of(pod: JsonObject, pod_ip: str, data: Path) -> int | None:
@@ -30,5 +46,5 @@ def user_of(pod: JsonObject, pod_ip: str, data: Path) -> int | None:
         return None
     stable = (pod["metadata"].get("annotations") or {}).get(STABLE_USER) == "true"
     if stable or any("persistentVolumeClaim" in volume for volume in pod["spec"].get("volumes") or ()):
-        return FIRST_OF_NAMESPACES + zlib.crc32(f"{data}\0{pod['metadata']['namespace']}".encode()) % _SPAN
+        return FIRST_OF_NAMESPACES + zlib.crc32(user_seed(data) + f"\0{pod['metadata']['namespace']}".encode()) % _SPAN
     return FIRST_OF_PODS + int(IPv4Address(pod_ip)) - int(PODS[0])

@@ -1,0 +1,1 @@
+"""Back up and restore the data directory of one-machine mode."""

@@ -1,0 +1,42 @@
+"""The lock that gives one process the use of a data directory."""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+from moorage.core.errors import EnvironmentError_, StorageError
+from moorage.files import create_directory
+
+LOCK = "lock"
+
+
+class DataInUse(EnvironmentError_):
+    """Another process holds the lock."""
+
+
+@contextlib.contextmanager
+def lock_data(data: Path) -> Iterator[None]:
+    """Create and lock the data directory. The kernel releases the lock when the process exits."""
+    try:
+        create_directory(data, 0o700)
+        data.chmod(0o700)  # it holds every Secret, and may have existed with wider permissions
+        handle = os.open(data / LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
+    except OSError as error:
+        raise StorageError(str(data), f"cannot be used: {error.strerror}", "Name another folder with --data") from error
+    try:
+        fcntl.flock(handle, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except OSError as error:
+        os.close(handle)
+        fix = (
+            f"Use it: kubeconfig {data / 'kubeconfig'}; or name another folder with --data. "
+            "A running backup or restore also holds the lock"
+        )
+        raise DataInUse(str(data), "another `moorage up` runs on this data", fix) from error
+    try:
+        yield
+    finally:
+        os.close(handle)

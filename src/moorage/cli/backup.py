@@ -1,0 +1,27 @@
+"""The `moorage backup` command."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import click
+
+from moorage.cli.options import data_directory, data_option
+
+
+@click.command("backup")
+@click.argument("archive", type=click.Path(path_type=Path), help="Archive to write, such as moorage.tar.gz.")
+@data_option
+def command(archive: Path, data: str) -> None:
+    """Back up the data of one-machine mode.
+
+    The archive has every object, key and volume, and is not encrypted. `moorage up` may keep running if the volumes
+    contain only SQLite databases. Otherwise the command refuses until the machine is stopped.
+
+    Example:  moorage backup moorage.tar.gz --data /var/lib/moorage
+    """
+    from moorage.app.backup.create import create_backup
+
+    folder = data_directory(data)
+    create_backup(folder, archive)
+    click.echo(f"backed up {folder} to {archive}")

@@ -1,0 +1,89 @@
+"""`moorage keystone credentials` and `manage` against an API server that has no controllers and cluster-like Services."""
+
+from __future__ import annotations
+
+import asyncio
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+from tests.e2e.cloud import cloud
+
+from moorage.app.systems import KINDS
+from moorage.kube import resources
+
+EXAMPLES = Path(__file__).parents[2] / "examples" / "cinder"
+TYPES = {
+    **{item.kind: item for item in (resources.NAMESPACES, resources.SECRETS, resources.SERVICES)},
+    **{kind.kind: kind.resource for kind in KINDS},
+}
+PASSWORD = 'it\'s "$(touch x)" `id` \\ {a}: #\n\x1b[0m é'
+
+
+def _objects(namespace, public):
+    def core(kind, name, **body):
+        return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name, "namespace": namespace}, **body}
+
+    yield {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}}
+    yield core("Secret", "keystone-bootstrap", stringData={"password": PASSWORD})
+    for file, name in (("30-keystone.yaml", "keystone"), ("40-cinder.yaml", "cinder")):
+        text = (EXAMPLES / file).read_text().replace(".openstack.svc", f".{namespace}.svc")
+        resource = yaml.safe_load(text)
+        resource["metadata"]["namespace"] = namespace
+        if public:
+            resource["spec"]["bootstrap"]["publicEndpoint"] = f"https://{name}.example.com/v3"
+        yield resource
+        yield core("Service", name, spec={"clusterIP": "None", "ports": [{"port": 5000}]})
+
+
+@pytest.fixture(scope="module")
+def kubeconfig(served):
+    async def fill():
+        async with cloud(served.kubeconfig) as site:
+            for kind in KINDS:
+                await site.client.apply(resources.CRDS, kind.crd())
+                await site.until(resources.CRDS, kind.crd()["metadata"]["name"], lambda crd: crd.get("status"))
+            for item in [*_objects("public", True), *_objects("internal", False)]:
+                await site.client.apply(TYPES[item["kind"]], item)
+
+    asyncio.run(fill())
+    return served.kubeconfig
+
+
+def test_a_cluster_gives_the_public_endpoints(moorage, kubeconfig):
+    done = moorage("keystone", "credentials", "-n", "public", "--kubeconfig", kubeconfig)
+    found = yaml.safe_load(done.stdout)["clouds"]["moorage"]
+    assert found["auth"]["password"] == PASSWORD
+    assert found["auth"]["auth_url"] == "https://keystone.example.com/v3"
+    assert found["block_storage_endpoint_override"] == "https://cinder.example.com/v3"
+    assert done.stderr == ""
+
+
+def test_a_cluster_internal_endpoint_gets_a_note(moorage, kubeconfig):
+    done = moorage("keystone", "credentials", "keystone", "-n", "internal", "--kubeconfig", kubeconfig)
+    assert "kubectl -n internal port-forward service/keystone 5000" in done.stderr
+    assert "kubectl -n internal port-forward service/cinder 8776" in done.stderr
+    assert "touch" not in done.stderr
+
+
+def test_a_shell_reads_the_password_of_an_openrc_as_text(moorage, kubeconfig, tmp_path):
+    done = moorage("keystone", "credentials", "-n", "public", "--format", "openrc", "--kubeconfig", kubeconfig)
+    script = done.stdout + 'printf %s "$OS_CLOUD$OS_PASSWORD"'
+    shell = subprocess.run(["/bin/sh"], input=script.encode(), env={"OS_CLOUD": "x"}, cwd=tmp_path, capture_output=True)
+    assert shell.stdout.decode() == PASSWORD
+
+
+@pytest.mark.parametrize(
+    ("words", "code", "message"),
+    [
+        ("credentials", 2, "there are several: internal/keystone, public/keystone"),
+        ("credentials other -n public", 1, "Keystone other: not found in namespace public"),
+        ("manage doctor", 1, "not found in namespace default"),
+        ("manage doctor -n public", 1, "has no Deployment yet"),
+    ],
+)
+def test_errors_name_the_keystone(moorage, kubeconfig, words, code, message):
+    done = moorage("keystone", *words.split(), "--kubeconfig", kubeconfig)
+    assert (done.returncode, done.stdout) == (code, "")
+    assert message in done.stderr

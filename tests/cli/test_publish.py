@@ -1,0 +1,79 @@
+"""`moorage up --publish` and `--print-unit`."""
+
+from __future__ import annotations
+
+import shutil
+import socket
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from moorage.app.systemd import unit
+from moorage.core.errors import InputError
+from moorage.node.network.publish import PUBLISHED, annotation, parse_publications, published_address
+
+PORTS = [{"name": "public", "port": 5000}, {"name": "metrics", "port": 9100}]
+
+
+@pytest.mark.parametrize(
+    ("given", "ports", "reached"),
+    [
+        ("a/b=80", PORTS[:1], "127.0.0.1:80"),
+        ("a/b:5000=0.0.0.0:80", PORTS, "127.0.0.1:80"),
+        ("a/b:public=192.0.2.1:80", PORTS, "192.0.2.1:80"),
+        ("a/b:5000=[::]:80", PORTS, "[::1]:80"),
+        ("a/b:5000=[2001:DB8:0::1]:80", PORTS, "[2001:db8::1]:80"),
+        ("a/b=80", PORTS, None),
+        ("a/b:9100=80", PORTS, None),
+    ],
+)
+def test_the_address_at_which_the_host_reaches_a_port(given, ports, reached):
+    value = annotation({"spec": {"ports": ports}}, parse_publications([given]))
+    assert published_address({"metadata": {"annotations": {PUBLISHED: value} if value else {}}}, 5000) == reached
+
+
+@pytest.mark.parametrize(
+    ("given", "message"),
+    [
+        (["keystone=5000"], "is not NAMESPACE/SERVICE"),
+        (["a/b"], "is not NAMESPACE/SERVICE"),
+        (["a/b=::1:80"], "is not NAMESPACE/SERVICE"),
+        (["a/b=localhost:80"], "localhost is not an IP address"),
+        (["a/b=0"], "0 is not a port"),
+        (["a/b:70000=80"], "70000 is not a port"),
+        (["a/b=80", "a/c=127.0.0.1:80"], "given twice"),
+    ],
+)
+def test_a_bad_value_is_explained(given, message):
+    with pytest.raises(InputError, match=message):
+        parse_publications(given)
+
+
+def test_a_port_in_use_stops_the_start(tmp_path, moorage):
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        port = taken.getsockname()[1]
+        done = moorage("up", "--data", tmp_path / "data", "--publish", f"a/b={port}")
+    assert (done.returncode, done.stdout) == (3, "")
+    assert f"127.0.0.1:{port} is in use" in done.stderr
+
+
+def test_the_shipped_unit_is_the_generated_one():
+    shipped = Path(__file__).parents[2] / "deploy/systemd/moorage.service"
+    assert shipped.read_text() == unit(["/usr/local/bin/moorage", "up", "--data=/var/lib/moorage"], "root")
+
+
+def test_the_printed_unit_has_the_options_with_absolute_quoted_paths(tmp_path, moorage):
+    done = moorage("up", "--data", '50% "$HOME"\n', "--port", 6443, "--publish", "a/b=[::1]:80", "--print-unit")
+    expected = rf' up "--data={tmp_path}/50%% \x22$$HOME\x22\x0a" --port=6443 "--publish=a/b=[::1]:80"'
+    assert f"{expected}\n" in done.stdout
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.skipif(not shutil.which("systemd-analyze"), reason="needs systemd")
+def test_systemd_accepts_the_printed_unit(tmp_path, moorage):
+    file = tmp_path / "moorage.service"
+    file.write_text(moorage("up", "--data", "my data", "--publish", "a/b=[::1]:80", "--print-unit").stdout)
+    done = subprocess.run(["systemd-analyze", "verify", file], capture_output=True, text=True, check=False)
+    assert done.returncode == 0
+    assert file.name not in done.stderr

@@ -1,0 +1,124 @@
+"""Use, administer, back up and move a machine with real Keystone, OpenLDAP and the `openstack` command."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import os
+import shlex
+import sqlite3
+import subprocess
+from contextlib import closing
+from functools import partial
+from pathlib import Path
+
+import aiohttp
+import pytest
+import yaml
+from tests.cli.typist import typed
+from tests.e2e import example
+from tests.e2e.cloud import KEYSTONE, cloud, holds
+from tests.e2e.one_machine.machine import Machine, machine
+from tests.real.glance import OpenStackClient, environment
+from tests.real.ports import free_port
+from tests.real.process import poll
+
+from moorage.kube.resources import JOBS
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+
+
+def on(up, work):
+    async def run():
+        async with cloud(up.kubeconfig) as site:
+            return await work(site)
+
+    return asyncio.run(run())
+
+
+def moorage(up, *words, code=0):
+    done = typed(words, up.folder, env={**os.environ, "KUBECONFIG": str(up.kubeconfig)})
+    assert done.returncode == code, done.stdout + done.stderr
+    return done
+
+
+def accepts(up, token):
+    async def check(site):
+        try:
+            return await site.validates(token)
+        except aiohttp.ClientError:
+            return False
+
+    return on(up, check)
+
+
+@pytest.fixture(scope="module")
+def up(tmp_path_factory):
+    """The LDAP example, with Keystone published before its Service exists."""
+
+    async def attach(site):
+        documents = example.manifests(running.directory)
+        example.of_kind(documents, "Keystone")["spec"] |= example.QUICK
+        await site.apply(documents)
+        await site.ready(example.BACKEND)
+        await site.until(KEYSTONE, "keystone", holds("Ready"))
+
+    with machine(tmp_path_factory.mktemp("machine"), "--publish", f"openstack/keystone={free_port()}") as running:
+        on(running, attach)
+        yield running
+
+
+def directory_users(folder: Path, **variables):
+    openstack = OpenStackClient(environment() / "bin" / "openstack", folder)
+    done = openstack.run("user", "list", "--domain", example.BACKEND, "-f", "json", **variables)
+    assert done.returncode == 0, done.stderr
+    return {row["Name"] for row in json.loads(done.stdout)}
+
+
+def test_openstack_lists_directory_users_through_the_published_port(up, tmp_path):
+    text = moorage(up, "keystone", "credentials", "-n", "openstack").stdout
+    port = up.arguments[1].rpartition("=")[2]
+    assert yaml.safe_load(text)["clouds"]["moorage"]["auth"]["auth_url"] == f"http://127.0.0.1:{port}/v3"
+    (tmp_path / "clouds.yaml").write_text(text)
+    assert "fry" in directory_users(tmp_path, OS_CLOUD="moorage")
+
+
+def test_manage_purges_id_mappings_and_passes_on_a_failure(up):
+    def mappings():
+        [database] = up.data.glob("volumes/openstack/keystone-data/*/keystone.sqlite")
+        with closing(sqlite3.connect(database, timeout=30)) as connection:
+            return connection.execute("SELECT COUNT(*) FROM id_mapping").fetchone()[0]
+
+    manage = ("keystone", "manage", "-n", "openstack", "--")
+    moorage(up, *manage, "mapping_populate", "--domain-name", example.BACKEND)  # needs the domain's file
+    assert mappings() > 1
+    moorage(up, *manage, "mapping_purge", "--domain-name", example.BACKEND)
+    assert mappings() == 0
+    failed = moorage(up, *manage, "mapping_purge", "--domain-name", "$(POD_IP)", code=1)
+    assert "Could not find domain: $(POD_IP)" in failed.stdout
+    jobs = on(up, lambda site: site.client.list(JOBS, "openstack")).items
+    assert not [job for job in jobs if "-manage-" in job["metadata"]["name"]]
+
+
+def test_an_old_token_is_valid_after_a_restore_elsewhere_and_in_a_plain_copy(up, tmp_path):
+    token = on(up, lambda site: site.administrator_of_a_project()).token
+    restored, copied = (Machine(tmp_path / name, up.directory) for name in ("restored", "copied"))
+    moorage(up, "backup", tmp_path / "backup.tar.gz", "--data", up.data)
+    moorage(up, "restore", tmp_path / "backup.tar.gz", "--data", restored.data)
+    assert up.stop() == 0
+    try:
+        copied.folder.mkdir()
+        subprocess.run(["cp", "-r", up.data, copied.data], check=True, umask=0o077)
+        for other in (restored, copied):
+            other.start()
+            try:
+                poll(partial(accepts, other, token), what="the old token is valid", limit=120)
+                if other is restored:  # it publishes nothing, so the openrc has the ClusterIP
+                    script = moorage(other, "keystone", "credentials", "--format", "openrc").stdout
+                    exports = [shlex.split(line)[1] for line in script.splitlines() if line.startswith("export ")]
+                    assert "fry" in directory_users(tmp_path, **dict(item.split("=", 1) for item in exports))
+            finally:
+                other.stop()
+    finally:
+        up.start()
+        poll(partial(accepts, up, token), what="the original works again", limit=120)
