@@ -15,8 +15,12 @@ export PYTHONDONTWRITEBYTECODE :=
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-demo: .venv/.ready debian  ## run a demo from scratch (KEEP=1 leaves it running; also CINDER=1, FEDERATION=1, POCKETID=1 or DELEGATION=1)
-	@$(PY) tools/demo$(or $(if $(DELEGATION),_delegation),$(if $(POCKETID),_pocketid),$(if $(FEDERATION),_federation),$(if $(CINDER),_cinder)).py
+demo: .venv/.ready debian  ## run a demo from scratch (CINDER=1, DELEGATION=1, GLANCE=1, FEDERATION=1 or POCKETID=1; KEEP=1, VERBOSE=1)
+ifneq ($(GLANCE)$(POCKETID)$(FEDERATION),)
+	@$(PY) tools/demo_$(if $(GLANCE),glance,$(if $(POCKETID),pocketid,federation)).py
+else
+	@.venv/bin/moorage demo $(if $(DELEGATION),delegation,$(if $(CINDER),cinder,ldap)) $(if $(KEEP),--keep) $(if $(VERBOSE),--verbose)
+endif
 
 test: .venv/.ready  ## run the tests that need no root and no external server
 	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m "not e2e and not conformance and not soak" tests
@@ -64,7 +68,7 @@ cases: .venv/.ready  ## list the case IDs that no test covers
 lock: .tools/bin/uv  ## update the lock files
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 pyproject.toml --extra local --group dev -o locks/dev.txt
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 pyproject.toml --extra local --group dev --group bench -o locks/bench.txt
-	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 pyproject.toml --group image --constraint locks/dev.txt -o locks/image.txt
+	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 pyproject.toml --group image --no-emit-package uv --constraint locks/dev.txt -o locks/image.txt
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 --group soak --constraint locks/dev.txt -o locks/soak.txt
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 --group glance -o locks/glance.txt
 	@echo "uv==$$($(UV) --version | cut -d' ' -f2)" | $(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 - -o locks/uv.txt

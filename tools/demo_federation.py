@@ -20,10 +20,13 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import keycloak as keycloak_program
-from demo import SPACE, Cloud, condition, machine, say, tell
 
 from moorage.app.cluster import kind_named
 from moorage.core.meta import JsonObject, Key
+from moorage.demo.cloud import SPACE, Cloud, condition
+from moorage.demo.console import Console
+from moorage.demo.machine import machine
+from moorage.demo.runner import run_until_signal
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
@@ -41,6 +44,8 @@ from tests.real.chromium import chromium, fill_in, profile, send  # noqa: E402
 from tests.real.gateway import gateway  # noqa: E402
 from tests.real.keycloak import Keycloak, keycloak, oidc_client, realm, saml_client, users  # noqa: E402
 
+CONSOLE = Console(verbose=True)
+say = CONSOLE.log
 OIDC, SAML = "acme", "corp"
 PEOPLE = {OIDC: "alice", SAML: "carol"}
 PROTOCOLS = {OIDC: "openid", SAML: "mapped"}
@@ -155,7 +160,7 @@ async def bearer(stage: Stage) -> None:
 
 async def story(stage: Stage, client: Client) -> None:
     """The demo after the machine is up."""
-    cloud = Cloud(client)
+    cloud = Cloud(client, CONSOLE)
     await attach(stage, cloud)
     place = stage.folder / "gateway"
     with gateway(place, stage.authority, [stage.api], host=GATEWAY[0], port=int(stage.base.rpartition(":")[2])):
@@ -220,7 +225,10 @@ async def main() -> None:
         ):  # fmt: skip
             stage = Stage(base, authority, provider, shown, shots, folder)
             say("start one-machine mode: moorage up")
-            async with machine(folder / "data") as kubeconfig, Client(load_kubeconfig(str(kubeconfig))) as client:
+            async with (
+                machine(CONSOLE, folder / "data") as kubeconfig,
+                Client(load_kubeconfig(str(kubeconfig))) as client,
+            ):
                 await story(stage, client)
                 say("stop one-machine mode, Keycloak and the gateway")
     finally:
@@ -231,4 +239,4 @@ async def main() -> None:
 
 
 if __name__ == "__main__":
-    tell(main)
+    run_until_signal(main)

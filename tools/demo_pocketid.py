@@ -18,11 +18,14 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import aiohttp
-from demo import Cloud, condition, machine, say, tell
 
 from moorage.app.cluster import kind_named
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
+from moorage.demo.cloud import Cloud, condition
+from moorage.demo.console import Console
+from moorage.demo.machine import machine
+from moorage.demo.runner import run_until_signal
 from moorage.http.client import Calls
 from moorage.kube import resources
 from moorage.kube.client import Client
@@ -37,6 +40,8 @@ sys.path.insert(0, str(ROOT))
 from tests.fakes.pocketid import API_KEY, Fake, serving  # noqa: E402
 from tests.fakes.pocketid.probes import authorize, code_flow, log_in, machine_token  # noqa: E402
 
+CONSOLE = Console(verbose=True)
+say = CONSOLE.log
 EXAMPLE = ROOT / "examples/pocketid-client"
 SPACE = "pocket-id"
 CLIENT = Key(SPACE, "my-app")
@@ -272,11 +277,11 @@ async def main() -> None:
             serving(fake) as url,
             aiohttp.ClientSession(cookie_jar=aiohttp.DummyCookieJar()) as http,
             Calls() as calls,
-            machine(folder / "data") as kubeconfig,
+            machine(CONSOLE, folder / "data") as kubeconfig,
             Client(load_kubeconfig(str(kubeconfig))) as client,
         ):
             remote = PocketID(calls, Server(url, SecretText(API_KEY)))
-            await story(Stage(fake, url, http, remote, Cloud(client)), kubeconfig)
+            await story(Stage(fake, url, http, remote, Cloud(client, CONSOLE)), kubeconfig)
             if os.environ.get("KEEP"):
                 say(f"left up; Pocket-ID's API is at {url}. Try in another terminal, and press Ctrl-C here to end it:")
                 for line in ("status -A", f"tree PocketIDOIDCClient my-app -n {SPACE}", "pocketid orphans"):
@@ -289,4 +294,4 @@ async def main() -> None:
 
 
 if __name__ == "__main__":
-    tell(main)
+    run_until_signal(main)

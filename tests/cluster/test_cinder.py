@@ -5,7 +5,8 @@ from dataclasses import dataclass
 import pytest
 from tests.cluster.clients import ADMIN_PROJECT, call
 from tests.cluster.cluster import eventually
-from tests.real.ceph import ceph
+
+from moorage.demo.servers.ceph import ceph
 
 NAMESPACE = "openstack"
 SHARE = "nfs.example.com:/volumes"

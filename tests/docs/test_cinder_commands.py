@@ -9,12 +9,12 @@ import pytest
 from tests.docs.commands import CINDER, ROOT, commands
 from tests.docs.reader import Reader, copy
 from tests.e2e.one_machine.machine import machine
-from tests.real.ceph import ceph
 from tests.real.glance import OpenStackClient, environment
 from tests.real.kubectl import MACHINE
 from tests.real.volumes import VolumeClient
 
 from moorage.cinder.backend.report import REASONS, SERVICE_UP
+from moorage.demo.servers.ceph import ceph
 
 
 @pytest.mark.e2e

@@ -1,7 +1,8 @@
 """The Ceph test cluster behaves as the Cinder tests assume."""
 
 import pytest
-from tests.real.ceph import ceph
+
+from moorage.demo.servers.ceph import ceph
 
 pytestmark = pytest.mark.e2e
 

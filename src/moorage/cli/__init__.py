@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
 
 COMMANDS = {
+    "demo": ("demo", "Run a demo with real servers on this machine."),
+    "doctor": ("doctor", "Check this machine for missing prerequisites."),
     "up": ("up", "Run everything on one machine, without Kubernetes."),
     "run": ("run", "Run the operator against a Kubernetes cluster."),
     "init": ("init", "Write commented starter manifests."),

@@ -1,4 +1,4 @@
-"""The demo with a real Glance, followed by the commands of the quick start."""
+"""Both delegation demos, each followed by the commands of the quick start."""
 
 import os
 import re
@@ -13,12 +13,26 @@ from tests.real.process import Command, running
 
 @pytest.mark.e2e
 @pytest.mark.timeout(900)
-def test_demo_and_quick_start(tmp_path):
-    _, demo_section, steps, *_ = (ROOT / "docs/delegation/quick-start.md").read_text().split("\n## ")
-    command = Command(
-        "demo", [sys.executable, str(ROOT / "tools/demo_delegation.py")], tmp_path, os.environ | {"KEEP": "1"}
+@pytest.mark.parametrize(
+    ("arguments", "heading", "expected"),
+    [
+        pytest.param(
+            ["-m", "moorage.cli", "demo", "delegation", "--keep"],
+            "Run the demo\n",
+            ("enabled", "access_token", "invalid_grant"),
+            id="installed",
+        ),
+        pytest.param(
+            [str(ROOT / "tools/demo_glance.py")], "Run the demo with Glance\n", ("Heat", "from-heat"), id="glance"
+        ),
+    ],
+)
+def test_demo_and_quick_start(arguments, heading, expected, tmp_path):
+    demo_section, steps, *_ = (
+        (ROOT / "docs/delegation/quick-start.md").read_text().split(f"## {heading}")[1].split("\n## ")
     )
-    with running(command) as demo:
+    with running(Command("demo", [sys.executable, *arguments], tmp_path, os.environ | {"KEEP": "1"})) as demo:
+        demo.stop_limit = 120
         demo.wait_until(lambda: "Ctrl-C" in demo.tail(1), limit=800)
         output = demo.log.read_text()
         for line in re.search(r"```text\n(.*?)```", demo_section, re.S)[1].splitlines():
@@ -29,7 +43,7 @@ def test_demo_and_quick_start(tmp_path):
         env = {"PATH": os.defpath, "HOME": str(Path(demorc).parent)}
         result = subprocess.run(["bash", "-ec", script], env=env, cwd=tmp_path, capture_output=True, text=True)
         assert result.returncode == 0, result.stderr
-        for text in ("Heat", "from-heat", "service_grant.redeem", "service_grant.revoke"):
+        for text in (*expected, "service_grant.redeem", "service_grant.revoke"):
             assert text in result.stdout
         assert demo.stop() == 0
     assert not Path(demorc).parent.exists()

@@ -12,12 +12,12 @@ import yaml
 from tests.e2e.cloud import Cloud, cloud, condition, holds
 from tests.e2e.example import QUICK
 from tests.e2e.one_machine.machine import machine
-from tests.real.ceph import Ceph, ceph
 from tests.real.volumes import VolumeClient
 
 from moorage.app.cluster import resource_of
 from moorage.cinder.types.backend import KIND as BACKEND_KIND
 from moorage.cinder.types.service import KIND as CINDER_KIND
+from moorage.demo.servers.ceph import Ceph, ceph
 from moorage.kube import resources
 
 EXAMPLES = Path(__file__).parents[3] / "examples"

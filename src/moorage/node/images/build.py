@@ -197,7 +197,7 @@ def _uv() -> str:
     try:
         from uv import find_uv_bin
     except ImportError:
-        return _tool("uv", "pip install 'moorage[local]'")
+        return _tool("uv", "pip install uv")
     return str(find_uv_bin())
 
 

@@ -1,4 +1,4 @@
-"""`make demo DELEGATION=1`: a service acts for a user at an unmodified Glance, beside a real Keystone.
+"""`make demo GLANCE=1`: a service acts for a user at an unmodified Glance, beside a real Keystone.
 
 KEEP=1 leaves everything running and prints how to use it.
 """
@@ -19,10 +19,10 @@ from pathlib import Path
 
 import requests
 import yaml
-from demo import say
 from keystoneauth1.adapter import Adapter
 from keystoneauth1.session import Session
 
+from moorage.demo.console import Console
 from moorage_auth.exceptions import GrantDisabled
 from moorage_auth.plugins import OnBehalfOf, ServiceGrant
 
@@ -34,6 +34,8 @@ from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port
 from tests.real.process import Command, running
 
+CONSOLE = Console(verbose=True)
+say = CONSOLE.log
 BIN = Path(sys.executable).parent
 HEAT = "spiffe://dev.example/service/heat"
 

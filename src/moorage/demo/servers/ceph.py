@@ -11,9 +11,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
-from tests.real.ports import free_address, holds
-from tests.real.process import Command, Process
+from moorage.demo.servers.ports import free_address, holds
+from moorage.demo.servers.process import Command, Process
 
 PORT = 3300
 """The monitor uses the standard port on a loopback address of its own.
@@ -179,10 +180,10 @@ class Ceph:
         self._daemons[kind] = Command(kind, argv, self.folder, self._environment, signal.SIGKILL).start()
         return self._daemons[kind]
 
-    def _query(self, *words: str):
+    def _query(self, *words: str) -> Any:
         return json.loads(self.run("ceph", *words, "--format", "json"))
 
-    def _osd(self):
+    def _osd(self) -> Any:
         return self._query("osd", "dump")["osds"][0]
 
 

@@ -1,0 +1,195 @@
+"""Check what one-machine mode and the demos need from this machine, without changing anything."""
+
+from __future__ import annotations
+
+import asyncio
+import getpass
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from importlib.util import find_spec
+from pathlib import Path
+
+from moorage.app.machine import IMAGES
+from moorage.core.errors import EnvironmentError_
+from moorage.node.images.build import ImageBuildError, debian_sources
+from moorage.node.images.recipe import LoadedRecipe, load
+from moorage.node.images.store import default_cache
+
+DEMO_IMAGES = {
+    "ldap": ("moorage/keystone",),
+    "cinder": ("moorage/keystone", "moorage/cinder", "moorage/mariadb", "moorage/rabbitmq"),
+    "delegation": ("moorage/keystone",),
+}
+_DEMO_PROGRAMS = {
+    "ldap": {"/usr/sbin/slapd": "slapd"},
+    "cinder": {
+        "/usr/bin/rbd": "ceph-common",
+        "/usr/bin/ceph-mon": "ceph-mon",
+        "/usr/bin/ceph-mgr": "ceph-mgr",
+        "/usr/bin/ceph-osd": "ceph-osd",
+    },
+}
+"""Each program, at the path where the demo runs it, with its Debian package."""
+_GIB = 2**30
+_IMAGE_SPACE = _GIB
+"""The largest image takes about 0.7 GiB, and more while it is built."""
+_NOBODY = 65534
+
+
+@dataclass(frozen=True, slots=True)
+class Check:
+    """One prerequisite. If it is missing, either a Debian `package` or a `fix` provides it."""
+
+    name: str
+    ok: bool
+    detail: str
+    package: str = ""
+    fix: str = ""
+
+
+def check_machine(data: Path | None = None) -> list[Check]:
+    """The prerequisites of `moorage up`. It builds images on demand, so this reserves space for only one."""
+    missing = unbuilt([name for recipe in IMAGES for name in recipe.names])
+    return _checks(missing, {}, min(len(missing), 1), data or Path.home(), _GIB // 4)
+
+
+def check_demo(demo: str) -> list[Check]:
+    missing, data_space = unbuilt(DEMO_IMAGES[demo]), _GIB if demo == "cinder" else _GIB // 4
+    return _checks(missing, _DEMO_PROGRAMS.get(demo, {}), len(missing), Path(tempfile.gettempdir()), data_space)
+
+
+def unbuilt(names: Sequence[str]) -> list[LoadedRecipe]:
+    """The recipes of these images that are not in the cache."""
+    recipes = [load(recipe.folder) for recipe in IMAGES if set(recipe.names) & set(names)]
+    return [recipe for recipe in recipes if not os.path.isdir(default_cache() / recipe.folder_name / "root")]
+
+
+def install_command(checks: Sequence[Check]) -> str:
+    """The one command that installs every missing package, or an empty string."""
+    packages = dict.fromkeys(check.package for check in checks if not check.ok and check.package)
+    sudo = "sudo " if os.geteuid() else ""
+    install = f"{sudo}apt-get update && {sudo}apt-get install -y --no-install-recommends"
+    return f"{install} {' '.join(packages)}" if packages else ""
+
+
+def describe_missing(checks: Sequence[Check]) -> str:
+    """A line per failed check, then the install command. Empty if all passed."""
+    lines = [f"  {item.name}: {item.detail}{f'. {item.fix}' if item.fix else ''}" for item in checks if not item.ok]
+    if command := install_command(checks):
+        lines += ["Install the packages with:", f"  {command}"]
+    return "\n".join(lines)
+
+
+def require_demo(demo: str) -> None:
+    if missing := describe_missing(check_demo(demo)):
+        raise EnvironmentError_(f"the {demo} demo is missing prerequisites:\n{missing}")
+
+
+def warn_about_machine(data: Path) -> None:
+    """Only warn, because the API server, the controllers and cached images may be all that the user needs."""
+    if missing := describe_missing(check_machine(data)):
+        sys.stderr.write(f"warning: pods may not start, because prerequisites are missing:\n{missing}\n")
+
+
+def _checks(
+    to_build: Sequence[LoadedRecipe], programs: dict[str, str], images: int, data: Path, data_space: int
+) -> list[Check]:
+    if not sys.platform.startswith("linux"):
+        return [Check("Linux", False, f"this is {sys.platform}", fix="Use a Linux virtual machine")]
+    return [
+        _program("bwrap", "bubblewrap", "runs pods"),
+        *_user_namespaces(),
+        *(_build_tools(to_build) if to_build else ()),
+        *(_program(path, package, "the demo runs it") for path, package in programs.items()),
+        *_disk_space([(default_cache(), images * _IMAGE_SPACE), (data, data_space)]),
+    ]
+
+
+def _program(name: str, package: str, purpose: str) -> Check:
+    found = shutil.which(name)
+    return Check(Path(name).name, bool(found), found or f"not installed ({purpose})", package)
+
+
+def _user_namespaces() -> Iterator[Check]:
+    """Create a sandbox as the node does: as an unprivileged user, with its own /proc."""
+    if bwrap := shutil.which("bwrap"):
+        argv = [bwrap, "--unshare-user", "--disable-userns", "--unshare-pid", "--ro-bind", "/", "/", "--proc", "/proc"]
+    elif unshare := shutil.which("unshare"):
+        argv = [unshare, "--user"]
+    else:
+        return
+    user = None if os.geteuid() else _NOBODY
+    try:
+        result = subprocess.run(  # noqa: S603 - fixed arguments
+            [*argv, "/bin/true"],
+            user=user,
+            group=user,
+            cwd="/",
+            capture_output=True,
+            text=True,
+            timeout=20,
+            check=False,
+        )
+        problem = (result.stderr.strip().rstrip(".") or f"exit status {result.returncode}") if result.returncode else ""
+    except (OSError, subprocess.TimeoutExpired) as error:
+        problem = str(error)
+    fix = (
+        "Upgrade bubblewrap to 0.8 or later"
+        if "Unknown option" in problem
+        else "Allow unprivileged user namespaces (sysctl user.max_user_namespaces, kernel.unprivileged_userns_clone "
+        "and kernel.apparmor_restrict_unprivileged_userns). A container must be privileged"
+    )
+    yield Check("user namespaces", not problem, problem or "available to unprivileged users", fix=fix)
+
+
+def _build_tools(recipes: Sequence[LoadedRecipe]) -> Iterator[Check]:
+    yield _program("mmdebstrap", "mmdebstrap", "builds images")
+    has_uv = bool(find_spec("uv") or shutil.which("uv"))
+    yield Check("uv", has_uv, "installed" if has_uv else "not installed (builds images)", fix="Run `pip install uv`")
+    for suite in sorted({recipe.file.suite for recipe in recipes}):
+        try:
+            asyncio.run(debian_sources(suite))
+            problem = ""
+        except (ImageBuildError, OSError):
+            problem = f"apt has no package lists for Debian {suite}, from which images are built"
+        fix = f"Run `apt-get update`. On another release, add Debian {suite} to apt's sources first"
+        yield Check("apt sources", not problem, problem or f"Debian {suite}", fix=fix)
+    if os.geteuid():
+        yield _program("newuidmap", "uidmap", "builds images without root")
+        yield _subordinate_ids()
+
+
+def _subordinate_ids() -> Check:
+    try:
+        user = getpass.getuser()
+        tables = [Path(f"/etc/sub{kind}id").read_text().splitlines() for kind in "ug"]
+        found = all(any(line.startswith((f"{user}:", f"{os.geteuid()}:")) for line in table) for table in tables)
+    except (OSError, KeyError):
+        found = False
+    detail = (
+        "subordinate IDs are assigned" if found else "building images needs root, or subordinate user and group IDs"
+    )
+    return Check(
+        "root or subordinate IDs", found, detail, fix="Run as root, or add ranges to /etc/subuid and /etc/subgid"
+    )
+
+
+def _disk_space(needs: Sequence[tuple[Path, int]]) -> Iterator[Check]:
+    """Check each filesystem against the sum of the bytes that its directories need."""
+    filesystems: dict[int, tuple[Path, int]] = {}
+    for path, size in needs:
+        if not size:
+            continue
+        existing = next(folder for folder in (path, *path.absolute().parents) if os.path.exists(folder))
+        first, total = filesystems.get(existing.stat().st_dev, (existing, 0))
+        filesystems[existing.stat().st_dev] = first, total + size
+    for path, size in filesystems.values():
+        free = shutil.disk_usage(path).free
+        detail = f"{path} has {free / _GIB:.1f} GiB free and needs {size / _GIB:.1f} GiB"
+        fix = "Free some space, or move the images with XDG_CACHE_HOME and a demo's data with TMPDIR"
+        yield Check("disk space", free >= size, detail, fix=fix)

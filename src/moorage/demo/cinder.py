@@ -1,0 +1,114 @@
+"""The Cinder demo: attach a real Ceph pool, create a volume, rotate the Ceph key, and detach the pool."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from dataclasses import dataclass
+from pathlib import Path
+
+from moorage.app.cluster import kind_named
+from moorage.app.prerequisites import DEMO_IMAGES
+from moorage.core.meta import Key
+from moorage.demo.cloud import PATIENCE, SPACE, Cloud, read_example
+from moorage.demo.console import Console
+from moorage.demo.machine import build_images, machine
+from moorage.demo.openstack import Session, log_in_as_admin
+from moorage.demo.runner import exports
+from moorage.demo.servers.ceph import Ceph, ceph
+from moorage.kube.client import Client
+from moorage.kube.config import load_kubeconfig
+
+CINDERS, BACKENDS = kind_named("Cinder").resource, kind_named("CinderBackend").resource
+CINDER, BACKEND = Key(SPACE, "cinder"), Key(SPACE, "rbd-a")
+HOST, DEPLOYMENT = "cinder@rbd-a", "cinder-volume-rbd-a"
+POOL, USER, KEY_NAME = "volumes", "cinder", "ceph-client-cinder"
+
+_COMMANDS = (
+    f"moorage status -n {SPACE}",
+    f"moorage logs CinderBackend {BACKEND.name} -n {SPACE} --tail 20",
+    f"moorage keystone credentials -n {SPACE}",
+    f"rbd ls {POOL}",
+)
+
+
+async def run(console: Console, folder: Path, keep: bool) -> None:
+    await build_images(console, DEMO_IMAGES["cinder"])
+    async with contextlib.AsyncExitStack() as stack:
+        console.step("Start Ceph, and Moorage in one-machine mode")
+        cluster = stack.enter_context(ceph(folder / "ceph"))
+        cluster.create_pool(POOL)
+        key = cluster.create_user(USER, POOL)
+        console.result(f"monitor {cluster.monitor}, pool {POOL}, user client.{USER}")
+        kubeconfig = await stack.enter_async_context(machine(console, folder / "data"))
+        cloud = Cloud(await stack.enter_async_context(Client(load_kubeconfig(str(kubeconfig)))), console)
+
+        console.step("Deploy MariaDB, RabbitMQ, Keystone and Cinder")
+        await cloud.apply(*read_example("cinder"))
+        await cloud.wait(CINDERS, CINDER, "Ready")
+        api = (await log_in_as_admin(await cloud.address())).at(await cloud.address("cinder", 8776))
+        console.result(f"Cinder is ready at {api.url}")
+
+        demo = _Demo(console, cloud, cluster, api)
+        await demo.attach(key)
+        console.step("Create a volume")
+        await demo.create_volume("demo")
+        await demo.rotate_key()
+        if keep:
+            await console.keep_running([*exports(KUBECONFIG=kubeconfig, CEPH_CONF=cluster.conf), *_COMMANDS])
+        await demo.detach()
+
+
+@dataclass
+class _Demo:
+    console: Console
+    cloud: Cloud
+    cluster: Ceph
+    api: Session
+
+    async def attach(self, key: str) -> None:
+        self.console.step("Attach the Ceph pool as a backend")
+        await self.cloud.apply(
+            {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": KEY_NAME, "namespace": SPACE}}
+        )
+        await self.cloud.set_secret(KEY_NAME, {"userKey": key})
+        (backend,) = read_example("cinder-backends/rbd.yaml")
+        backend["spec"]["rbd"] |= {"monitors": [self.cluster.monitor], "networks": ["127.0.0.0/8"]}
+        await self.cloud.apply(backend)
+        await self.cloud.wait(BACKENDS, BACKEND, "ServiceUp")
+        self.console.expect(HOST in await self._hosts(), f"Cinder lists the volume service {HOST}")
+
+    async def create_volume(self, name: str) -> None:
+        volume, status = await self.api.create("volume", name=name, size=1), "creating"
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(PATIENCE):
+                while status == "creating":
+                    await asyncio.sleep(0.5)
+                    status = (await self.api.call("GET", f"/volumes/{volume}"))["volume"]["status"]
+        self.console.log(f"  volume {name} is {status}")
+        stored = status == "available" and f"volume-{volume}" in await self._images()
+        self.console.expect(stored, f"volume {name} is available, and Ceph has its image")
+
+    async def rotate_key(self) -> None:
+        self.console.step("Rotate the key in Ceph, then in the Secret")
+        before = await self.cloud.rollouts(DEPLOYMENT)
+        key = await asyncio.to_thread(self.cluster.rotate_key, USER)
+        state = await self.cloud.wait(BACKENDS, BACKEND, "ServiceUp", "False")
+        self.console.result(f"with the old key, the backend reports {state}")
+        await self.cloud.set_secret(KEY_NAME, {"userKey": key})
+        await self.cloud.wait(BACKENDS, BACKEND, "ServiceUp")
+        self.console.expect(await self.cloud.rollouts(DEPLOYMENT) == before + 1, "after one rollout, it is up again")
+        await self.create_volume("demo-rotated")
+
+    async def detach(self) -> None:
+        self.console.step("Delete the backend")
+        before = await self._images()
+        await self.cloud.delete(BACKENDS, BACKEND)
+        clean = HOST not in await self._hosts() and await self._images() == before
+        self.console.expect(clean, f"{HOST} is no longer registered, and its {len(before)} images are still in Ceph")
+
+    async def _hosts(self) -> list[str]:
+        return [service["host"] for service in (await self.api.call("GET", "/os-services"))["services"]]
+
+    async def _images(self) -> list[str]:
+        return await asyncio.to_thread(self.cluster.images, POOL)

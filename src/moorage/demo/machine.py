@@ -1,0 +1,86 @@
+"""Build a demo's images, and run `moorage up` as a child process."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import signal
+from collections import deque
+from collections.abc import AsyncIterator, Sequence
+from pathlib import Path
+
+from moorage.app.machine import IMAGES
+from moorage.app.prerequisites import unbuilt
+from moorage.core.errors import EnvironmentError_
+from moorage.demo.console import Console
+from moorage.demo.runner import MOORAGE
+from moorage.node.images.store import ImageStore, default_cache
+
+_STAGES = {
+    "base": "installing Debian packages",
+    "python": "installing Python packages",
+    "compile": "compiling",
+    "ready": "ready",
+    "another process is building it": "waiting for another process that builds it",
+}
+
+
+async def build_images(console: Console, names: Sequence[str]) -> None:
+    """Build the images that are not cached, as a step of its own."""
+    missing = unbuilt(names)
+    if not missing:
+        return
+    console.step(f"Build {'the image' if len(missing) == 1 else f'{len(missing)} images'} (first run only)")
+
+    def progress(line: str) -> None:
+        image, _, stage = line.partition(": ")
+        if stage in _STAGES:
+            console.waiting_for = ""
+            console.result(f"{image}: {_STAGES[stage]}")
+        else:
+            console.waiting_for = line
+            console.log(f"  {line}")
+
+    store = ImageStore(IMAGES, default_cache(), progress)
+    try:
+        async with asyncio.TaskGroup() as builds:
+            for recipe in missing:
+                builds.create_task(store.prepare(recipe.reference))
+    except ExceptionGroup as failures:
+        raise failures.exceptions[0] from None
+
+
+@contextlib.asynccontextmanager
+async def machine(console: Console, data: Path) -> AsyncIterator[Path]:
+    """Run `moorage up` and yield the path of its kubeconfig. The block fails if the process exits."""
+    process = await asyncio.create_subprocess_exec(
+        *MOORAGE, "up", "--data", data, stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.STDOUT, limit=2**24
+    )
+    demo, ready, stopping = asyncio.current_task(), asyncio.Event(), False
+    last: deque[str] = deque(maxlen=5)
+
+    async def forward() -> None:
+        assert process.stdout is not None
+        assert demo is not None
+        async for raw in process.stdout:
+            last.append(raw.decode(errors="replace").rstrip())
+            console.log(f"  moorage up: {last[-1]}")
+            if last[-1].startswith("kubeconfig: "):
+                ready.set()
+        if not stopping and not demo.cancelling():
+            demo.cancel()
+
+    output = asyncio.create_task(forward())
+    try:
+        await ready.wait()
+        yield data / "kubeconfig"
+    except asyncio.CancelledError:
+        if output.done() and await process.wait() not in (0, 130, -signal.SIGINT):
+            raise EnvironmentError_(f"moorage up exited with status {process.returncode}", "\n".join(last)) from None
+        raise
+    finally:
+        stopping, console.waiting_for = True, "stopping the pods"
+        with contextlib.suppress(ProcessLookupError):
+            process.terminate()
+        await process.wait()
+        output.cancel()

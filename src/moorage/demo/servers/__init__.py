@@ -1,0 +1,1 @@
+"""Start private copies of real servers, for the demos and the tests."""

@@ -1,0 +1,70 @@
+"""Missing prerequisites, as `moorage doctor`, `moorage demo` and `moorage up` report them."""
+
+import json
+import os
+import shutil
+import signal
+import sys
+
+import pytest
+from tests.cli.typist import typed
+from tests.real.process import Command, running
+
+from moorage.app import prerequisites
+
+
+@pytest.fixture
+def bare(tmp_path):
+    """The environment of a machine with an empty cache and no programs on its PATH."""
+    (tmp_path / "bin").mkdir()
+    return os.environ | {"PATH": str(tmp_path / "bin"), "XDG_CACHE_HOME": str(tmp_path / "cache")}
+
+
+def failed(result):
+    return {check["name"]: check for check in json.loads(result.stdout)["checks"] if not check["ok"]}
+
+
+def test_doctor_reports_everything_with_one_install_command(bare, tmp_path):
+    result = typed(["doctor", "-o", "json"], tmp_path, env=bare)
+    assert result.returncode == 1
+    assert {"bwrap", "mmdebstrap", "apt sources"} <= failed(result).keys()
+    assert "bubblewrap mmdebstrap" in json.loads(result.stdout)["installCommand"]
+
+
+@pytest.mark.parametrize("demo", prerequisites.DEMO_IMAGES)
+def test_a_demo_refuses_before_any_work(demo, bare, tmp_path):
+    result = typed(["demo", demo], tmp_path, env=bare)
+    assert (result.returncode, result.stdout) == (3, "")
+    assert "bubblewrap mmdebstrap" in result.stderr.splitlines()[-1]
+    assert not (tmp_path / "cache").exists()
+
+
+def test_cached_images_need_no_build_tools(bare, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", bare["XDG_CACHE_HOME"])
+    for recipe in prerequisites.unbuilt(["moorage/keystone"]):
+        (prerequisites.default_cache() / recipe.folder_name / "root").mkdir(parents=True)
+    assert failed(typed(["doctor", "delegation", "-o", "json"], tmp_path, env=bare)).keys() == {"bwrap"}
+    assert "mmdebstrap" in failed(typed(["doctor", "cinder", "-o", "json"], tmp_path, env=bare))
+
+
+def test_a_sandbox_that_cannot_start_is_reported(bare, tmp_path):
+    (tmp_path / "bin" / "bwrap").symlink_to("/bin/false")
+    assert "user namespaces" in failed(typed(["doctor", "-o", "json"], tmp_path, env=bare))
+
+
+def test_images_and_data_on_one_filesystem_add_up(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    usage = shutil.disk_usage(tmp_path)
+    for free, ok in ((1.1, False), (1.3, True)):
+        monkeypatch.setattr(shutil, "disk_usage", lambda _, free=free: usage._replace(free=int(free * 2**30)))
+        checks = prerequisites.check_machine(tmp_path / "data")
+        assert [check.ok for check in checks if check.name == "disk space"] == [ok]
+
+
+def test_up_warns_and_still_serves(bare, tmp_path):
+    argv = [sys.executable, "-m", "moorage.cli", "up", "--data", str(tmp_path / "data")]
+    with running(Command("up", argv, tmp_path, bare, signal.SIGINT)) as up:
+        up.wait_until(lambda: "kubeconfig: " in up.tail())
+        assert up.log.read_text().startswith("warning: ")
+        assert "bubblewrap mmdebstrap" in up.tail()
+        assert up.stop() == 0

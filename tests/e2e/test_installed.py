@@ -1,0 +1,102 @@
+"""Install Moorage from a wheel and from a git URL, and run the LDAP demo outside the checkout."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import zipfile
+from pathlib import Path
+
+import pytest
+from tests.real.process import Command, running
+from uv import find_uv_bin
+
+pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
+
+ROOT = Path(__file__).parents[2]
+
+
+def run(*argv, **options):
+    result = subprocess.run(argv, capture_output=True, text=True, check=False, **options)
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout
+
+
+@pytest.fixture(scope="module")
+def repository(tmp_path_factory):
+    """A git repository with the working tree's sources, so that uncommitted changes are tested too."""
+    folder = tmp_path_factory.mktemp("repository")
+    for name in ("src", "examples", "tests/fakes", "tools"):
+        shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("__pycache__"))
+    for name in ("pyproject.toml", "README.md", "LICENSE", ".gitignore"):
+        shutil.copy(ROOT / name, folder)
+    git = ("git", "-C", folder, "-c", "user.name=test", "-c", "user.email=test@example.org")
+    run(*git, "init")
+    run(*git, "add", ".")
+    run(*git, "commit", "--no-gpg-sign", "--message", "Snapshot")
+    return folder
+
+
+@pytest.fixture(scope="module")
+def wheel(repository, tmp_path_factory):
+    folder = tmp_path_factory.mktemp("dist")
+    run(find_uv_bin(), "build", "--wheel", "--python", sys.executable, "--out-dir", folder, repository)
+    return next(folder.glob("*.whl"))
+
+
+@pytest.fixture(scope="module")
+def from_git(repository, tmp_path_factory):
+    """A plain `pip install`. It runs in the background while the wheel's demo builds the image."""
+    venv = tmp_path_factory.mktemp("from-git")
+    run(find_uv_bin(), "venv", "--seed", "--python", sys.executable, venv)
+    argv = [str(venv / "bin" / "pip"), "install", "--no-compile", f"git+{repository.as_uri()}"]
+    with running(Command("pip", argv, venv)) as pip:
+        yield pip, venv
+
+
+@pytest.fixture(scope="module")
+def user(tmp_path_factory):
+    """A user's environment: an empty cache, which the two installs share, and no uv or checkout on any path."""
+    inherited = {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "VIRTUAL_ENV"))}
+    cache = tmp_path_factory.mktemp("cache")
+    yield inherited | {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "XDG_CACHE_HOME": str(cache)}
+    shutil.rmtree(cache, ignore_errors=True)
+
+
+def test_the_wheel_has_the_examples_and_no_fakes(wheel):
+    with zipfile.ZipFile(wheel) as archive:
+        names = archive.namelist()
+        imports_tests = re.compile(rb"^\s*(from|import) (tests|tools|moorage_auth)\b", re.M)
+        assert [name for name in names if name.endswith(".py") and imports_tests.search(archive.read(name))] == []
+        for name in ("keystone-ldap/directory.ldif", "cinder/40-cinder.yaml", "cinder-backends/rbd.yaml"):
+            assert archive.read(f"moorage/demo/examples/{name}") == (ROOT / "examples" / name).read_bytes()
+    assert [name for name in names if re.search(r"fake|(^|/)(tests|tools)/", name)] == []
+
+
+def test_the_demo_runs_from_a_wheel_with_an_empty_cache(wheel, from_git, user, tmp_path):
+    venv = tmp_path / "venv"
+    run(find_uv_bin(), "venv", "--python", sys.executable, venv)
+    run(find_uv_bin(), "pip", "install", "--python", venv, wheel)
+    output = run(venv / "bin" / "moorage", "demo", cwd=tmp_path, env=user)
+    guide = (ROOT / "docs/guides/demo.md").read_text()
+    expected = re.search(r"```text\n(1\. Build.*?)```", guide, re.S)[1]
+    for line in expected.splitlines():
+        assert re.search(re.sub(r"\d+", r"\\d+", re.escape(line)), output), output
+    assert "KeystoneAPIReady" not in output  # the condition log needs --verbose
+
+
+def test_the_demo_runs_from_a_git_url_and_its_commands_work(from_git, user, tmp_path):
+    pip, venv = from_git
+    assert pip.child.wait() == 0, pip.tail()
+    command = Command("demo", [str(venv / "bin" / "moorage"), "demo", "ldap", "--keep", "--verbose"], tmp_path, user)
+    with running(command) as demo:
+        demo.stop_limit = 120
+        demo.wait_until(lambda: "Ctrl-C" in demo.tail(1), limit=600)
+        steps, commands = demo.log.read_text().split("another terminal:")
+        assert "fry has a token" in steps
+        assert "KeystoneAPIReady=True" in steps
+        script = "\n".join(re.findall(r"^  (.*)", commands, re.M))
+        assert "planetexpress" in run("bash", "-ec", script, cwd=tmp_path, env=user)
+        assert demo.stop() == 0
+    assert not Path(re.search(r"KUBECONFIG=(\S+)", commands)[1]).parents[1].exists()
