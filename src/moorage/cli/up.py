@@ -60,6 +60,7 @@ def command(
     """
     from moorage.app.machine import UpOptions, extra_images, nfs_mounts, run_machine
     from moorage.app.operator import allowed_networks
+    from moorage.app.prerequisites import warn_about_machine
     from moorage.core.durations import parse_duration
     from moorage.core.errors import InputError
     from moorage.node.network.publish import parse_publications
@@ -78,6 +79,7 @@ def command(
     if print_unit:
         click.echo(_unit(options), nl=False)
     else:
+        warn_about_machine(folder)
         run_machine(options)
 
 
