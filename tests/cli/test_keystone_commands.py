@@ -10,7 +10,11 @@ import pytest
 import yaml
 from tests.e2e.cloud import cloud
 
+from moorage.app.keystone_manage import manage_job
 from moorage.app.systems import KINDS
+from moorage.keystone.service.federation.pods import Sidecar, federated
+from moorage.keystone.service.pods import Mounts, api_template
+from moorage.keystone.types.service import Keystone
 from moorage.kube import resources
 
 EXAMPLES = Path(__file__).parents[2] / "examples" / "cinder"
@@ -87,3 +91,24 @@ def test_errors_name_the_keystone(moorage, kubeconfig, words, code, message):
     done = moorage("keystone", *words.split(), "--kubeconfig", kubeconfig)
     assert (done.returncode, done.stdout) == (code, "")
     assert message in done.stderr
+
+
+def test_the_manage_job_has_the_domain_files_but_no_proxy_probes_or_api_label():
+    document = yaml.safe_load((EXAMPLES / "30-keystone.yaml").read_text())
+    document["spec"]["database"] = {"host": "db.example.com", "database": "keystone", "secretRef": {"name": "db"}}
+    keystone = Keystone.model_validate(document)
+    plain = api_template(keystone, Mounts("config", "domains"), "connection")
+    served = federated(keystone, plain, Sidecar("proxy", "federation", ()))
+
+    template = manage_job(keystone, {"spec": {"template": served}}, ["doctor"])["spec"]["template"]
+
+    pod = template["spec"]
+    [container] = pod["containers"]
+    assert container["command"][::2] == ["keystone-manage", "doctor"]
+    assert not container.keys() & {"startupProbe", "livenessProbe", "readinessProbe", "lifecycle", "ports"}
+    assert {item["name"] for item in pod["volumes"]} == {item["name"] for item in container["volumeMounts"]}
+    assert {"domains", "fernet-keys", "credential-keys", "config"} <= {item["name"] for item in pod["volumes"]}
+    assert [item["name"] for item in pod["initContainers"]] == ["database"]
+    labels = template["metadata"]["labels"].items()
+    assert keystone.instance.selector().items() <= labels
+    assert not keystone.instance.selector("api").items() <= labels

@@ -2,15 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
 import shutil
 import socket
 import subprocess
+from contextlib import closing, suppress
 from pathlib import Path
 
 import pytest
+from tests.cli.test_up import up
+from tests.e2e.cloud import cloud
+from tests.real.ports import free_port
 
 from moorage.app.systemd import unit
 from moorage.core.errors import InputError
+from moorage.kube.resources import ENDPOINTS, SERVICES
 from moorage.node.network.publish import PUBLISHED, annotation, parse_publications, published_address
 
 PORTS = [{"name": "public", "port": 5000}, {"name": "metrics", "port": 9100}]
@@ -77,3 +83,38 @@ def test_systemd_accepts_the_printed_unit(tmp_path, moorage):
     done = subprocess.run(["systemd-analyze", "verify", file], capture_output=True, text=True, check=False)
     assert done.returncode == 0
     assert file.name not in done.stderr
+
+
+def _has_ipv6():
+    try:
+        socket.create_server(("::1", 0), family=socket.AF_INET6).close()
+    except OSError:
+        return False
+    return True
+
+
+@pytest.mark.skipif(not _has_ipv6(), reason="needs IPv6 on loopback")
+async def test_a_later_service_is_reached_over_ipv6(tmp_path):
+    def greet(_reader, writer):
+        writer.write(b"hello")
+        writer.close()
+
+    async def read():
+        reader, writer = await asyncio.open_connection("::1", port)
+        with closing(writer), suppress(ConnectionResetError):
+            return await reader.read()
+        return b""
+
+    port, meta = free_port(), {"apiVersion": "v1", "metadata": {"name": "web", "namespace": "default"}}
+    with up(tmp_path, "--publish", f"default/web:public=[::1]:{port}"):
+        assert await read() == b""
+        async with (
+            await asyncio.start_server(greet, "127.96.0.200", 0) as backend,
+            cloud(tmp_path / "kubeconfig", "default") as site,
+        ):
+            host, target = backend.sockets[0].getsockname()
+            subset = {"addresses": [{"ip": host}], "ports": [{"name": "public", "port": target}]}
+            await site.client.create(ENDPOINTS, {**meta, "kind": "Endpoints", "subsets": [subset]})
+            await site.client.create(SERVICES, {**meta, "kind": "Service", "spec": {"ports": PORTS}})
+            await site.until(SERVICES, "web", lambda item: published_address(item, 5000) == f"[::1]:{port}", 30)
+            assert await read() == b"hello"
