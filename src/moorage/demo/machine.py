@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import signal
 from collections import deque
 from collections.abc import AsyncIterator, Sequence
 from pathlib import Path
@@ -54,7 +53,14 @@ async def build_images(console: Console, names: Sequence[str]) -> None:
 async def machine(console: Console, data: Path) -> AsyncIterator[Path]:
     """Run `moorage up` and yield the path of its kubeconfig. The block fails if the process exits."""
     process = await asyncio.create_subprocess_exec(
-        *MOORAGE, "up", "--data", data, stdout=asyncio.subprocess.PIPE, stderr=asyncio.subprocess.STDOUT, limit=2**24
+        *MOORAGE,
+        "up",
+        "--data",
+        data,
+        stdout=asyncio.subprocess.PIPE,
+        stderr=asyncio.subprocess.STDOUT,
+        limit=2**24,
+        start_new_session=True,  # a closed terminal would kill it and leave its pods running
     )
     demo, ready, stopping = asyncio.current_task(), asyncio.Event(), False
     last: deque[str] = deque(maxlen=5)
@@ -75,7 +81,7 @@ async def machine(console: Console, data: Path) -> AsyncIterator[Path]:
         await ready.wait()
         yield data / "kubeconfig"
     except asyncio.CancelledError:
-        if output.done() and await process.wait() not in (0, 130, -signal.SIGINT):
+        if output.done() and await process.wait():
             raise EnvironmentError_(f"moorage up exited with status {process.returncode}", "\n".join(last)) from None
         raise
     finally:
