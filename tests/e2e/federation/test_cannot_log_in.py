@@ -26,12 +26,12 @@ OF_SIDECAR = (
 PLACES = ("WWW-Authenticate",)
 """Quoted, and no text: where the text stands."""
 ROWS = [("Keystone", at, trouble) for at, trouble in enumerate(OF_KEYSTONE)]
-ROWS += [("the sidecar", at, trouble) for at, trouble in enumerate(OF_SIDECAR)]
+ROWS += [("the proxy", at, trouble) for at, trouble in enumerate(OF_SIDECAR)]
 
 
 def _rows(who: str) -> list[list[str]]:
     """The cells of the table of a section."""
-    section = PAGE.read_text().partition(f"## What {who} answers\n")[2].partition("\n## ")[0]
+    section = PAGE.read_text().partition(f"## Responses from {who}\n")[2].partition("\n## ")[0]
     lines = [line for line in section.splitlines() if line.startswith("| ")][1:]
     return [[cell.strip() for cell in re.split(r"(?<!\\)\|", line.strip("|"))] for line in lines]
 
@@ -60,4 +60,4 @@ async def test_a_row_of_the_page_is_what_people_and_logs_show(
 
 def test_every_row_has_its_trouble() -> None:
     """So none stands there that nobody has seen."""
-    assert (len(_rows("Keystone")), len(_rows("the sidecar"))) == (len(OF_KEYSTONE), len(OF_SIDECAR))
+    assert (len(_rows("Keystone")), len(_rows("the proxy"))) == (len(OF_KEYSTONE), len(OF_SIDECAR))

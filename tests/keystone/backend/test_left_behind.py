@@ -138,5 +138,4 @@ async def test_a_domain_that_was_kept_is_purged_by_its_name_and_ids_come_again_a
 
 @pytest.mark.parametrize("sentence", ["keystone-manage mapping_purge --domain-name", "role assignments on projects of"])
 def test_the_guide_says_so(sentence: str) -> None:
-    """In the page about directories, at Detach."""
-    assert sentence in (ROOT / "docs/guides/ldap.md").read_text().partition("## Detach")[2]
+    assert sentence in (ROOT / "docs/guides/ldap-detach.md").read_text()
