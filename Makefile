@@ -10,7 +10,7 @@ JOBS ?= 3
 # Cache bytecode even where a container disables it, or every test process recompiles its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test e2e conformance cluster images soak pythons check bench generate cases lock clean debian
+.PHONY: help demo test e2e conformance cluster images soak pythons check bench docs generate cases lock clean debian
 
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -59,6 +59,9 @@ bench: .venv/.ready debian  ## measure speed and memory as ratios against other 
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/bench.txt
 	@$(PY) -m bench
 
+docs: .tools/docs/.ready  ## build the searchable manual in site/ (SERVE=1 serves it on 127.0.0.1:8000)
+	@.tools/docs/bin/mkdocs $(if $(SERVE),serve,build --site-dir "$(or $(SITE),site)") --strict
+
 generate: .venv/.ready  ## regenerate CRDs, reference pages and Containerfiles
 	@$(PY) tools/generate.py
 
@@ -71,17 +74,23 @@ lock: .tools/bin/uv  ## update the lock files
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 pyproject.toml --group image --no-emit-package uv --constraint locks/dev.txt -o locks/image.txt
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 --group soak --constraint locks/dev.txt -o locks/soak.txt
 	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 --group glance -o locks/glance.txt
+	@$(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 --group docs -o locks/docs.txt
 	@echo "uv==$$($(UV) --version | cut -d' ' -f2)" | $(UV) pip compile -q --universal --generate-hashes --no-emit-index-url --python-version 3.11 - -o locks/uv.txt
 
 debian:  ## install missing Debian packages
 	@tools/debian-packages
 
 clean:  ## remove environments and caches from this checkout
-	rm -rf .venv .tools .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
+	rm -rf site .venv .tools .mypy_cache .ruff_cache .pytest_cache .hypothesis .import_linter_cache
 
 .tools/bin/uv: locks/uv.txt
 	@python3 -m venv .tools || { tools/debian-packages python3-venv && rm -rf .tools && python3 -m venv .tools; }
 	@.tools/bin/python -m pip install -q --disable-pip-version-check --require-hashes -r locks/uv.txt
+	@touch $@
+
+.tools/docs/.ready: .tools/bin/uv locks/docs.txt
+	@$(UV) venv -q --allow-existing --python "$(PYTHON)" .tools/docs
+	@$(UV) pip sync -q --python .tools/docs --require-hashes locks/docs.txt
 	@touch $@
 
 .venv/.ready: .tools/bin/uv locks/dev.txt pyproject.toml packages/moorage-auth/pyproject.toml

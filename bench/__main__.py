@@ -17,16 +17,16 @@ from pathlib import Path
 
 from bench import machine
 from bench.plan import Plan
-from bench.table import Row, markdown, plain
+from bench.table import Row, markdown, plain, ranges
 
 QUESTIONS = {
-    "requests": "requests for each converged backend, and in a steady pass",
+    "requests": "requests for each converged backend, and in a steady reconcile",
     "converge": "Ready per CPU-second, against a kopf operator",
     "pocketid": "OIDC clients Ready per CPU-second, against a kopf operator; their steady minute",
     "cinder": "writes, CPU and memory of the operator with 50 and 500 volume backends",
     "scale": "edit to Ready, CPU and memory with 250 and 2,500 OIDC clients on kube-apiserver, against kopf",
     "unrelated": "operator memory added by 5,000 unrelated Secrets on kube-apiserver",
-    "store": "durable creates, writes a sync, watchers, start",
+    "store": "durable creates, writes per sync, watchers, start",
     "memory": "resident memory, idle and with 20,000 objects",
     "admission": "reviews per second over TLS",
     "startup": "moorage --help and moorage lint",
@@ -37,7 +37,6 @@ QUESTIONS = {
 }
 """Benchmark name -> summary. Each is a module of this package with a `measure` function."""
 DOCUMENT = Path(__file__).parents[1] / "docs" / "benchmarks.md"
-DELEGATION_DOCUMENT = DOCUMENT.with_name("benchmarks-delegation.md")
 
 
 def main() -> None:
@@ -59,10 +58,8 @@ def main() -> None:
     if failed:
         sys.exit(f"no answer to: {', '.join(failed)}; docs/benchmarks.md is left as it was")
     if given.write or (not given.questions and given.scale == 1):
-        for path in (DOCUMENT, DELEGATION_DOCUMENT):
-            if names := [name for name in rows if (name == "delegation") == (path == DELEGATION_DOCUMENT)]:
-                path.write_text(document([row for name in names for row in rows[name]], names))
-                sys.stdout.write(f"\nwritten to {path}\n")
+        DOCUMENT.write_text(document([row for found in rows.values() for row in found], rows))
+        sys.stdout.write(f"\nwritten to {DOCUMENT}\n")
 
 
 def _asked(name: str, plan: Plan, scratch: str) -> list[Row]:
@@ -73,7 +70,7 @@ def _asked(name: str, plan: Plan, scratch: str) -> list[Row]:
         found: list[Row] = import_module(f"bench.{name}").measure(replace(plan, folder=folder))
     finally:
         shutil.rmtree(folder, ignore_errors=True)
-    sys.stderr.write(f"{plain(found)}\n{name}: {time.monotonic() - began:.0f} s\n\n")
+    sys.stderr.write(f"{ranges(found)}\n{name}: {time.monotonic() - began:.0f} s\n\n")
     return found
 
 
@@ -104,16 +101,18 @@ def document(rows: list[Row], asked: Iterable[str]) -> str:
     command = " ".join(["python -m bench", *sys.argv[1:]])
     return f"""# Benchmarks
 
-Ratios and counts, not promises. Both sides ran on the same machine in the same run, in turn, several times; the table quotes medians
-(of ratios: the median of the pairs). `make bench` measures again and writes this file.
+Both sides of a ratio ran in turn on one machine, in the same run. The table gives medians, and for ratios the median of the pairs.
+`make bench` measures again, prints every figure's range and rewrites this page.
+
+{markdown(rows)}
+
+## Method
 
 {facts}
 - Command: `{command}`
 - Date: {datetime.now(UTC):%Y-%m-%d %H:%M} UTC
 
-{markdown(rows)}
-
-## What is measured
+Each benchmark is a module:
 
 {chr(10).join(_explained(name) for name in asked)}
 """

@@ -80,7 +80,7 @@ def row(plan: Plan, contest: Contest, count: int, repetition: Repetition) -> Row
     ratio = paired(rates["ours"], rates["peer"])
     raw = {"ratio": ratio} | {f"{side} Ready/CPU-s": spread(rates[side]) for side in SIDES}
     mine, theirs = (f"{spread(rates[side])}/CPU-s" for side in SIDES)
-    question = f"{count} {contest.called} Ready, by CPU-second of the operator"
+    question = f"{count} {contest.called} Ready, per CPU-second of the operator"
     return Row(question, mine, theirs, str(ratio), f">= {contest.aim} x", ratio.median >= contest.aim, raw)
 
 

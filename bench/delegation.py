@@ -1,7 +1,7 @@
 """The service runs as its own process on SQLite, with mutual TLS over kept connections and durable audit.
 
 Keystone 30 has one uWSGI worker, an in-memory cache and its default bcrypt cost; the service uses a project-scoped
-account, and Keystone's tokens are requested without a catalog. With facts in process, rates are per CPU-second of the
+account, and Keystone's tokens are requested without a catalog. With Keystone simulated in process, rates are per CPU-second of the
 service, and the ES256 baseline is `cryptography` without JOSE.
 
 Offline validation is uncached and is measured twice: the step that replaces the request to Keystone, and a whole request
@@ -201,7 +201,7 @@ async def _in_isolation(plan: Plan) -> list[Row]:
         baseline = partial(_local_rate, plan, sign_and_verify, time.process_time)
         rows = [
             await _compare(
-                plan, "redemptions, facts in process, against ES256 sign and verify", redeem_few, baseline, 0.25
+                plan, "redemptions, Keystone simulated in process, against ES256 sign and verify", redeem_few, baseline, 0.25
             ),
             await _compare(plan, f"redemptions with {many} grants against {few}", redeem_many, redeem_few, 1 / 1.2),
             await _compare(plan, f"list pages with {many} grants against {few}", list_many, list_few, 1 / 1.2),

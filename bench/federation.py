@@ -91,7 +91,7 @@ def measure(plan: Plan) -> list[Row]:
             cookies = _cookies(stand.site, name)
             found.append(_row(plan, stand, Side(f"warm {kind} session, httpd alone", protected(name), "/v3", cookies)))
         token = {"Authorization": f"Bearer {stand.site.idp.token(ACME, PEOPLE[ACME], 'cli')}"}
-        asked = Side("bearer token, the provider asked each time, httpd alone", protected(ACME), "/v3", token)
+        asked = Side("bearer token, introspected each time, httpd alone", protected(ACME), "/v3", token)
         found.append(_row(plan, stand, asked))
     return found
 

@@ -91,7 +91,7 @@ async def _steady(made: Scene, world: ReconcileContext, names: list[str]) -> lis
     reads = sum(n for (method, _), n in made.client.calls.items() if method != "WATCH")
     return [
         Row(
-            "second pass: writes to the API server",
+            "second reconcile: writes to the API server",
             str(writes),
             "-",
             str(writes),
@@ -100,7 +100,7 @@ async def _steady(made: Scene, world: ReconcileContext, names: list[str]) -> lis
             {"writes": spread([writes])},
         ),
         Row(
-            "second pass: any request to the API server",
+            "second reconcile: any request to the API server",
             str(reads),
             "-",
             str(reads),
@@ -109,7 +109,7 @@ async def _steady(made: Scene, world: ReconcileContext, names: list[str]) -> lis
             {"requests": spread([reads])},
         ),
         Row(
-            "second pass: Keystone calls that write",
+            "second reconcile: Keystone calls that write",
             str(writing),
             "-",
             str(writing),
@@ -118,7 +118,7 @@ async def _steady(made: Scene, world: ReconcileContext, names: list[str]) -> lis
             {"calls": spread([writing])},
         ),
         Row(
-            "Keystone requests in a steady pass, at most",
+            "Keystone requests in a steady reconcile, at most",
             str(most),
             "-",
             str(most),
@@ -131,7 +131,7 @@ async def _steady(made: Scene, world: ReconcileContext, names: list[str]) -> lis
             str(logins),
             "-",
             str(logins),
-            "<= 1 a pass",
+            "<= 1 per reconcile",
             logins <= len(names),
             {},
         ),

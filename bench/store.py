@@ -46,7 +46,7 @@ def creates(plan: Plan) -> list[Row]:
         by_cpu = {name: [run["per_cpu"] for run in runs] for name, runs in found.items()}
         shares = paired(by_cpu["ours"], by_cpu["peer"])
         raw = {"ratio": shares} | {f"{name} creates/CPU-s": spread(values) for name, values in by_cpu.items()}
-        rows.append(_row("the same, by CPU second of the server", by_cpu, "/CPU-s", shares, raw, aim=None))
+        rows.append(_row("the same, per CPU-second of the server", by_cpu, "/CPU-s", shares, raw, aim=None))
     return rows
 
 
@@ -86,7 +86,7 @@ def syncs(plan: Plan) -> list[Row]:
             run = children.ask("load", config_maps(mine, f"s{round_}", seconds=plan.seconds / 2))
             outer.append(run["done"] / (mine.stats()["commits"] - before))
     at_door, by_tls = spread(inner), spread(outer)
-    question = f"acknowledged writes a sync, {SYNC_MS} ms added to it, 64 writers"
+    question = f"acknowledged writes per sync, {SYNC_MS} ms added to it, 64 writers"
     aim = ">= 60"
     return [
         Row(
@@ -119,7 +119,7 @@ def watchers(plan: Plan) -> Row:
     result = f"{lost} of {run['done'] * WATCHERS} events lost"
     raw = {"events lost, doubled or out of order": spread([lost])}
     return Row(
-        f"{WATCHERS} watchers while {count} objects are made",
+        f"{WATCHERS} watchers while {count} objects are created",
         str(seen["events"]),
         "-",
         result,

@@ -44,7 +44,7 @@ class Row:
         return (self.question, self.ours, self.peer, self.result, self.aim, met)
 
 
-HEADER = ("question", "ours", "peer", "ratio or count", "aim", "met")
+HEADER = ("Measurement", "Moorage", "Baseline", "Result", "Aim", "Met")
 
 
 def short(value: float) -> str:
@@ -68,22 +68,27 @@ def paired(ours: Sequence[float], peer: Sequence[float]) -> Spread:
 
 def plain(rows: Sequence[Row]) -> str:
     """The table for a terminal."""
-    cells = [HEADER, *(row.cells() for row in rows)]
-    widths = [max(len(line[at]) for line in cells) for at in range(len(HEADER))]
+    return _aligned([HEADER, *(row.cells() for row in rows)])
+
+
+def ranges(rows: Sequence[Row]) -> str:
+    """The range of every figure behind the table, for a terminal."""
+    cells = [("Figure", "Min", "Median", "Max", "Runs")]
+    for row in rows:
+        for name, figure in row.raw.items():
+            unit = f" ({figure.unit})" if figure.unit else ""
+            cells.append((f"{row.question}: {name}{unit}", *figure.row()))
+    return _aligned(cells)
+
+
+def _aligned(cells: Sequence[Sequence[str]]) -> str:
+    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
     lines = ["  ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True)).rstrip() for line in cells]
     return "\n".join(lines)
 
 
 def markdown(rows: Sequence[Row]) -> str:
-    """The table, and below it every raw figure."""
-    table = [_line(HEADER), _line(["---"] * len(HEADER)), *(_line(row.cells()) for row in rows)]
-    head = ("figure", "min", "median", "max", "runs")
-    raw = [_line(head), _line(["---"] * len(head))]
-    for row in rows:
-        for name, figure in row.raw.items():
-            unit = f" ({figure.unit})" if figure.unit else ""
-            raw.append(_line((f"{row.question}: {name}{unit}", *figure.row())))
-    return "\n".join([*table, "", "## Raw figures", "", *raw])
+    return "\n".join([_line(HEADER), _line(["---"] * len(HEADER)), *(_line(row.cells()) for row in rows)])
 
 
 def _line(cells: Sequence[str]) -> str:

@@ -1,0 +1,40 @@
+"""`make docs` builds a site that works in a browser, without loading anything from other hosts."""
+
+import re
+import subprocess
+import sys
+
+import pytest
+from tests.docs.commands import ROOT
+from tests.real.chromium import chromium, profile
+from tests.real.ports import free_port
+from tests.real.process import Command, running
+
+pytestmark = pytest.mark.e2e
+
+
+@pytest.fixture(scope="module")
+def site(tmp_path_factory):
+    folder, port = tmp_path_factory.mktemp("docs"), free_port()
+    built = subprocess.run(["make", "docs", f"SITE={folder / 'site'}"], cwd=ROOT, capture_output=True, text=True)
+    assert built.returncode == 0, built.stderr
+    argv = [sys.executable, "-m", "http.server", "--bind", "127.0.0.1", "--directory", "site", str(port)]
+    with running(Command("site", argv, folder), port=port):
+        yield f"http://127.0.0.1:{port}/"
+
+
+async def test_a_reader_follows_links_searches_and_sees_the_diagram(site):
+    async with chromium() as browser, profile(browser) as page:
+        requested = []
+        page.on("request", lambda request: requested.append(request.url))
+        await page.goto(site)
+
+        await page.locator("article").get_by_role("link", name="Architecture").click()
+        await page.wait_for_function("document.querySelector('article img')?.naturalWidth > 0")
+
+        await page.get_by_placeholder("Search").press_sequentially("regenerate client secret")
+        await page.locator(".md-search-result__link[href*='pocketid-rotation']").first.click()
+        await page.wait_for_url(re.compile("pocketid-rotation"))
+        assert "Rotate a client's secret" in await page.locator("h1").inner_text()
+
+    assert [url for url in requested if not url.startswith((site, "data:", "blob:"))] == []
