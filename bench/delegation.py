@@ -201,7 +201,11 @@ async def _in_isolation(plan: Plan) -> list[Row]:
         baseline = partial(_local_rate, plan, sign_and_verify, time.process_time)
         rows = [
             await _compare(
-                plan, "redemptions, Keystone simulated in process, against ES256 sign and verify", redeem_few, baseline, 0.25
+                plan,
+                "redemptions, Keystone simulated in process, against ES256 sign and verify",
+                redeem_few,
+                baseline,
+                0.25,
             ),
             await _compare(plan, f"redemptions with {many} grants against {few}", redeem_many, redeem_few, 1 / 1.2),
             await _compare(plan, f"list pages with {many} grants against {few}", list_many, list_few, 1 / 1.2),

@@ -42,9 +42,7 @@ TYPES = {
 ELSEWHERE = {
     "make demo": "a machine of its own; its steps are those of tests/e2e/one_machine",
     "make test": "run by .ci/run",
-    "make e2e": "this suite",
     "make check test": "run by .ci/run",
-    "moorage up --data ./data": "is the machine of these tests",
     "moorage up --data /var/lib/moorage": "is the machine of these tests",
 }
 """Command -> where it is run instead."""
@@ -80,16 +78,17 @@ class Reader:
     has_kubectl: bool = MACHINE.exists()
     exported: list[str] = field(default_factory=list)
 
-    async def run(self, command: str) -> None:
-        """Type one command; AssertionError with what it printed when it fails."""
+    async def run(self, command: str) -> str:
+        """Run one command and return its output. Raises AssertionError if it fails."""
         if "kubectl" in command and not self.has_kubectl:
             await self._stand_in(command.split())
         elif command.startswith("export "):
             self.exported.append(self._mapped(command))
         else:
-            await asyncio.to_thread(self._type, command)
+            return await asyncio.to_thread(self._type, command)
+        return ""
 
-    def _type(self, command: str) -> None:
+    def _type(self, command: str) -> str:
         script = "; ".join(["set -euo pipefail", *self.exported, self._mapped(command)])
         environment = {
             **os.environ,
@@ -102,6 +101,7 @@ class Reader:
             ["bash", "-c", script], cwd=self.checkout, env=environment, capture_output=True, text=True, timeout=800
         )
         assert done.returncode == 0, f"{command}\n{done.stdout}{done.stderr}"
+        return done.stdout
 
     def _mapped(self, command: str) -> str:
         places = {

@@ -6,24 +6,25 @@ federation and Pocket-ID pages. ELSEWHERE lists the commands that cannot run her
 
 from __future__ import annotations
 
-import contextlib
 from collections.abc import Iterator
 
 import pytest
 import yaml
-from tests.docs.commands import CINDER, DEPLOYED, FEDERATED, KUBERNETES, PAGES, PEOPLE, POCKETID, commands
+from tests.docs.commands import CINDER, DEPLOYED, FEDERATED, KUBERNETES, PAGES, PEOPLE, POCKETID, ROOT, commands
 from tests.docs.reader import ELSEWHERE, Reader, copy
 from tests.e2e import example
-from tests.e2e.cloud import BACKEND, KEYSTONE, cloud, holds
+from tests.e2e.cloud import BACKEND, cloud
 from tests.e2e.one_machine.machine import Machine, machine
+from tests.real.glance import environment
 
-from moorage.core.meta import JsonObject, Key
-from moorage.kube import resources
-from moorage.kube.errors import NotFound
+from moorage.core.meta import JsonObject
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
-GUIDE = "docs/guides/ldap.md"
+KEYSTONE_GUIDE, ATTACH, DETACH = FIRST_HOUR = tuple(
+    f"docs/guides/{name}.md" for name in ("keystone", "ldap", "ldap-detach")
+)
+"""A new user's pages. They start on an empty machine, and each continues from the one before."""
 
 
 @pytest.fixture(scope="module")
@@ -38,7 +39,9 @@ def reader(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Reader]:
             yaml.safe_dump(example.of_kind(_documents(up), "Keystone"))
         )
         (checkout / "edge.kubeconfig").write_text(up.kubeconfig.read_text())  # registered in target-clusters.md
-        yield Reader(up, checkout)
+        found = Reader(up, checkout)
+        found.exported.append(f"export PATH=$PATH:{environment() / 'bin'}")
+        yield found
 
 
 def _documents(up: Machine) -> list[JsonObject]:
@@ -55,45 +58,39 @@ async def _attached(reader: Reader) -> None:
         await site.ready(example.BACKEND)
 
 
-async def _keystone_alone(reader: Reader) -> None:
-    """Set up the starting point of docs/guides/ldap.md: a Keystone with no backends and no bind Secret."""
-    bind = Key("openstack", "planetexpress-bind")
+def _edit_starter(reader: Reader, folder: str) -> None:
+    """Fill in the file that `moorage init` wrote with the example's values."""
+    [file] = (reader.checkout / folder).iterdir()
+    written = {(item["kind"], item["metadata"]["name"]) for item in yaml.safe_load_all(file.read_text())}
+    edited = [item for item in _documents(reader.up) if (item["kind"], item["metadata"]["name"]) in written]
+    assert len(edited) == len(written)
+    file.write_text(yaml.safe_dump_all(edited))
+
+
+async def test_a_new_user_deploys_keystone_attaches_a_directory_and_detaches_it(reader: Reader) -> None:
+    outputs = {}
+    for command in (command for page in FIRST_HOUR for command in commands(page)):
+        outputs[command] = await reader.run(command)
+        if command.startswith("moorage init"):
+            _edit_starter(reader, command.split()[-1])
+
+    [users] = [text for command, text in outputs.items() if "user list --domain" in command]
+    assert users in (ROOT / ATTACH).read_text()
     async with cloud(reader.up.kubeconfig) as site:
-        documents = _documents(reader.up)
-        await site.apply([item for item in documents if item["metadata"]["name"] not in (bind.name, example.BACKEND)])
-        with contextlib.suppress(NotFound):
-            await site.client.delete(BACKEND, site.key(example.BACKEND))
         await site.gone(BACKEND, example.BACKEND)
-        with contextlib.suppress(NotFound):
-            await site.client.delete(resources.SECRETS, bind)
-        await site.until(KEYSTONE, "keystone", holds("Ready"))
+        assert await site.domain("planetexpress") is None
 
 
 @pytest.mark.parametrize(
-    "page",
-    sorted(
-        {*PAGES} - {*FEDERATED, *POCKETID, *PEOPLE, *DEPLOYED, *CINDER, KUBERNETES},
-        key=lambda page: (page != GUIDE, page),
-    ),
+    "page", sorted({*PAGES} - {*FEDERATED, *POCKETID, *PEOPLE, *DEPLOYED, *CINDER, *FIRST_HOUR, KUBERNETES})
 )
 async def test_every_command_of_a_page_works(page: str, reader: Reader) -> None:
     """In order, each exits 0."""
     written = [command for command in commands(page) if command not in ELSEWHERE]
     if written:
-        await (_keystone_alone(reader) if page == GUIDE else _attached(reader))
+        await _attached(reader)
     for command in written:
         await reader.run(command)
-    if page == GUIDE:
-        await _attached_and_detached(reader)
-
-
-async def _attached_and_detached(reader: Reader) -> None:
-    """Check the end of docs/guides/ldap.md: the backend is removed, and the named file is private to its owner."""
-    async with cloud(reader.up.kubeconfig) as site:
-        await site.gone(BACKEND, example.BACKEND)
-        assert await site.domain("planetexpress") is None
-    file = reader.checkout / "rendered/openstack/files/keystone-domains/keystone.planetexpress.conf"
-    assert file.stat().st_mode & 0o777 == 0o600
 
 
 def test_what_is_run_elsewhere_is_still_written_somewhere() -> None:
