@@ -21,7 +21,7 @@ exec 9>"$CLUSTER_HOME/lock"
 flock --nonblock 9 || fail "another make cluster is running"
 
 echo "== tools"
-tools/debian-packages buildah catatonit conntrack containerd containernetworking-plugins iproute2 iptables runc
+tools/debian-packages buildah catatonit conntrack containerd containernetworking-plugins iproute2 iptables netavark runc
 if [ ! -e "$PROGRAMS/.ready" ]; then
   command -v micromamba >/dev/null || fail "micromamba is needed to install Kubernetes from conda-forge. See https://mamba.readthedocs.io"
   rm -rf "$PROGRAMS"
