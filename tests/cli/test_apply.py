@@ -136,3 +136,14 @@ def test_delete_by_name(site):
     }
     assert site.run("delete", "keystone", "keystone", "-n", site.namespace).returncode == 1
     assert site.run("delete", "keystone").returncode == 2
+
+
+def test_an_object_that_only_the_server_refuses_stops_all_writes(site):
+    outcomes(site.run("apply", "-"))
+    site.backend["spec"]["domain"]["description"] = "changed"
+    service = {"metadata": {"name": "bad", "namespace": site.namespace}, "spec": {"ports": [{"port": 70000}]}}
+    site.documents.append({"apiVersion": "v1", "kind": "Service", **service})
+    done = site.run("apply", "-")
+    assert (done.returncode, done.stdout) == (1, "")
+    assert "spec.ports[0].port" in done.stderr
+    assert site.call(lambda client: client.get(BACKENDS, site.key))["spec"]["domain"]["description"] != "changed"

@@ -2,26 +2,22 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import AsyncIterator, Sequence
 from typing import Any, Final, NamedTuple
 
+from moorage.app.apply_ownership import LAST_APPLIED, prepare, removes_fields
 from moorage.app.cluster import FIELD_MANAGER, Located, locate
 from moorage.app.lint import lint_manifests
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.core.secret_data import as_stored
 from moorage.kube.client import Client
-from moorage.kube.errors import BadRequest, Conflict, Forbidden, Invalid, NotFound
+from moorage.kube.errors import BadRequest, Forbidden, Invalid, NotFound
 from moorage.kube.resources import CRDS, NAMESPACES, SECRETS
-from moorage.runtime.field_ownership import union
 from moorage.runtime.manifests import Manifest
 from moorage.runtime.offline import kinds_in
 
-_CLIENT_SIDE_MANAGER: Final = "kubectl-client-side-apply"
-_LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 _FIRST: Final = ("Namespace", CRDS.kind, "ServiceAccount", "Secret", "ConfigMap")
-_CONFLICT_RETRIES: Final = 5
 
 
 class Applied(NamedTuple):
@@ -54,6 +50,10 @@ async def apply_manifests(
         from_server.clear()
         try:
             outcome = await _apply(client, item, live, dry_run=dry_run)
+        except NotFound:
+            if not dry_run:
+                raise
+            outcome = "created"  # its namespace is among the manifests
         except (BadRequest, Forbidden, Invalid) as error:
             raise RefusedError(item.place, str(error), "" if dry_run else "Later documents were not applied") from error
         warnings = [*from_server, *offline_warnings.get((item.manifest.kind, item.manifest.key), ())]
@@ -85,7 +85,9 @@ async def _validate(client: Client, items: Sequence[Located]) -> dict[tuple[str,
 
 
 async def _server_problems(client: Client, items: Sequence[Located]) -> list[str]:
+    """Dry-run each object. A refusal of one of Moorage's kinds counts unless earlier writes could resolve it."""
     problems = []
+    earlier_change = False
     new_namespaces = {item.key.name for item in items if item.resource == NAMESPACES}
     for item in items:
         if item.resource is None:
@@ -94,15 +96,17 @@ async def _server_problems(client: Client, items: Sequence[Located]) -> list[str
         if not item.key.name:
             problems.append(f"{item.place}: metadata.name is required")
             continue
+        is_ours, live = bool(kinds_in([item.manifest.object])), await _live(client, item)
         try:
-            await client.apply(item.resource, _body(item), dry_run=True, field_manager=FIELD_MANAGER)
+            outcome = await _apply(client, item, live, dry_run=True)
+            earlier_change |= is_ours and outcome != "unchanged"
         except NotFound:
             if item.key.namespace not in new_namespaces:
                 problems.append(
                     f"{item.place}: namespace {item.key.namespace} does not exist. Add its Namespace to the manifests"
                 )
         except (BadRequest, Forbidden, Invalid) as error:
-            if not kinds_in([item.manifest.object]):
+            if not (is_ours and earlier_change):
                 problems.append(f"{item.place}: {error}")
     return problems
 
@@ -126,70 +130,18 @@ def _body(item: Located) -> JsonObject:
 async def _apply(client: Client, item: Located, live: JsonObject | None, *, dry_run: bool) -> str:
     assert item.resource
     if live and not dry_run:
-        await _adopt_client_side_fields(client, item, live)
-    try:
-        after = await client.apply(item.resource, _body(item), dry_run=dry_run, field_manager=FIELD_MANAGER)
-    except NotFound:
-        if dry_run:  # its namespace is among the manifests
-            return "created"
-        raise
+        await prepare(client, item.resource, live, item.manifest.object)
+    elif live and removes_fields(live, item.manifest.object):
+        return "configured"
+    after = await client.apply(item.resource, _body(item), dry_run=dry_run, field_manager=FIELD_MANAGER)
     if live is None:
         return "created"
-    if dry_run and _client_side_entries(live) and _drops_fields(_last_applied(live), item.manifest.object):
-        return "configured"
     return "unchanged" if _content(live) == _content(after) else "configured"
-
-
-def _client_side_entries(live: JsonObject) -> list[JsonObject]:
-    entries = live["metadata"].get("managedFields") or ()
-    return [entry for entry in entries if entry.get("manager") == _CLIENT_SIDE_MANAGER and not entry.get("subresource")]
-
-
-async def _adopt_client_side_fields(client: Client, item: Located, live: JsonObject) -> None:
-    """Take over the fields that a plain `kubectl apply` set, so that removing one from the manifest removes it."""
-    assert item.resource
-    for retries_left in reversed(range(_CONFLICT_RETRIES)):
-        adopted = _client_side_entries(live)
-        if not adopted:
-            return
-        ours = {"manager": FIELD_MANAGER, "operation": "Apply"}
-        fields: JsonObject = {}
-        entries = []
-        for entry in live["metadata"]["managedFields"]:
-            if entry in adopted or (ours.items() <= entry.items() and not entry.get("subresource")):
-                fields = union(fields, entry.get("fieldsV1") or {})
-            else:
-                entries.append(entry)
-        entries.append({**ours, "apiVersion": item.resource.api_version, "fieldsType": "FieldsV1", "fieldsV1": fields})
-        metadata = {"resourceVersion": live["metadata"]["resourceVersion"], "managedFields": entries}
-        try:
-            await client.patch(item.resource, item.key, {"metadata": metadata})
-        except Conflict:
-            if not retries_left:
-                raise
-            live = await client.get(item.resource, item.key)
-        else:
-            return
-
-
-def _last_applied(live: JsonObject) -> Any:
-    try:
-        return json.loads((live["metadata"].get("annotations") or {}).get(_LAST_APPLIED, "{}"))
-    except ValueError:
-        return {}
-
-
-def _drops_fields(old: Any, new: Any) -> bool:
-    if isinstance(old, list) and isinstance(new, list):
-        return len(old) > len(new) or any(map(_drops_fields, old, new))
-    if isinstance(old, dict) and isinstance(new, dict):
-        return any(_drops_fields(value, new[name]) if name in new else value != {} for name, value in old.items())
-    return False
 
 
 def _content(obj: JsonObject) -> JsonObject:
     """The parts that a manifest sets. A controller may change the others at any time."""
     meta = obj["metadata"]
-    annotations = {name: value for name, value in (meta.get("annotations") or {}).items() if name != _LAST_APPLIED}
+    annotations = {name: value for name, value in (meta.get("annotations") or {}).items() if name != LAST_APPLIED}
     rest = {name: value for name, value in obj.items() if name != "status"}
     return rest | {"metadata": [meta.get("labels") or {}, annotations, meta.get("ownerReferences") or []]}

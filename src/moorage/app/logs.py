@@ -63,26 +63,37 @@ class LogReader:
         if not initial:
             self.note("waiting for a pod")
         streams: dict[Source, asyncio.Task[bool]] = {}
+        changed = asyncio.Event()
+        watcher = asyncio.create_task(self._watch_pods(changed))
         try:
             sources = initial
-            async for _ in objects(self.client, PODS, self.key.namespace):
-                if streams or not initial:
-                    sources = await retrying(self._remaining_sources, lambda error: self.note(str(error)))
+            while True:
                 self._prefixed |= len(sources) > 1
                 for source in sources:
                     if source not in streams:
                         tail = self.tail if source in initial else None
                         streams[source] = asyncio.create_task(self._copy(source, tail, follow=True))
+                        streams[source].add_done_callback(lambda _: changed.set())  # a closed pipe ends the command
                 if await self._finished():
                     await asyncio.gather(*streams.values())
                     return
-                for task in streams.values():
+                await changed.wait()
+                changed.clear()
+                for task in (watcher, *streams.values()):
                     if task.done():
                         task.result()
+                sources = await retrying(self._remaining_sources, lambda error: self.note(str(error)))
         finally:
-            for task in streams.values():
+            for task in (watcher, *streams.values()):
                 task.cancel()
-            await asyncio.gather(*streams.values(), return_exceptions=True)
+            await asyncio.gather(watcher, *streams.values(), return_exceptions=True)
+
+    async def _watch_pods(self, changed: asyncio.Event) -> None:
+        try:
+            async for _ in objects(self.client, PODS, self.key.namespace):
+                changed.set()
+        finally:
+            changed.set()
 
     async def _finished(self) -> bool:
         if self.resource not in (PODS, JOBS):

@@ -1,0 +1,96 @@
+"""`moorage logs` against a served API. The test plays the node and writes the log files."""
+
+import asyncio
+import subprocess
+import sys
+
+import pytest
+from tests.cli.conftest import EXAMPLE
+
+from moorage.app.systems import KINDS
+from moorage.cinder.workload.names import BACKEND_LABEL
+from moorage.core.meta import Key, owner_reference, ref_of
+from moorage.kube import resources
+from moorage.kube.client import Client
+from moorage.kube.config import load_kubeconfig
+from moorage.runtime import manifests
+
+TYPES = {kind.kind: kind.resource for kind in KINDS} | {"Namespace": resources.NAMESPACES, "Secret": resources.SECRETS}
+
+
+def call(server, work):
+    async def session():
+        async with Client(load_kubeconfig(server.kubeconfig)) as client:
+            return await work(client)
+
+    return asyncio.run(session())
+
+
+def add_pod(server, owner, name, logs, *, phase="Running", labels=None):
+    for container, text in logs.items():
+        folder = server.kubeconfig.parent / "data/logs/openstack" / name / container
+        folder.mkdir(parents=True)
+        (folder / "0.log").write_text(text)
+    meta = {"name": name, "namespace": "openstack", "labels": labels or {}}
+    pod = {
+        "metadata": meta | {"ownerReferences": [owner_reference(ref_of(owner))]},
+        "spec": {"containers": [{"name": container, "image": "none"} for container in logs]},
+    }
+    state = {"running": {}} if phase == "Running" else {"terminated": {"exitCode": 0}}
+    statuses = [{"name": container, "state": state, "restartCount": 0} for container in logs]
+    status = {"status": {"phase": phase, "containerStatuses": statuses}}
+    call(server, lambda client: client.create(resources.PODS, pod))
+    call(server, lambda client: client.patch(resources.PODS, Key("openstack", name), status, subresource="status"))
+
+
+@pytest.fixture(scope="module")
+def owners(served):
+    async def declare(client):
+        for kind in KINDS:
+            await client.apply(resources.CRDS, kind.crd())
+        paths = [EXAMPLE, EXAMPLE.parent / "cinder/40-cinder.yaml", EXAMPLE.parent / "cinder-backends"]
+        return {
+            item.kind: await client.apply(TYPES[item.kind], item.object) for item in manifests.read(map(str, paths))
+        }
+
+    found = call(served, declare)
+    add_pod(served, found["Keystone"], "api", {"keystone": "one\ntwo\x1b[2J\tend\n", "proxy": "login\n"})
+    add_pod(served, found["Keystone"], "db-sync", {"sync": "migrated\n"}, phase="Succeeded")
+    add_pod(served, found["Cinder"], "volume", {"volume": "mounted\n"}, labels={BACKEND_LABEL: "nfs-a"})
+    add_pod(served, found["Cinder"], "scheduler", {"scheduler": "started\n"})
+    return found
+
+
+@pytest.mark.usefixtures("owners")
+@pytest.mark.parametrize(
+    ("words", "code", "output"),
+    [
+        ("KeystoneIdentityBackend planetexpress --tail 1", 0, "[api/keystone] two\\u001b[2J\tend\n[api/proxy] login\n"),
+        ("keystone keystone -c proxy", 0, "login\n"),
+        ("keystone keystone -c sync", 0, "migrated\n"),
+        ("CinderBackend nfs-a", 0, "mounted\n"),
+        ("Cinder cinder", 0, "[scheduler/scheduler] started\n[volume/volume] mounted\n"),
+        ("pod db-sync -f", 0, "migrated\n"),
+        ("CinderBackend rbd-a", 1, ""),
+        ("deployment missing", 1, ""),
+        ("keystone keystone -c missing", 2, ""),
+        ("PocketIDUser alice", 2, ""),
+    ],
+)
+def test_logs(moorage, served, words, code, output):
+    done = moorage("logs", *words.split(), "-n", "openstack", "--kubeconfig", served.kubeconfig)
+    assert (done.returncode, done.stdout) == (code, output), done.stderr
+
+
+def test_follow_includes_a_new_pod(served, owners):
+    owner = {**owners["Cinder"], "metadata": {"name": "second", "namespace": "openstack"}}
+    owner = call(served, lambda client: client.create(TYPES["Cinder"], owner))
+    add_pod(served, owner, "old", {"api": "before\n"})
+    words = ["logs", "Cinder", "second", "-f", "-n", "openstack", "--kubeconfig", str(served.kubeconfig)]
+    with subprocess.Popen([sys.executable, "-m", "moorage.cli", *words], stdout=subprocess.PIPE, text=True) as child:
+        try:
+            assert child.stdout.readline() == "before\n"
+            add_pod(served, owner, "new", {"api": "after\n"})
+            assert child.stdout.readline() == "[new/api] after\n"
+        finally:
+            child.terminate()
