@@ -9,7 +9,10 @@ from moorage.cli.keystone import credentials, import_, manage
 
 @click.group("keystone", no_args_is_help=True)
 def command() -> None:
-    """Use and administer a Keystone."""
+    """Use and administer a Keystone.
+
+    Example:  moorage keystone import keystone.corp.conf --out corp
+    """
 
 
 command.add_command(credentials.command)
