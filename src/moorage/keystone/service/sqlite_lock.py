@@ -30,6 +30,8 @@ def with_write_lock(template: JsonObject) -> JsonObject:
     """Return the API pod template with a WSGI application that takes the write lock first."""
     api, *others = template["spec"]["containers"]
     command = list(api["command"])
+    if "--module" not in command:  # the caller runs something other than Keystone's WSGI module
+        return template
     at = command.index("--module")
     command[at : at + 2] = ["--eval", _APPLICATION]
     return {**template, "spec": {**template["spec"], "containers": [{**api, "command": command}, *others]}}
