@@ -12,6 +12,7 @@ from tests.cluster.cluster import SYSTEM, address
 from tests.docs.commands import ROOT
 from tests.real.certificates import Authority
 from tests.real.etcd import Tls, etcd
+from tests.real.process import Command, running
 
 from moorage.delegation.spiffe.dev import DevAuthority
 
@@ -79,6 +80,8 @@ def deployed(cluster, keystone, tmp_path_factory):
         values = yaml.safe_load(re.search(r"```yaml\n(.*?)```", (ROOT / GUIDE).read_text(), re.DOTALL)[1])
         service = values["delegationService"] | {"extraVolumes": [], "extraVolumeMounts": []}
         service["config"]["storage"]["endpoints"] = [store.url]
+        # This Keystone has no cache and half a core. While a replica starts, a read can queue for over three seconds.
+        service["config"]["keystone"]["timeout"] = 30
         service["config"]["spiffe"] = {"trust_domain": "cloud.example", "bundle_file": "bundle.json"}
         service["config"]["interface_internal"] = {"cert_file": "server.pem", "key_file": "server.key"}
         cluster.write_values(delegationService=service)
@@ -86,9 +89,10 @@ def deployed(cluster, keystone, tmp_path_factory):
         yield Deployed(service, str(spiffe.directory / "ca.pem"), tuple(map(str, heat)))
         cluster.delete("openstack", "delegatableservices", "--all")
         cluster.upgrade()
+        cluster.delete(SYSTEM, "persistentvolumeclaims", "--all")  # a later run has another master key
 
 
-def test_a_grant_is_redeemed_and_revoked_on_both_replicas(cluster, keystone, deployed):
+def test_a_grant_is_redeemed_and_revoked_on_both_replicas(cluster, keystone, deployed, tmp_path):
     credentials = {"authURL": "http://keystone.openstack.svc:5000/v3", "username": "admin", "password": ADMIN_PASSWORD}
     cluster.store_secret("openstack", "delegation-admin", endpoint=f"http://{HOST}:8443", **credentials)
     cluster.apply("openstack", *cluster.example("delegation/heat.yaml"))
@@ -104,10 +108,14 @@ def test_a_grant_is_redeemed_and_revoked_on_both_replicas(cluster, keystone, dep
 
     # Dropping createStore replaces both pods.
     service_ip = cluster.get(SYSTEM, "service/moorage-delegation")["spec"]["clusterIP"]
-    with continuously(redeem_through_the_service, 0.1) as redemptions:
+    follow = ["moorage", "logs", "--follow", *WORKLOAD.split("/"), "--namespace", SYSTEM]
+    with (
+        running(Command("logs", follow, tmp_path, cluster.environment)) as logs,  # the old pods' logs name any cause
+        continuously(redeem_through_the_service, 0.1) as redemptions,
+    ):
         cluster.upgrade(delegationService=deployed.values)
         pods = cluster.settle(SYSTEM, WORKLOAD)
-    assert redemptions.failures == []
+    assert redemptions.failures == [], logs.tail()
     assert [pod["spec"].get("initContainers") for pod in pods] == [None, None]
 
     ips = [pod["status"]["podIP"] for pod in pods]

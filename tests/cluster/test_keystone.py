@@ -2,6 +2,7 @@
 
 import shlex
 
+import yaml
 from tests.cluster.clients import Keystone
 from tests.docs.commands import KUBERNETES, commands
 from tests.real.ports import free_port
@@ -26,3 +27,17 @@ def test_port_forward_reaches_keystone(cluster, keystone, tmp_path):
         _, body = Keystone(f"http://127.0.0.1:{port}").login("fry", "fry", "planetexpress")
 
     assert body["user"]["name"] == "fry"
+
+
+def test_the_moorage_command_reads_logs_and_credentials_and_runs_keystone_manage(cluster, keystone):
+    keystone.login("fry", "fry", "planetexpress")
+
+    assert "/v3/auth/tokens" in cluster.run("moorage", "logs", "Keystone", "keystone", "-n", "openstack")
+
+    clouds = yaml.safe_load(cluster.run("moorage", "keystone", "credentials", "-n", "openstack"))
+    auth = clouds["clouds"]["moorage"]["auth"]
+    assert keystone.login(auth["username"], auth["password"])[1]["user"]["name"] == "admin"
+
+    populate = ("mapping_populate", "--domain-name", "planetexpress")
+    cluster.run("moorage", "keystone", "manage", "-n", "openstack", "--", *populate)
+    assert "manage" not in cluster.kubectl("--namespace", "openstack", "get", "jobs", "--output", "name")
