@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 import tarfile
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -82,6 +83,29 @@ def test_status_gives_the_first_cause_and_exit_1(moorage: Run, served: Embedded)
     assert found["keystone"]["reason"] == "NotReconciled"
     line = moorage("status", "-A", "--kubeconfig", served.kubeconfig).stdout.splitlines()[-1]
     assert line.split()[:4] == ["KeystoneIdentityBackend", "openstack", "planetexpress", "no"]
+
+
+def test_status_warns_when_the_operator_has_stopped_renewing_its_lease(moorage, served):
+    async def renew_lease(ago):
+        renewed = (datetime.now(UTC) - ago).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        metadata = {"name": "moorage", "namespace": "moorage-system"}
+        namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "moorage-system"}}
+        lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": metadata}
+        async with Client(load_kubeconfig(served.kubeconfig)) as client:
+            await client.apply(resources.NAMESPACES, namespace)
+            await client.apply(resources.LEASES, lease | {"spec": {"renewTime": renewed}})
+
+    def status():
+        return moorage("status", "-A", "-o", "json", "--kubeconfig", served.kubeconfig)
+
+    declare(served, READY)
+    absent = status()
+    asyncio.run(renew_lease(timedelta(minutes=10)))
+    stale = status()
+    asyncio.run(renew_lease(timedelta()))
+
+    assert ["Lease" in done.stderr for done in (absent, stale, status())] == [False, True, False]
+    assert (stale.returncode, stale.stdout) == (absent.returncode, absent.stdout)
 
 
 def test_status_of_an_empty_namespace_says_where_to_look_and_of_none_that_there_is_none(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
 import click
@@ -44,6 +45,8 @@ class State:
 _PROBES = {"DirectoryReachable": "the directory probe fails", "ServiceUp": "the volume service is not up"}
 """Conditions that show whether a backend works. They do not affect its readiness."""
 _INFORMATIONAL = {"Ready", "ExtraConfigHealthy", *_PROBES}
+_LEASE_PATIENCE = timedelta(minutes=2)
+"""Long enough for a failover and for clock differences."""
 
 
 def state_of(obj: JsonObject) -> State:
@@ -150,3 +153,16 @@ async def nothing_declared(client: Client, namespace: str) -> str:
     if others:
         hint = f"other namespaces have {len(others)}: -A shows all"
     return f"nothing is declared {f'in namespace {namespace}' if namespace else 'here'}; {hint}"
+
+
+async def idle_since(client: Client) -> str:
+    """Return when the operator last renewed its Lease, if that was long ago. Otherwise, or if unknown, return ""."""
+    from moorage.core.errors import WireError
+    from moorage.core.meta import Key
+    from moorage.kube.resources import LEASES
+
+    try:
+        renewed = (await client.get(LEASES, Key("moorage-system", "moorage")))["spec"]["renewTime"]
+    except (WireError, KeyError):  # one-machine mode has no Lease, and most users may not read it
+        return ""
+    return str(renewed) if datetime.now(UTC) - datetime.fromisoformat(renewed) > _LEASE_PATIENCE else ""

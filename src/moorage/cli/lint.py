@@ -11,6 +11,7 @@ from moorage.cli.options import (
     output_option,
     paths_argument,
 )
+from moorage.cli.output import check_summary
 from moorage.core.errors import InputError
 from moorage.core.printable import printable
 
@@ -48,7 +49,7 @@ def command(paths: tuple[str, ...], old: tuple[str, ...], strict: bool, output: 
             click.echo(printable(f"{where}: {finding.severity}: {finding.message}"))
         errors = sum(1 for finding in result.findings if finding.severity == "error")
         warnings = len(result.findings) - errors
-        click.echo(f"{result.objects} objects checked: {errors} errors, {warnings} warnings")
+        click.echo(check_summary(result.objects, errors, warnings))
         if not result.objects:
             click.echo("nothing was checked: there is no object of Moorage's kinds in the input", err=True)
     raise click.exceptions.Exit(0 if result.valid(strict=strict) and (result.objects or not strict) else 1)

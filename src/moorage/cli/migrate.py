@@ -6,7 +6,7 @@ import click
 
 from moorage.app.cluster import Target, with_client
 from moorage.cli.options import Output, all_namespaces_option, context_option, kubeconfig_option, output_option
-from moorage.cli.output import print_json
+from moorage.cli.output import check_summary, print_json
 from moorage.core.printable import printable
 
 
@@ -43,5 +43,5 @@ def check(output: Output, namespace: str | None, everywhere: bool, kubeconfig: s
             name = f"{item.namespace}/{item.name}" if item.namespace else item.name
             click.echo(printable(f"{item.kind} {name}: {item.severity}: {item.message}"))
         errors = sum(item.severity == "error" for item in report.findings)
-        click.echo(f"{report.objects} objects checked: {errors} errors, {len(report.findings) - errors} warnings")
+        click.echo(check_summary(report.objects, errors, len(report.findings) - errors))
     raise click.exceptions.Exit(0 if report.safe else 1)

@@ -29,3 +29,10 @@ def age(since: str) -> str:
     if not since:
         return ""
     return format_age((datetime.now(UTC) - datetime.fromisoformat(since.replace("Z", "+00:00"))).total_seconds())
+
+
+def check_summary(objects: int, errors: int, warnings: int) -> str:
+    def count(number: int, noun: str) -> str:
+        return f"{number} {noun}{'' if number == 1 else 's'}"
+
+    return f"{count(objects, 'object')} checked: {count(errors, 'error')}, {count(warnings, 'warning')}"

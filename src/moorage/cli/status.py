@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from moorage.app.cluster import Target, with_client
-from moorage.app.status import State, explanation, nothing_declared, states
+from moorage.app.status import State, explanation, idle_since, nothing_declared, states
 from moorage.cli.options import (
     Output,
     all_namespaces_option,
@@ -45,6 +45,9 @@ def command(
     async def show(client: Client, where: str) -> list[State]:
         found = await states(client, where)
         _print(found, output, "" if found else await nothing_declared(client, where))
+        if found and (since := await idle_since(client)):
+            stale = f"the operator in moorage-system last renewed its Lease {age(since)} ago"
+            click.echo(f"warning: {stale}, so these statuses may be out of date; check its pods", err=True)
         if watch:
             await _watch(client, where, found, output)
         return found
