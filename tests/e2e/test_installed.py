@@ -96,7 +96,17 @@ def test_the_demo_runs_from_a_git_url_and_its_commands_work(from_git, user, tmp_
         steps, commands = demo.log.read_text().split("another terminal:")
         assert "fry has a token" in steps
         assert "KeystoneAPIReady=True" in steps
+        assert "cn=reader" in Path(re.search(r"^see (.*)", steps, re.M)[1]).read_text()
         script = "\n".join(re.findall(r"^  (.*)", commands, re.M))
         assert "planetexpress" in run("bash", "-ec", script, cwd=tmp_path, env=user)
         assert demo.stop() == 0
     assert not Path(re.search(r"KUBECONFIG=(\S+)", commands)[1]).parents[1].exists()
+
+
+@pytest.mark.soak
+@pytest.mark.timeout(1800)
+@pytest.mark.parametrize(("name", "outcome"), [("cinder", "Ceph has its image"), ("delegation", "is rejected")])
+def test_the_other_demos_run_from_a_git_url(name, outcome, from_git, user, tmp_path):
+    pip, venv = from_git
+    assert pip.child.wait() == 0, pip.tail()
+    assert outcome in run(venv / "bin" / "moorage", "demo", name, cwd=tmp_path, env=user)

@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import json
+import subprocess
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from tests.real.glance import ROOT, OpenStackClient, environment
+from tests.real.glance import OpenStackClient, environment
 from tests.real.process import poll
 
 CLOUD = "moorage"
-TEMPLATE = ROOT / "examples" / "cinder" / "clouds.template"
 
 
 @dataclass(frozen=True)
@@ -21,11 +22,11 @@ class VolumeClient:
     client: OpenStackClient
 
     @classmethod
-    def configure(cls, folder: Path, keystone: str, cinder: str) -> VolumeClient:
-        """Write `folder/clouds.yaml` for the ClusterIPs of the two Services."""
+    def configure(cls, folder: Path, kubeconfig: Path) -> VolumeClient:
+        """Write `folder/clouds.yaml` with `moorage keystone credentials`."""
         folder.mkdir(parents=True, exist_ok=True)
-        text = TEMPLATE.read_text().replace("KEYSTONE_IP", keystone).replace("CINDER_IP", cinder)
-        (folder / "clouds.yaml").write_text(text)
+        argv = [sys.executable, "-m", "moorage.cli", "keystone", "credentials", "--kubeconfig", kubeconfig]
+        (folder / "clouds.yaml").write_bytes(subprocess.check_output([*argv, "--namespace", "openstack"]))
         return cls(OpenStackClient(environment() / "bin" / "openstack", folder))
 
     def __call__(self, *words: str) -> str:

@@ -42,6 +42,7 @@ async def run(console: Console, folder: Path, keep: bool) -> None:
         await demo.hold_back_wrong_password()
         if keep:  # the example's bind password stays valid
             await demo.set_bind_secret(demo.bind_password)
+            demo.describe_directory()
             await console.keep_running([*exports(KUBECONFIG=kubeconfig), *_COMMANDS])
         await demo.rotate_password()
         await demo.stop_directory()
@@ -133,6 +134,14 @@ class _Demo:
         await self.cloud.delete(self.cloud.backend, BACKEND)
         detached = not (await self._log_in("fry")).token and (await log_in_as_admin(self.url)).token
         self.console.expect(detached, "fry can no longer log in, and the administrator still can")
+
+    def describe_directory(self) -> None:
+        """Print what a user needs to attach the directory again."""
+        self.console.result("the Secret has the working password again; --keep skips the remaining steps")
+        self.console.print(f"\nThe directory at {self.directory.url} has the users fry, leela and professor.")
+        self.console.print(f"Each user's password is their name. Users and groups are in ou=people,{SUFFIX}.")
+        self.console.print(f"The bind account is cn=reader,{SUFFIX}. Its password is in the Secret {DOMAIN}-bind:")
+        self.console.print(f"see {example('keystone-ldap/10-secrets.yaml')}")
 
     async def set_bind_secret(self, password: str) -> None:
         await self.cloud.set_secret(f"{DOMAIN}-bind", {"password": password})

@@ -109,8 +109,7 @@ async def _deploy(site):
         await api.until(CINDER, "cinder", lambda obj: "spec.backup.ceph.pool" in condition(obj, "BackupReady")[2], 1200)
         site.ceph.create_pool("backups")
         await api.until(CINDER, "cinder", holds("Ready"))
-        services = [await api.client.get(resources.SERVICES, api.key(name)) for name in ("keystone", "cinder")]
-    site.openstack = VolumeClient.configure(site.folder / "client", *(item["spec"]["clusterIP"] for item in services))
+    site.openstack = VolumeClient.configure(site.folder / "client", site.kubeconfig)
 
 
 @contextlib.contextmanager
