@@ -10,7 +10,7 @@ JOBS ?= 3
 # Cache bytecode even where a container disables it, or every test process recompiles its imports.
 export PYTHONDONTWRITEBYTECODE :=
 
-.PHONY: help demo test e2e conformance cluster images soak pythons check bench docs generate cases lock clean debian
+.PHONY: help demo test e2e conformance record cluster images soak pythons check bench docs generate cases lock clean debian
 
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -28,21 +28,26 @@ test: .venv/.ready  ## run the tests that need no root and no external server
 e2e: .venv/.ready debian  ## run the tests on real Keystone, OpenLDAP, Apache, databases and sandboxes (needs root)
 	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m "e2e and not conformance and not soak" tests
 
-conformance: .venv/.ready debian  ## run the tests on kube-apiserver, etcd, SPIRE, OPA and Keycloak (built once, cached)
+conformance: .venv/.ready debian  ## run the tests on kube-apiserver, etcd, SPIRE, OPA and Keycloak (installed once, cached)
 	@$(PY) tools/conformance.py
 	@$(PY) tools/keycloak.py
 	@JOBS=$(JOBS) $(PY) tools/pythons.py
-	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m conformance tests/conformance tests/delegation tests/e2e/federation tests/e2e/kubernetes tests/e2e/pocketid tests/keystone tests/pocketid tests/real tests/schema
+	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m "conformance and not record and not soak" tests/conformance tests/delegation tests/e2e/federation tests/e2e/kubernetes tests/e2e/pocketid tests/keystone tests/pocketid tests/real tests/schema
 
-cluster: .venv/.ready debian  ## test the images and the chart on a real kubelet (needs root; KEEP=1 leaves the cluster running)
+record: .venv/.ready  ## compare the embedded API server with kube-apiserver 1.36 (built once), and renew the recordings
+	@$(PY) tools/conformance.py etcd reference
+	@$(PY) -m pytest -n $(JOBS) --dist loadfile -m record $(or $(TESTS),tests/conformance)
+
+cluster: .venv/.ready debian  ## test the images and the chart on a real kubelet (needs root; LDAP=1 runs only that part; KEEP=1)
 	@tools/cluster/run.sh $(TESTS)
 
 images:  ## build the container images (REGISTRY=HOST/PATH, PUSH=1, IMAGES="moorage keystone", ENGINE=docker, BASE=IMAGE)
 	@python3 tools/images.py --engine="$(ENGINE)" --registry="$(REGISTRY)" --base="$(BASE)" --flags="$(BUILD_FLAGS)" $(if $(PUSH),--push) $(IMAGES)
 
-soak: .venv/.ready debian  ## fuzz the delegation service's parsers and API
+soak: .venv/.ready debian  ## fuzz the delegation service, and run the longest end-to-end tests
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/soak.txt
-	@$(PY) -m pytest -m soak tests/delegation/soak
+	@$(PY) tools/keycloak.py
+	@$(PY) -m pytest -m soak tests/delegation/soak tests/e2e
 
 pythons: .venv/.ready  ## run mypy and part of the suite on Python 3.12 and 3.13 (fetched once, cached)
 	@JOBS=$(JOBS) $(PY) tools/pythons.py
@@ -57,6 +62,7 @@ check: .venv/.ready  ## check formatting, lint, types, import layers and generat
 
 bench: .venv/.ready debian  ## measure speed and memory as ratios against other tools
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/bench.txt
+	@$(PY) tools/conformance.py etcd reference
 	@$(PY) -m bench
 
 docs: .tools/docs/.ready  ## build the searchable manual in site/ (SERVE=1 serves it on 127.0.0.1:8000)

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-from tests.real.kubernetes import kubernetes, write_kubeconfig
+from tests.real.kubernetes import REFERENCE, kubernetes, write_kubeconfig
 from tests.real.process import Process, poll
 
 from bench import children
@@ -71,7 +71,7 @@ def peer(plan: Plan, folder: Path) -> Iterator[Served]:
         make_namespace(served)
         yield served
         return
-    with kubernetes(folder, controllers="", fsync=True) as made:
+    with kubernetes(folder, controllers="", fsync=True, programs=REFERENCE) as made:
         served = Served("peer", of_kubeconfig(made.kubeconfig), made.kubeconfig, made.processes)
         make_namespace(served)
         yield served

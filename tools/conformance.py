@@ -1,14 +1,15 @@
-"""Build Kubernetes, etcd, Helm, SPIRE and OPA for the tests, from the Go modules pinned under `tools/`.
+"""Install the servers for the tests: from conda-forge if it has them, otherwise from the Go modules pinned under `tools/`.
 
-Binaries are installed only in `~/.cache/moorage/<name>-<version>/bin`, where tests/real looks for them. Existing
-binaries are not rebuilt, and a failed build leaves nothing behind.
+Each is installed only in `~/.cache/moorage/<name>-<version>/bin`, where tests/real looks for it. An existing
+installation is kept, and a failed one leaves nothing behind.
 
-Usage: `python3 tools/conformance.py [NAME...]` (default: all). Exits with 1 and a message if a build fails.
+Usage: `python3 tools/conformance.py [NAME...]` (default: all but `reference`). Exits with 1 and a message on failure.
 """
 
 from __future__ import annotations
 
 import os
+import shutil
 import subprocess
 import sys
 import time
@@ -17,81 +18,120 @@ from pathlib import Path
 
 TOOLS = Path(__file__).resolve().parent
 CACHE = Path(os.environ.get("MOORAGE_CACHE", Path.home() / ".cache" / "moorage"))
-STAMP = "k8s.io/component-base/version"
+UNOPTIMIZED = "-N -l"
+"""Compiler flags that shorten the build, for programs that no benchmark measures."""
 
 
 @dataclass(frozen=True)
-class Program:
-    """One program: the module that pins it, the package to build, and linker flags."""
-
+class CondaPackages:
     name: str
-    module: str
     version: str
-    package: str
-    ldflags: str
-    cgo: bool = False
+    packages: tuple[str, ...]
+    tool = "micromamba"
+    hint = "See https://mamba.readthedocs.io"
 
     @property
-    def binary(self) -> Path:
-        """The path of the built binary."""
-        return CACHE / f"{self.module}-{self.version}" / "bin" / self.name
+    def home(self) -> Path:
+        return CACHE / f"{self.name}-{self.version}"
+
+    def is_installed(self) -> bool:
+        return (self.home / ".ready").exists()
+
+    def install(self) -> None:
+        # An environment contains its own path, so it cannot be built elsewhere and moved into place.
+        shutil.rmtree(self.home, ignore_errors=True)
+        command = ["micromamba", "create", "--quiet", "--yes", "--prefix", str(self.home)]
+        try:
+            subprocess.run([*command, "--override-channels", "--channel", "conda-forge", *self.packages], check=True)
+        except subprocess.CalledProcessError:
+            shutil.rmtree(self.home, ignore_errors=True)
+            raise
+        (self.home / ".ready").touch()
 
 
-def _kubernetes(name: str) -> Program:
-    version = "1.36.3"
+@dataclass(frozen=True)
+class GoModule:
+    """`programs` maps each program's name to its package. `tools/<name>/go.mod` pins the version."""
+
+    name: str
+    version: str
+    programs: dict[str, str]
+    gcflags: str = ""
+    ldflags: str = ""
+    cgo: bool = False
+    tool = "go"
+    hint = "Install Go 1.26 or newer"
+
+    @property
+    def bin(self) -> Path:
+        return CACHE / f"{self.name}-{self.version}" / "bin"
+
+    def is_installed(self) -> bool:
+        return all((self.bin / program).exists() for program in self.programs)
+
+    def install(self) -> None:
+        self.bin.mkdir(parents=True, exist_ok=True)
+        flags = ["-gcflags", f"all=-dwarf=false {self.gcflags}", "-ldflags", f"-s -w {self.ldflags}"]
+        # The compiler spends much of its time collecting garbage.
+        environment = {"GOGC": "400", **os.environ, "CGO_ENABLED": str(int(self.cgo))}
+        for program, package in self.programs.items():
+            partial = self.bin / f".{program}.{os.getpid()}"
+            try:
+                command = ["go", "build", *flags, "-o", str(partial), package]
+                subprocess.run(command, cwd=TOOLS / self.name, env=environment, check=True)
+                partial.rename(self.bin / program)
+            finally:
+                partial.unlink(missing_ok=True)
+
+
+def _kubernetes(version: str) -> CondaPackages:
+    """Kubernetes, with the DNS server and the Helm 4 that `make cluster` adds."""
+    packages = (f"kubernetes-{part}={version}" for part in ("server", "node", "client"))
+    return CondaPackages("kubernetes", version, (*packages, "coredns", "kubernetes-helm=4"))
+
+
+def _reference(version: str) -> GoModule:
+    """The Kubernetes version that the embedded API server follows. conda-forge does not have it."""
     major, minor, _ = version.split(".")
-    flags = f"-s -w -X {STAMP}.gitVersion=v{version} -X {STAMP}.gitMajor={major} -X {STAMP}.gitMinor={minor}"
-    return Program(name, "kubernetes", version, f"k8s.io/kubernetes/cmd/{name}", flags)
+    stamps = {"gitVersion": f"v{version}", "gitMajor": major, "gitMinor": minor}
+    flags = " ".join(f"-X k8s.io/component-base/version.{name}={value}" for name, value in stamps.items())
+    programs = {name: f"k8s.io/kubernetes/cmd/{name}" for name in ("kube-apiserver", "kube-controller-manager")}
+    return GoModule("kubernetes", version, programs, ldflags=flags)
 
 
-PROGRAMS = (
-    Program("etcd", "etcd", "3.5.21", "go.etcd.io/etcd/server/v3", "-s -w"),
-    _kubernetes("kube-apiserver"),
-    _kubernetes("kube-controller-manager"),
-    _kubernetes("kubectl"),
-    Program("helm", "helm", "3.22.0", "helm.sh/helm/v3/cmd/helm", "-s -w"),
-    # The server's SQLite driver needs cgo; the agent uses it too so that both share compiled packages.
-    Program("spire-server", "spire", "1.13.3", "github.com/spiffe/spire/cmd/spire-server", "-s -w", cgo=True),
-    Program("spire-agent", "spire", "1.13.3", "github.com/spiffe/spire/cmd/spire-agent", "-s -w", cgo=True),
-    Program("opa", "opa", "1.22.3", "github.com/open-policy-agent/opa", "-s -w"),
-)
-
-
-def build(program: Program) -> None:
-    """Build one program into a temporary name, then move it into place; raises CalledProcessError."""
-    program.binary.parent.mkdir(parents=True, exist_ok=True)
-    half = program.binary.with_name(f".{program.name}.{os.getpid()}")
-    command = ["go", "build", "-ldflags", program.ldflags, "-o", str(half), program.package]
-    environment = os.environ | {"CGO_ENABLED": "1" if program.cgo else "0"}
-    try:
-        subprocess.run(command, cwd=TOOLS / program.module, env=environment, check=True)
-        half.rename(program.binary)
-    finally:
-        half.unlink(missing_ok=True)
+SPIRE = {name: f"github.com/spiffe/spire/cmd/{name}" for name in ("spire-server", "spire-agent")}
+SERVERS: dict[str, CondaPackages | GoModule] = {
+    "etcd": GoModule("etcd", "3.5.21", {"etcd": "go.etcd.io/etcd/server/v3"}),
+    "kubernetes": _kubernetes("1.34.3"),
+    "helm": CondaPackages("helm", "3.19.0", ("kubernetes-helm=3.19.0",)),
+    # SPIRE's SQLite driver needs cgo. OPA has the same flags, so that both share compiled packages.
+    "spire": GoModule("spire", "1.13.3", SPIRE, UNOPTIMIZED, cgo=True),
+    "opa": GoModule("opa", "1.22.3", {"opa": "github.com/open-policy-agent/opa"}, UNOPTIMIZED, cgo=True),
+    "reference": _reference("1.36.3"),
+}
 
 
 def main(names: list[str]) -> int:
-    """Build any of the named programs that are missing, and return the exit status."""
-    wanted = [p for p in PROGRAMS if not names or p.name in names]
-    if unknown := set(names) - {p.name for p in PROGRAMS}:
-        print(f"unknown: {', '.join(sorted(unknown))}; known: {', '.join(p.name for p in PROGRAMS)}", file=sys.stderr)
+    if unknown := set(names) - set(SERVERS):
+        print(f"unknown: {', '.join(sorted(unknown))}; known: {', '.join(SERVERS)}", file=sys.stderr)
         return 1
-    for number, program in enumerate(wanted, start=1):
-        label = f"[{number}/{len(wanted)}] {program.name} {program.version}"
-        if program.binary.exists():
+    for name in names or [name for name in SERVERS if name != "reference"]:
+        server = SERVERS[name]
+        label = f"{server.name} {server.version}"
+        if server.is_installed():
             print(f"{label}: present")
             continue
-        print(f"{label}: building, this takes some minutes", flush=True)
-        began = time.monotonic()
+        if not shutil.which(server.tool):
+            print(f"{label}: `{server.tool}` is not on PATH. {server.hint}", file=sys.stderr)
+            return 1
+        print(f"{label}: installing with {server.tool}, which can take minutes", flush=True)
+        started = time.monotonic()
         try:
-            build(program)
-        except FileNotFoundError:
-            print(f"{label}: `go` is not on PATH. Install Go 1.26 or newer", file=sys.stderr)
-            return 1
+            server.install()
         except subprocess.CalledProcessError as error:
-            print(f"{label}: go build ended with {error.returncode}; its own words stand above", file=sys.stderr)
+            print(f"{label}: {server.tool} exited with {error.returncode}; see its output above", file=sys.stderr)
             return 1
-        print(f"{label}: built in {time.monotonic() - began:.0f} s", flush=True)
+        print(f"{label}: installed in {time.monotonic() - started:.0f} s", flush=True)
     return 0
 
 

@@ -10,13 +10,13 @@ from tests.conformance.hooks import HookServer
 from tests.conformance.play import Target
 from tests.conformance.wire import Access
 from tests.real.embedded import embedded
-from tests.real.kubernetes import kubernetes
+from tests.real.kubernetes import REFERENCE, kubernetes
 
 
 @contextmanager
 def real(folder: Path) -> Iterator[Target]:
-    """A real kube-apiserver; raises NotBuilt when tools/conformance.py has not been run."""
-    with kubernetes(folder) as server, HookServer(folder) as hooks:
+    """The kube-apiserver that the embedded server follows. Raises NotBuilt unless `make record` has built it."""
+    with kubernetes(folder, programs=REFERENCE) as server, HookServer(folder) as hooks:
         yield Target("real", Access(server.url, server.trust, server.token), server.kubeconfig, hooks, cached=True)
 
 

@@ -7,7 +7,7 @@ import yaml
 from tests.cli.conftest import EXAMPLE
 from tests.cli.typist import typed
 from tests.real.embedded import embedded
-from tests.real.kubectl import BUILT, Kubectl
+from tests.real.kubectl import MATCHING, Kubectl
 from tests.real.kubernetes import kubernetes
 
 from moorage.keystone import KINDS
@@ -21,7 +21,7 @@ def test_moorage_and_kubectl_can_take_turns(serve, tmp_path):
     documents = [*yaml.safe_load_all(text)]
     secret, backend = documents[2], documents[-1]
     with serve(tmp_path) as server:
-        kubectl = Kubectl(server.kubeconfig, tmp_path, "openstack", BUILT)
+        kubectl = Kubectl(server.kubeconfig, tmp_path, "openstack", MATCHING)
 
         def moorage(*words):
             done = typed([*words, "--kubeconfig", server.kubeconfig], tmp_path, given=yaml.safe_dump_all(documents))

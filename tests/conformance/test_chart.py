@@ -19,7 +19,7 @@ from typing import Any
 import pytest
 import yaml
 from tests.real.kubectl import Kubectl, programs
-from tests.real.kubernetes import BIN, Kubernetes, built, kubernetes, write_kubeconfig
+from tests.real.kubernetes import BIN, VERSION, Kubernetes, built, kubernetes, write_kubeconfig
 from tests.real.ports import free_port
 from tests.real.process import Command, running
 
@@ -31,7 +31,7 @@ from moorage.runtime.install import rules
 pytestmark = [pytest.mark.conformance, pytest.mark.timeout(600)]
 ROOT = Path(__file__).parents[2]
 CHART = ROOT / "deploy"
-HELM = BIN.parents[1] / "helm-3.22.0" / "bin" / "helm"
+HELM = BIN.parents[1] / "helm-3.19.0" / "bin" / "helm"
 SPACE = "moorage-system"
 EVERYTHING = (
     "webhooks.certManagerIssuer=ca",
@@ -75,8 +75,7 @@ FOREIGN = ("Certificate", "PodMonitor", "PrometheusRule")
 def helm(*words: str, settings: tuple[str, ...] = (), space: str = SPACE) -> subprocess.CompletedProcess[str]:
     """One call; the Kubernetes that it renders for is the one that the tests run."""
     chosen = [word for setting in settings for word in ("--set", setting)]
-    version = BIN.parent.name.rpartition("-")[2]
-    argv = [str(built(HELM)), *words, str(CHART), "--namespace", space, "--kube-version", version, *chosen]
+    argv = [str(built(HELM)), *words, str(CHART), "--namespace", space, "--kube-version", VERSION, *chosen]
     return subprocess.run(argv, capture_output=True, text=True, check=False)
 
 

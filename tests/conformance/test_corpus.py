@@ -64,7 +64,7 @@ def test_files_are_admitted_and_refused_by_the_embedded_server(our_court: Court)
     our_court.must("DELETE", KIND.resource.path(namespace))
 
 
-@pytest.mark.parametrize("server", ["ours", pytest.param("real", marks=pytest.mark.conformance)])
+@pytest.mark.parametrize("server", ["ours", pytest.param("real", marks=[pytest.mark.conformance, pytest.mark.record])])
 def test_manifests_with_a_status_apply_unchanged(server: str, request: pytest.FixtureRequest) -> None:
     """The status would not pass its schema, and both servers drop it before they validate."""
     path = CINDER_BACKEND.resource.path("openstack")

@@ -1,4 +1,4 @@
-"""Run each area against both servers and re-record the real server's responses. Needs tools/conformance.py."""
+"""Run each area against both servers and re-record the real server's responses."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from tests.conformance.conftest import PLAYED, PROPERTY
 from tests.conformance.play import Record, Target, transcript
 from tests.conformance.scenario import Area, areas
 
-pytestmark = [pytest.mark.conformance, pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.conformance, pytest.mark.record, pytest.mark.e2e, pytest.mark.timeout(900)]
 AREAS = areas()
 
 

@@ -21,7 +21,7 @@ def test_the_embedded_server_answers_as_recorded(
 ) -> None:
     """No difference that accepted.yaml does not explain."""
     truth = recorded(case)
-    assert truth, f"{case.id} has never been recorded; run `make conformance`"
+    assert truth, f"{case.id} has never been recorded; run `make record`"
     found = compare(case, truth, transcript(case, ours))
     for difference in found:
         record_property(PROPERTY, json.dumps(asdict(difference)))

@@ -114,7 +114,7 @@ def test_cases_do_not_share_namespaces() -> None:
 
 @pytest.mark.parametrize("area", areas(), ids=lambda area: area.name)
 def test_every_case_is_recorded_step_for_step(area: Any) -> None:
-    """A changed scenario must be re-recorded (`make conformance`) in the same commit."""
+    """A changed scenario must be re-recorded (`make record`) in the same commit."""
     for case in area.cases:
         assert [record.step for record in recorded(case) or []] == [step.name for step in case.steps], case.id
 

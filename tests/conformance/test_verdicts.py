@@ -30,7 +30,7 @@ def real_court(real: Target) -> Iterator[Court]:
 def test_the_embedded_server_judges_as_recorded(folder: Path, our_court: Court) -> None:
     """The verdict, status and field paths match the real server's."""
     truth = verdicts.recorded().get(name_of(folder))
-    assert truth, f"{name_of(folder)} has never been recorded; run `make conformance`"
+    assert truth, f"{name_of(folder)} has never been recorded; run `make record`"
     found = our_court.judge(folder)
     assert (found.status, found.fields) == (truth.status, truth.fields), (found.message, truth.message)
 
@@ -46,6 +46,7 @@ def test_the_record_agrees_with_the_golden_verdict(folder: Path) -> None:
 
 
 @pytest.mark.conformance
+@pytest.mark.record
 @pytest.mark.timeout(600)
 def test_both_servers_judge_the_whole_corpus_alike(real_court: Court, our_court: Court) -> None:
     """The definitions are established on both (the fixtures wait for that); every object is sent to both; the record is renewed."""

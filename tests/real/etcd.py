@@ -28,7 +28,7 @@ class NotBuilt(Exception):
 def built(binary: Path) -> Path:
     """The path, when the program is there; raises NotBuilt with the command that builds it."""
     if not binary.exists():
-        raise NotBuilt(f"{binary} is missing. Run `python3 tools/conformance.py` once")
+        raise NotBuilt(f"{binary} is missing. Run the tests through make, which installs it")
     return binary
 
 

@@ -9,12 +9,12 @@ from pathlib import Path
 
 from tests.real.kubernetes import BIN
 
-MACHINE, BUILT = Path("/usr/bin/kubectl"), BIN / "kubectl"
+MACHINE, MATCHING = Path("/usr/bin/kubectl"), BIN / "kubectl"
 
 
 def programs() -> list[Path]:
     """The kubectl programs that this machine has."""
-    return [program for program in (MACHINE, BUILT) if program.exists()]
+    return [program for program in (MACHINE, MATCHING) if program.exists()]
 
 
 @dataclass(frozen=True)

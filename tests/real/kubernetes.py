@@ -19,8 +19,10 @@ from tests.real.etcd import CACHE, built, etcd
 from tests.real.ports import free_port
 from tests.real.process import Command, Process, running
 
-VERSION = "1.36.3"
+VERSION = "1.34.3"
 BIN = CACHE / f"kubernetes-{VERSION}" / "bin"
+REFERENCE = CACHE / "kubernetes-1.36.3" / "bin"
+"""The version that the embedded API server follows. `make record` and `make bench` build it."""
 USERS = {"admin": ("admin-token", "system:masters"), "alice": ("alice-token", ""), "bob": ("bob-token", "crew")}
 
 
@@ -85,7 +87,7 @@ ANONYMOUS = {
 }
 
 
-def _apiserver(folder: Path, etcd_url: str, port: int, extra: tuple[str, ...]) -> Command:
+def _apiserver(programs: Path, folder: Path, etcd_url: str, port: int, extra: tuple[str, ...]) -> Command:
     private, public = signing_pair(folder, "sa")
     tokens = folder / "tokens.csv"
     rows = [f'{token},{user},{user},"{groups}"' for user, (token, groups) in USERS.items()]
@@ -93,7 +95,7 @@ def _apiserver(folder: Path, etcd_url: str, port: int, extra: tuple[str, ...]) -
     authentication = folder / "authentication.yaml"
     authentication.write_text(yaml.safe_dump(ANONYMOUS))
     argv = [
-        str(built(BIN / "kube-apiserver")),
+        str(built(programs / "kube-apiserver")),
         *("--etcd-servers", etcd_url, "--service-account-issuer", "https://kubernetes.default.svc"),
         *("--service-account-key-file", str(public), "--service-account-signing-key-file", str(private)),
         *("--token-auth-file", str(tokens), "--authorization-mode", "RBAC"),
@@ -106,9 +108,9 @@ def _apiserver(folder: Path, etcd_url: str, port: int, extra: tuple[str, ...]) -
     return Command("kube-apiserver", argv, folder)
 
 
-def _controllers(folder: Path, kubeconfig: Path, port: int, names: str) -> Command:
+def _controllers(programs: Path, folder: Path, kubeconfig: Path, port: int, names: str) -> Command:
     argv = [
-        str(built(BIN / "kube-controller-manager")),
+        str(built(programs / "kube-controller-manager")),
         *("--kubeconfig", str(kubeconfig), "--leader-elect=false", f"--controllers={names}"),
         *("--service-account-private-key-file", str(folder / "sa.key")),
         *("--root-ca-file", str(folder / "certificates" / "apiserver.crt")),
@@ -125,7 +127,12 @@ CONTROLLERS = (
 
 @contextmanager
 def kubernetes(
-    folder: Path, *, extra: tuple[str, ...] = (), controllers: str = CONTROLLERS, fsync: bool = False
+    folder: Path,
+    *,
+    extra: tuple[str, ...] = (),
+    controllers: str = CONTROLLERS,
+    fsync: bool = False,
+    programs: Path = BIN,
 ) -> Iterator[Kubernetes]:
     """Serve a fresh real API; `extra` are further kube-apiserver flags, `controllers` the controllers to run ("": none).
 
@@ -138,11 +145,11 @@ def kubernetes(
     untrusting = Kubernetes(url, token, None, kubeconfig, folder)
     with ExitStack() as stack:
         store = stack.enter_context(etcd(folder, fsync=fsync))
-        command = _apiserver(folder, store.url, port, extra)
+        command = _apiserver(programs, folder, store.url, port, extra)
         ready = lambda: _status(port, "/readyz", token, untrusting.trust) == 200  # noqa: E731
         api = stack.enter_context(running(command, port=port, ready=ready))
         processes: tuple[Process, ...] = (store.process, api)
         if controllers:
-            command = _controllers(folder, kubeconfig, manager_port, controllers)
+            command = _controllers(programs, folder, kubeconfig, manager_port, controllers)
             processes += (stack.enter_context(running(command, port=manager_port)),)
         yield Kubernetes(url, token, None, kubeconfig, folder, processes)

@@ -5,7 +5,7 @@ HERE=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 export MOORAGE_CACHE=${MOORAGE_CACHE:-$HOME/.cache/moorage}
 export CLUSTER_HOME=$MOORAGE_CACHE/cluster
 STATE=$CLUSTER_HOME/state
-PROGRAMS=$CLUSTER_HOME/programs-1.34.3
+PROGRAMS=$MOORAGE_CACHE/kubernetes-1.34.3
 export PATH=$PROGRAMS/bin:$MOORAGE_CACHE/etcd-3.5.21/bin:$PATH
 # These addresses exist only in the cluster's network namespace, which has no link to any other.
 NODE_IP=10.244.0.1 PODS=10.244.0.0/24 SERVICES=10.96.0.0/24

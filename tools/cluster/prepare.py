@@ -1,7 +1,7 @@
 """Build the images of the test cluster without a registry, and export them to $CLUSTER_HOME/images.
 
 Besides the images of `make images`, the tests need a pause image, the operator of the oldest supported release, and a
-Cinder image whose NFS client is a stand-in.
+Cinder image whose NFS client is a stand-in. With LDAP=1, only the operators and Keystone are built.
 """
 
 from __future__ import annotations
@@ -77,17 +77,20 @@ def main() -> None:
     flags = os.environ.get("BUILD_FLAGS", "")
     builder = Builder("buildah", REGISTRY, BASE, tuple(flags.split()))
     build_base(builder)
-    make = ["make", "--no-print-directory", "-C", str(ROOT), "images", "ENGINE=buildah"]
+    names = ["moorage", "keystone"] if os.environ.get("LDAP") else list(images())
+    make = ["make", "--no-print-directory", "-C", str(ROOT), "images", "ENGINE=buildah", f"IMAGES={' '.join(names)}"]
     subprocess.run([*make, f"REGISTRY={REGISTRY}", f"BASE={BASE}", f"BUILD_FLAGS={flags}"], check=True)
 
     print("building the images that only the tests use", flush=True)
     release = unpack_release()
     old_operator = Image(f"moorage:{RELEASE}", release / "deploy/images/moorage/Containerfile", release)
     builder.build(old_operator)
-    stand_in = ROOT / "tests/cluster/nfs-image"
-    nfs = Image("moorage-test/cinder-nfs:29.0.0", stand_in / "Containerfile", stand_in)
-    Builder("buildah", REGISTRY, builder.tag(images()["cinder"]), builder.flags).build(nfs)
-    tags = [builder.tag(image) for image in (*images().values(), old_operator, nfs)]
+    tags = [builder.tag(image) for image in (*(images()[name] for name in names), old_operator)]
+    if "cinder" in names:
+        stand_in = ROOT / "tests/cluster/nfs-image"
+        nfs = Image("moorage-test/cinder-nfs:29.0.0", stand_in / "Containerfile", stand_in)
+        Builder("buildah", REGISTRY, builder.tag(images()["cinder"]), builder.flags).build(nfs)
+        tags.append(builder.tag(nfs))
 
     if os.environ.get("CLUSTER_KUBECONFIG"):
         for tag in tags:

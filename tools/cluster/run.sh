@@ -1,9 +1,12 @@
 #!/bin/bash
 # `make cluster`: install the tools, build the images, start a one-node cluster, run tests/cluster and stop it again.
 # With CLUSTER_KUBECONFIG, the images are pushed to REGISTRY and the tests run on that cluster instead.
+# With LDAP=1, only the images and tests of Keystone with LDAP are included.
 . "$(dirname "$0")/common.sh"
 cd "$HERE/../.."
-pytest=(.venv/bin/python -m pytest --verbose --verbose --durations=10 "${@:-tests/cluster}")
+tests=(tests/cluster)
+[ -z "${LDAP:-}" ] || tests=(tests/cluster/test_{release_upgrade,keystone}.py)
+pytest=(.venv/bin/python -m pytest --verbose --verbose --durations=10 "${@:-${tests[@]}}")
 
 [ "$(id -u)" = 0 ] || fail "make cluster must run as root"
 if [ -n "${CLUSTER_KUBECONFIG:-}" ]; then
@@ -22,15 +25,8 @@ flock --nonblock 9 || fail "another make cluster is running"
 
 echo "== tools"
 tools/debian-packages buildah catatonit conntrack containerd containernetworking-plugins iproute2 iptables netavark runc
-if [ ! -e "$PROGRAMS/.ready" ]; then
-  command -v micromamba >/dev/null || fail "micromamba is needed to install Kubernetes from conda-forge. See https://mamba.readthedocs.io"
-  rm -rf "$PROGRAMS"
-  micromamba create --quiet --yes --prefix "$PROGRAMS" --override-channels --channel conda-forge \
-    kubernetes-{server,node,client}="${PROGRAMS##*-}" "kubernetes-helm=4" coredns
-  touch "$PROGRAMS/.ready"
-fi
-.venv/bin/python tools/conformance.py etcd
-.venv/bin/python tools/keycloak.py
+.venv/bin/python tools/conformance.py etcd kubernetes
+[ -n "${LDAP:-}" ] || .venv/bin/python tools/keycloak.py
 
 if [ -n "${CLUSTER_KUBECONFIG:-}" ]; then
   # The tests replace and delete these, so they must never run on a cluster that is in use.

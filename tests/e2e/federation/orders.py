@@ -1,7 +1,4 @@
-"""Detach LDAP, OIDC and SAML backends from a two-replica Keystone in a given order.
-
-Rollouts are slow, so the orders are split across two test files that can run in parallel.
-"""
+"""Detach LDAP, OIDC and SAML backends from a two-replica Keystone in a given order."""
 
 from __future__ import annotations
 

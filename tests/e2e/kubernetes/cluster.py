@@ -25,7 +25,7 @@ from typing import Any
 
 import yaml
 from tests.real.directory import Directory, slapd
-from tests.real.kubectl import BUILT, Kubectl
+from tests.real.kubectl import MATCHING, Kubectl
 from tests.real.kubernetes import Kubernetes, kubernetes, write_kubeconfig
 from tests.real.ports import children, free_port
 from tests.real.process import Command, Process, running
@@ -252,7 +252,7 @@ def cluster(folder: Path, *arguments: str, images: Sequence[str] = ()) -> Iterat
         )
         api = stack.enter_context(kubernetes(folder, extra=extra))
         directory = stack.enter_context(slapd(folder / "slapd"))
-        found = Cluster(api, folder, directory, Kubectl(api.kubeconfig, folder, "openstack", BUILT))
+        found = Cluster(api, folder, directory, Kubectl(api.kubeconfig, folder, "openstack", MATCHING))
         found.hosts.write_text(Path("/etc/hosts").read_text())
         _install(replace(found.kubectl, namespace="moorage-system"))
         node = [

@@ -7,7 +7,7 @@ import pytest
 import yaml
 from tests.e2e.kubernetes.cluster import _install, _token
 from tests.openstack.test_workload_settings import AFFINITY, EXAMPLES, PLACEMENT, children, pod_specs
-from tests.real.kubectl import BUILT, Kubectl
+from tests.real.kubectl import MATCHING, Kubectl
 from tests.real.kubernetes import CONTROLLERS, kubernetes, write_kubeconfig
 from tests.real.ports import free_port
 from tests.real.process import Command, poll, running
@@ -29,7 +29,7 @@ def namespace(tmp_path_factory):
     """Create namespaces under Pod Security `restricted` and a quota, with the operator running on its own role."""
     folder = tmp_path_factory.mktemp("refusals")
     with kubernetes(folder, extra=("--allow-privileged",), controllers=f"{CONTROLLERS},{WORKLOAD_CONTROLLERS}") as api:
-        system = Kubectl(api.kubeconfig, folder, "moorage-system", BUILT)
+        system = Kubectl(api.kubeconfig, folder, "moorage-system", MATCHING)
         _install(system)
         system("delete", "mutatingwebhookconfigurations,validatingwebhookconfigurations", "--all")
         kubeconfig = write_kubeconfig(folder / "operator.kubeconfig", api.url, _token(system)[0])
@@ -38,7 +38,7 @@ def namespace(tmp_path_factory):
         argv += [f"--{name}-bind=[127.0.0.1]:{free_port()}" for name in ("metrics", "health")]
 
         def create(name, level="restricted", **hard):
-            kubectl = Kubectl(api.kubeconfig, folder, name, BUILT)
+            kubectl = Kubectl(api.kubeconfig, folder, name, MATCHING)
             kubectl("create", "namespace", name)
             kubectl("label", "namespace", name, f"pod-security.kubernetes.io/enforce={level}")
             kubectl("create", "quota", "compute", "--hard", ",".join(f"{k}={v}" for k, v in (ROOMY | hard).items()))
