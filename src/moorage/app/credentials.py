@@ -41,8 +41,9 @@ class Credentials:
             "username": self.username,
             "password": self.password,
             "project_name": "admin",
-            "user_domain_id": "default",
-            "project_domain_id": "default",
+            # Names, because an ID would take priority over `--os-user-domain-name` when trying another user's login.
+            "user_domain_name": "Default",
+            "project_domain_name": "Default",
         }
 
     @property
@@ -58,8 +59,8 @@ def clouds_yaml(credentials: Credentials) -> str:
 def openrc(credentials: Credentials) -> str:
     """Return a script for a POSIX shell. It first unsets the variables with which another cloud would take priority."""
     stale = (
-        "OS_CLOUD OS_TOKEN OS_ENDPOINT OS_SYSTEM_SCOPE OS_USER_ID OS_USER_DOMAIN_NAME OS_PROJECT_ID",
-        "OS_PROJECT_DOMAIN_NAME OS_DOMAIN_ID OS_DOMAIN_NAME OS_TENANT_ID OS_TENANT_NAME",
+        "OS_CLOUD OS_TOKEN OS_ENDPOINT OS_SYSTEM_SCOPE OS_USER_ID OS_USER_DOMAIN_ID OS_PROJECT_ID",
+        "OS_PROJECT_DOMAIN_ID OS_DOMAIN_ID OS_DOMAIN_NAME OS_TENANT_ID OS_TENANT_NAME",
         " ".join(f"OS_{name.upper()}" for name in _OVERRIDES.values()),
     )
     values = credentials.auth | credentials.settings

@@ -83,6 +83,18 @@ def test_openstack_lists_directory_users_through_the_published_port(up, tmp_path
     assert "fry" in directory_users(tmp_path, OS_CLOUD="moorage")
 
 
+def test_the_domain_of_another_user_overrides_that_of_the_credentials(up, tmp_path):
+    (tmp_path / "clouds.yaml").write_text(moorage(up, "keystone", "credentials", "-n", "openstack").stdout)
+    openstack = partial(OpenStackClient(environment() / "bin" / "openstack", tmp_path).run, OS_CLOUD="moorage")
+    added = openstack("role", "add", "--user", "fry", "--user-domain", example.BACKEND, "--project", "admin", "reader")
+    assert added.returncode == 0, added.stderr
+
+    fry = ("--os-username", "fry", "--os-password", "fry", "--os-user-domain-name", example.BACKEND)
+    done = openstack(*fry, "token", "issue")
+
+    assert done.returncode == 0, done.stderr
+
+
 def test_manage_purges_id_mappings_and_passes_on_a_failure(up):
     def mappings():
         [database] = up.data.glob("volumes/openstack/keystone-data/*/keystone.sqlite")
