@@ -1,12 +1,15 @@
 """`moorage logs` against a served API. The test plays the node and writes the log files."""
 
 import asyncio
+import itertools
 import subprocess
 import sys
+import uuid
 
 import pytest
 from tests.cli.conftest import EXAMPLE
 
+from moorage.app.logs import LogReader
 from moorage.app.systems import KINDS
 from moorage.cinder.workload.names import BACKEND_LABEL
 from moorage.core.meta import Key, owner_reference, ref_of
@@ -94,3 +97,26 @@ def test_follow_includes_a_new_pod(served, owners):
             assert child.stdout.readline() == "[new/api] after\n"
         finally:
             child.terminate()
+
+
+@pytest.mark.parametrize("pending_reads", [1, 2, 3])
+def test_follow_prints_a_pod_that_runs_between_two_reads(served, owners, pending_reads, monkeypatch):
+    name, lines, reads = f"brief-{pending_reads}", [], itertools.count(1)
+    add_pod(served, owners["Keystone"], name, {"main": "done\n"}, phase="Succeeded")
+    get = Client.get
+
+    async def pending_at_first(client, *args, **options):
+        pod = await get(client, *args, **options)
+        if next(reads) > pending_reads:
+            return pod
+        change = {"metadata": {"labels": {"read": uuid.uuid4().hex}}}  # the node's update, which wakes the reader
+        await client.patch(resources.PODS, Key("openstack", name), change)
+        return pod | {"status": {"phase": "Pending"}}
+
+    def follow(client):
+        return LogReader(client, resources.PODS, Key("openstack", name), None, None, lines.append, print).follow()
+
+    monkeypatch.setattr(Client, "get", pending_at_first)
+    call(served, follow)
+
+    assert lines == ["done"]

@@ -59,6 +59,8 @@ class LogReader:
 
     async def follow(self) -> None:
         """Stream the logs, including those of new and restarted containers, until a Pod or Job has finished."""
+        # Check this before listing the containers, or one that starts and finishes in between would be missed.
+        finished = await self._finished()
         initial = await self._sources()
         if not initial:
             self.note("waiting for a pod")
@@ -74,7 +76,7 @@ class LogReader:
                         tail = self.tail if source in initial else None
                         streams[source] = asyncio.create_task(self._copy(source, tail, follow=True))
                         streams[source].add_done_callback(lambda _: changed.set())  # a closed pipe ends the command
-                if await self._finished():
+                if finished:
                     await asyncio.gather(*streams.values())
                     return
                 await changed.wait()
@@ -82,6 +84,7 @@ class LogReader:
                 for task in (watcher, *streams.values()):
                     if task.done():
                         task.result()
+                finished = await retrying(self._finished, lambda error: self.note(str(error)))
                 sources = await retrying(self._remaining_sources, lambda error: self.note(str(error)))
         finally:
             for task in (watcher, *streams.values()):
