@@ -31,6 +31,14 @@ Serve = Callable[[Path], AbstractContextManager[Database]]
 FRY = "uid=fry,ou=people,dc=planetexpress,dc=com"
 
 
+def test_two_processes_never_choose_the_same_port():
+    script = "from moorage.demo.servers.ports import free_port; print(*(free_port() for _ in range(300)))"
+    ours = {free_port() for _ in range(300)}
+    theirs = set(map(int, subprocess.check_output([sys.executable, "-c", script]).split()))
+    assert len(theirs) > 200
+    assert not ours & theirs
+
+
 def test_a_port_of_another_process_is_not_ours(tmp_path: Path) -> None:
     """`holds` identifies the listener, so that a test never talks to an unrelated process."""
     with socket.socket() as listener:

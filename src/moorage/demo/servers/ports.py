@@ -3,18 +3,36 @@
 from __future__ import annotations
 
 import contextlib
+import functools
+import itertools
 import os
 import random
 import socket
+from collections.abc import Iterator
 from pathlib import Path
 
-_PORTS = iter(random.SystemRandom().sample(range(16000, 25000), 9000))
+_BLOCK = 500
+_BLOCK_STARTS = range(16000, 25000, _BLOCK)
 """Below the ephemeral range, where any outgoing connection could take a port before its server starts."""
 
 
+@functools.cache
+def _own_ports() -> Iterator[int]:
+    """Reserve a block of ports, so that two processes never choose the same one before either has bound it.
+
+    The reservation is an abstract Unix socket, which the kernel releases when the process exits.
+    """
+    for start in random.SystemRandom().sample(_BLOCK_STARTS, len(_BLOCK_STARTS)):
+        with socket.socket(socket.AF_UNIX) as reservation, contextlib.suppress(OSError):
+            reservation.bind(f"\0moorage-ports-{start}")
+            reservation.detach()
+            return itertools.cycle(range(start, start + _BLOCK))
+    raise OSError(f"{len(_BLOCK_STARTS)} demos or test processes are running already; stop one")
+
+
 def free_port(host: str = "127.0.0.1") -> int:
-    """Find a free TCP port, a different one on each call."""
-    for port in _PORTS:
+    """Find a free TCP port. A port is returned again only after the rest of this process's block."""
+    for port in itertools.islice(_own_ports(), _BLOCK):
         with socket.socket() as probe, contextlib.suppress(OSError):
             probe.bind((host, port))
             return port
