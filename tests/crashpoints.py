@@ -84,7 +84,9 @@ async def _one_life(drive: Callable[[Env, Fence], Awaitable[None]], env: Env, fe
     life.cancel()
     death.cancel()
     await asyncio.gather(life, death, return_exceptions=True)
-    assert fence.killed.is_set(), "the scenario ended before its crash point"
+    if not fence.killed.is_set():
+        life.result()  # show the scenario's own error, if it had one
+        raise AssertionError("the scenario ended before its crash point")
 
 
 @contextlib.asynccontextmanager

@@ -129,8 +129,8 @@ async def test_what_is_edited_before_the_next_start_is_not_orphaned(tmp_path: Pa
             yield made
 
     async def drive(here: Scene, fence: Fence) -> None:
-        if id(here) not in begun:
-            begun.add(id(here))
+        if count not in begun:
+            begun.add(count)
             async with here.world(fence) as world:
                 await _until_done(here, world)
         obj = await here.stored()
