@@ -9,7 +9,7 @@ from tests.cinder.harness import BACKEND, CINDER, KEY, cephx_key, deployed
 from tests.crashpoints import Fence
 from tests.keystone.service.harness import established
 
-from moorage.cinder.backend import health
+from moorage.cinder.workload import health
 from moorage.core.meta import ResourceType
 from moorage.core.secret_data import secret_data
 from moorage.kube.resources import CRDS

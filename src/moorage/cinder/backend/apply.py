@@ -7,13 +7,14 @@ from functools import partial
 
 from moorage.cinder import metrics
 from moorage.cinder.types.service import KIND as CINDER
+from moorage.cinder.workload.diagnosis import PodReport
 from moorage.cinder.workload.names import removal_annotation
 from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.runtime import children
 from moorage.runtime.context import ReconcileContext
 
-from .state import Action, BackendState, ForgetRemoval, Plan, PodReport, RecordRemoval
+from .state import Action, BackendState, ForgetRemoval, Plan, RecordRemoval
 
 
 async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> BackendState:

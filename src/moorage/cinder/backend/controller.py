@@ -10,6 +10,7 @@ from moorage.cinder import indices
 from moorage.cinder.types.backend import KIND
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.workload.baseline import annotation_of
+from moorage.cinder.workload.health import HealthCache
 from moorage.cinder.workload.names import SCHEDULER, backend_label
 from moorage.core.meta import JsonObject, key_of
 from moorage.openstack.kinds import DEPLOYMENT, SECRET
@@ -20,7 +21,6 @@ from moorage.runtime.spec import ControllerSpec, Watch, by_index
 from .apply import apply
 from .credentials import CREDENTIALS_READY
 from .decide import decide
-from .health import HealthCache
 from .observe import observe
 from .report import report
 from .state import FINALIZER, FORCE_RELEASE, BackendState, Plan

@@ -3,33 +3,33 @@
 from __future__ import annotations
 
 import hashlib
-from collections.abc import Sequence
 from typing import Final
 
 from moorage.cinder import ceph
 from moorage.cinder.types.backend import CinderBackend, Nfs
+from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload import names, pods
 from moorage.cinder.workload.baseline import Baseline
+from moorage.cinder.workload.monitor import (
+    MOUNT_ERROR,
+    MOUNT_STATUS,
+    Export,
+    monitor_container,
+    service_probes,
+    sidecar,
+)
 from moorage.core.meta import JsonObject
-from moorage.openstack.database import connection_env
 from moorage.openstack.kinds import JOB
-from moorage.openstack.pods import SECURITY_CONTEXT, TMP, Volume, config_volume, database_tls_volumes, secret_volume
-from moorage.openstack.profile import ServiceInstance
+from moorage.openstack.pods import Volume, secret_volume
 from moorage.render.bundle import Bundle
 
 from .render import BACKEND_DIR, MOUNT_BASE, OVERLAY_DIR
 
 BACKEND_VOLUME: Final = "backend"
-_MOUNT_STATUS: Final = Volume("mount-status", "/run/nfs-mount", {"emptyDir": {}}, read_only=False)
-_MOUNT_ERROR: Final = f"{_MOUNT_STATUS.path}/error"
 _MOUNTS: Final = Volume("mounts", MOUNT_BASE, {"emptyDir": {"medium": "Memory"}}, read_only=False)
 """Holds the mount point. It must be a tmpfs: if a killed sidecar leaves the export mounted, the kubelet would empty an
 ordinary emptyDir recursively, volumes included. A tmpfs it first unmounts, which fails while the export is mounted."""
-_SIDECAR_RESOURCES: Final = {
-    "requests": {"cpu": "10m", "memory": "64Mi"},
-    "limits": {"cpu": "250m", "memory": "256Mi"},
-}
 _STABLE_USER: Final = "moorage.internal/stable-user"
 """Makes the one-machine node run every generation of a pod as the same host user."""
 
@@ -56,16 +56,13 @@ def volume_deployment(
     settings = pods.with_defaults(cinder.spec.volume.deployment, copies_data=True)
     files = (f"{BACKEND_DIR}/backend.conf", f"{OVERLAY_DIR}/volume.conf")
     container = pods.rpc_container(instance, baseline, settings, "cinder-volume", files)
-    container["readinessProbe"] = _monitor_probe("/ready", periodSeconds=2, failureThreshold=2)
     stale = cinder.spec.volume.heartbeat_stale_seconds
-    # The delay gives a restarted service time for its first heartbeat.
-    container["livenessProbe"] = _monitor_probe(
-        "/live", initialDelaySeconds=stale, periodSeconds=10, failureThreshold=6
-    )
+    container |= service_probes(stale)
     volumes = _file_volumes(backend, secret)
     template = pods.service_template(instance, baseline, settings, names.VOLUME, container, volumes)
     pods.mount_sudo(template)
-    monitor = _monitor(instance, backend, baseline, stale, [volume for volume in volumes if volume.name == "ceph"])
+    host, keyring = names.host(instance.name, backend.metadata.name), [item for item in volumes if item.name == "ceph"]
+    monitor = monitor_container(instance, baseline, host, _storage(backend), stale, keyring)
     if (resources := cinder.spec.volume.sidecar_resources) is not None:
         monitor["resources"] = resources.to_wire()
     if backend.spec.type == "NFS" and backend.spec.nfs is not None:
@@ -93,50 +90,12 @@ def _file_volumes(backend: CinderBackend, secret: str) -> list[Volume]:
     return volumes
 
 
-def _monitor_probe(path: str, **timing: int) -> JsonObject:
-    return {"httpGet": {"path": path, "port": pods.MONITOR_PORT}, "timeoutSeconds": 5, **timing}
-
-
-def _sidecar(name: str, image: str, command: Sequence[str], mounts: Sequence[JsonObject]) -> JsonObject:
-    return {
-        "name": name,
-        "image": image,
-        "restartPolicy": "Always",
-        "command": list(command),
-        "resources": _SIDECAR_RESOURCES,
-        "securityContext": SECURITY_CONTEXT,
-        "terminationMessagePolicy": "FallbackToLogsOnError",
-        "volumeMounts": [{"name": "scripts", "mountPath": pods.SCRIPTS_DIR, "readOnly": True}, *mounts],
-    }
-
-
-def _monitor(
-    instance: ServiceInstance, backend: CinderBackend, baseline: Baseline, stale: int, volumes: Sequence[Volume]
-) -> JsonObject:
+def _storage(backend: CinderBackend) -> CephPool | Export:
     spec = backend.spec
-    options = {
-        "host": names.host(instance.name, backend.metadata.name),
-        "port": pods.MONITOR_PORT,
-        "config": pods.CONFIG_FILE,
-        "restart-after": stale,
-    }
     if spec.type == "RBD" and spec.rbd is not None:
-        options |= {"cluster": spec.rbd.cluster_name, "user": spec.rbd.user, "pool": spec.rbd.pool}
-    elif spec.nfs is not None:
-        options |= {"share": spec.nfs.share, "directory": mount_point(spec.nfs), "mount-error": _MOUNT_ERROR}
-    arguments = [f"--{name}={value}" for name, value in options.items()]
-    command = pods.script("monitor.py", spec.type, *arguments, *(f"--broker={item}" for item in baseline.brokers))
-    mounts = [
-        volume.mount
-        for volume in (config_volume(instance.profile, baseline.config), TMP, *database_tls_volumes(instance), *volumes)
-    ]
-    return {
-        **_sidecar("monitor", instance.image.reference, command, mounts),
-        "env": [pods.POD_IP, connection_env(instance)],
-        "ports": [{"name": "monitor", "containerPort": pods.MONITOR_PORT, "protocol": "TCP"}],
-        # Holds back cinder-volume until the storage works, however long that takes.
-        "startupProbe": _monitor_probe("/storage", periodSeconds=2, failureThreshold=2**31 - 1),
-    }
+        return spec.rbd
+    assert spec.nfs is not None  # otherwise the files could not be rendered
+    return Export(spec.nfs.share, mount_point(spec.nfs))
 
 
 def _add_export(template: JsonObject, monitor: JsonObject, nfs: Nfs, host_mount: str | None) -> None:
@@ -147,13 +106,13 @@ def _add_export(template: JsonObject, monitor: JsonObject, nfs: Nfs, host_mount:
         template["metadata"]["annotations"][_STABLE_USER] = "true"
         volumes, shared = [export], export.mount
     else:
-        command = pods.script("mount_nfs.py", nfs.share, mount_point(nfs), nfs.mount_options, _MOUNT_ERROR)
-        mounts = [{**_MOUNTS.mount, "mountPropagation": "Bidirectional"}, _MOUNT_STATUS.mount]
+        command = pods.script("mount_nfs.py", nfs.share, mount_point(nfs), nfs.mount_options, MOUNT_ERROR)
+        mounts = [{**_MOUNTS.mount, "mountPropagation": "Bidirectional"}, MOUNT_STATUS.mount]
         root = {"privileged": True, "runAsNonRoot": False, "runAsUser": 0}
-        sidecar = _sidecar("mount", monitor["image"], command, mounts)
-        pod["initContainers"].append({**sidecar, "resources": monitor["resources"], "securityContext": root})
-        monitor["volumeMounts"].append({**_MOUNT_STATUS.mount, "readOnly": True})
-        volumes, shared = [_MOUNTS, _MOUNT_STATUS], {**_MOUNTS.mount, "mountPropagation": "HostToContainer"}
+        mounter = sidecar("mount", monitor["image"], command, mounts)
+        pod["initContainers"].append({**mounter, "resources": monitor["resources"], "securityContext": root})
+        monitor["volumeMounts"].append({**MOUNT_STATUS.mount, "readOnly": True})
+        volumes, shared = [_MOUNTS, MOUNT_STATUS], {**_MOUNTS.mount, "mountPropagation": "HostToContainer"}
     pod["volumes"] += [{"name": volume.name, **volume.source} for volume in volumes]
     for container in (monitor, pod["containers"][0]):
         container["volumeMounts"].append(shared)

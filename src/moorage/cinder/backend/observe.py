@@ -12,7 +12,9 @@ from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.types.service import Cinder, parse_cinder
 from moorage.cinder.workload import names
 from moorage.cinder.workload.baseline import Baseline, baseline_of
+from moorage.cinder.workload.diagnosis import Diagnosis, PodReport
 from moorage.cinder.workload.failures import list_pods, pod_failures
+from moorage.cinder.workload.health import HealthCache
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, controlled_by, controller_of
 from moorage.core.secret_data import secret_data
@@ -23,9 +25,9 @@ from moorage.runtime.projection import rolled_out
 
 from .credentials import CREDENTIALS_READY, resolve_key
 from .edits import mounted_edits
-from .health import HealthCache
+from .manifests import labels
 from .render import option_fault, render_files
-from .state import BackendState, Diagnosis, PodReport
+from .state import BackendState
 
 
 async def observe(
@@ -73,6 +75,7 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
         return replace(state, baseline=baseline, pods=pods)
     credentials, key = await resolve_key(ctx, backend)
     deployment, mounted = state.active_deployment, _mounted_files(state)
+    host, selector = names.host(name, state.name), labels(cinder, backend, names.VOLUME)
     return replace(
         state,
         baseline=baseline,
@@ -80,7 +83,7 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
         files=render_files(backend, key, mounted) if credentials.is_true else None,
         option_fault="" if mounted is None else option_fault(backend, mounted),
         moves=tuple(mounted_edits(mounted or {}, state.name, backend.spec)),
-        pods=await health.report(ctx, cinder, backend, deployment) if deployment else PodReport(),
+        pods=await health.report(ctx, backend.key, cinder, deployment, host, selector) if deployment else PodReport(),
     )
 
 

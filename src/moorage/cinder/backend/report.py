@@ -11,6 +11,7 @@ from typing import Final
 from moorage.cinder.catalog import unknown_backend_options
 from moorage.cinder.types.service import Phase
 from moorage.cinder.workload import names
+from moorage.cinder.workload.diagnosis import DIAGNOSES
 from moorage.core.conditions import Condition, aggregate, false, find, true
 from moorage.core.edits import CHANGE_HELD_BACK
 from moorage.core.meta import JsonObject
@@ -25,18 +26,12 @@ from .state import BackendState
 
 CONFIG_PROJECTED: Final = "ConfigProjected"
 SERVICE_UP: Final = "ServiceUp"
-_DIAGNOSES: Final = (
-    "ServiceStarting", "CephAuthenticationFailed", "CephMonitorsUnreachable", "CephPoolNotFound", "CephAccessDenied",
-    "CephOSDsUnreachable", "MountRefused", "NFSServerUnreachable", "ExportNotWritable", "DatabaseUnavailable",
-    "BrokerUnreachable", "HeartbeatStale", "ImageMissingDriverDependencies",
-)  # fmt: skip
-"""The reasons that the monitor reports."""
 REASONS: Final = {
     "CredentialsReady": (
         "CredentialsNotRequired", "CredentialsAvailable", "WaitingForCredentials", "WaitingForParent", UNAVAILABLE,
     ),
     CONFIG_PROJECTED: ("ConfigProjected", "WaitingForProjection", CHANGE_HELD_BACK),
-    SERVICE_UP: ("ServiceUp", "NotProjected", "PodFailing", *_DIAGNOSES),
+    SERVICE_UP: ("ServiceUp", "NotProjected", "PodFailing", *DIAGNOSES),
     "Ready": ("AllReady", "NotAllReady", "Detaching"),
 }  # fmt: skip
 EVENTS: Final = ("ServiceRemoveSkipped", "VolumesStranded", CHANGE_HELD_BACK, UNAVAILABLE)
@@ -97,7 +92,7 @@ def _service_up(state: BackendState) -> Condition:
     deployment, diagnosis, failure = state.active_deployment, state.pods.diagnosis, state.pods.failure
     if deployment is None:
         return false(SERVICE_UP, "NotProjected", "the backend has no volume service")
-    if diagnosis is not None and diagnosis.reason in _DIAGNOSES and not (failure and _is_silent(diagnosis.reason)):
+    if diagnosis is not None and diagnosis.reason in DIAGNOSES and not (failure and _is_silent(diagnosis.reason)):
         message = "; ".join(filter(None, (redact(diagnosis.message), state.pods.obstacle)))
         return _one_machine_fault(state, diagnosis.reason) or false(SERVICE_UP, diagnosis.reason, message)
     if rolled_out(deployment):

@@ -8,13 +8,13 @@ from typing import Final, Literal, TypeAlias
 from moorage.cinder.types.backend import CinderBackend
 from moorage.cinder.types.service import GROUP, Cinder
 from moorage.cinder.workload.baseline import Baseline
+from moorage.cinder.workload.diagnosis import PodReport
 from moorage.core.conditions import Condition
 from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject, controlled_by, is_terminating
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Create, Ensure, Project, Refusal, Remove
 from moorage.runtime.spec import Event
-from moorage.schema.model import Model
 
 from .manifests import BACKEND_VOLUME
 from .render import Unrenderable
@@ -51,37 +51,6 @@ class Plan:
     actions: tuple[Action, ...]
 
 
-class Diagnosis(Model):
-    """The report of a volume pod's monitor. `reason` is empty while the service is up."""
-
-    host: str
-    reason: str = ""
-    message: str = ""
-    heartbeat_age: float | None = None
-    volumes: int | None = None
-    total_bytes: int | None = None
-    free_bytes: int | None = None
-    filesystem: str | None = None
-
-
-@dataclass(frozen=True, slots=True)
-class PodReport:
-    """What the pods of a backend reveal.
-
-    Args:
-        running: the names of the pods that have not terminated.
-        failure: the last output of a failed container, or why one cannot start.
-        obstacle: another cause, such as a pod that has no node yet.
-        volumes_left: the count that the removal Job's pod reported.
-    """
-
-    diagnosis: Diagnosis | None = None
-    running: tuple[str, ...] = ()
-    failure: str | None = None
-    volumes_left: int | None = None
-    obstacle: str | None = None
-
-
 @dataclass(frozen=True, slots=True)
 class BackendState:
     """The inputs, live children and progress of one reconcile.
@@ -111,7 +80,7 @@ class BackendState:
     deployment: JsonObject | None = field(default=None, repr=False)
     job: JsonObject | None = field(default=None, repr=False)
     secrets: tuple[JsonObject, ...] = field(default=(), repr=False)
-    pods: PodReport = PodReport()
+    pods: PodReport = field(default_factory=PodReport)
     done: frozenset[Step] = frozenset()
     events: tuple[Event, ...] = ()
     refusal: Refusal[Step] | None = None

@@ -11,7 +11,8 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser()
     for name in ("cluster", "user", "pool"):
         parser.add_argument(f"--{name}", required=True)
+    parser.add_argument("--field", default="spec.backup.ceph")
     try:
         check_rbd(parser.parse_args())
     except Fault as fault:
-        sys.exit(fault.message.replace("spec.rbd.", "spec.backup.ceph."))
+        sys.exit(fault.message)

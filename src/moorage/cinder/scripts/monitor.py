@@ -1,10 +1,10 @@
-"""Check a volume service's storage, heartbeat and broker, and serve the results to the kubelet and the operator.
+"""Check a volume or backup service's storage, heartbeat and broker, for the kubelet and the operator.
 
 Cinder cannot report these itself: a service whose driver failed to start keeps running, and one that has lost its
 storage keeps sending heartbeats.
 
-    /storage  200 once the storage works. cinder-volume starts only then, because it does not retry its setup forever.
-    /ready    200 while the service can handle volumes.
+    /storage  200 once the storage works or is only full. The service starts only then, because its retries are limited.
+    /ready    200 while the service can do its work.
     /live     503 if the service is silent although everything that it needs works, so that it is restarted.
     /status   the diagnosis as JSON.
 """
@@ -22,6 +22,7 @@ import socket
 import sys
 import threading
 import time
+import uuid
 from collections.abc import Callable
 from datetime import datetime, timezone
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -46,12 +47,20 @@ class Fault(Exception):
         self.reason, self.message = reason, message
 
 
+class Full(Fault):
+    """The storage has no space left. The service must run all the same, because deleting is how users free space."""
+
+    def __init__(self, reason: str, message: str, facts: Facts) -> None:
+        super().__init__(reason, message)
+        self.facts = facts
+
+
 class Check:
     """Repeats a function in its own thread and keeps the last result, so that requests never wait for it."""
 
     def __init__(self, run: Callable[[], Facts], hung: Fault, clock: Callable[[], float] = time.monotonic) -> None:
         self._run, self._hung, self._clock = run, hung, clock
-        self._result: Facts | Fault = Fault("ServiceStarting", "the volume service is starting")
+        self._result: Facts | Fault = Fault("ServiceStarting", "the service is starting")
         self._finished = clock()
 
     @property
@@ -87,18 +96,18 @@ def check_rbd(options: argparse.Namespace) -> Facts:
         try:
             client.connect()
         except rados.Error as error:
-            raise _connection_fault(error.errno, options.user, client.conf_get("mon_host")) from None
+            raise _connection_fault(error.errno, options.user, client.conf_get("mon_host"), options.field) from None
         try:
             with client.open_ioctx(options.pool) as pool, contextlib.suppress(rados.ObjectNotFound):
                 pool.stat("rbd_directory")  # absent until the pool has an image
         except rados.Error as error:
-            raise _pool_fault(error.errno, options.user, options.pool) from None
+            raise _pool_fault(error.errno, options.user, options.pool, options.field) from None
         return _pool_capacity(client, options.pool)
     finally:
         client.shutdown()
 
 
-def _connection_fault(code: int | None, user: str, monitors: str) -> Fault:
+def _connection_fault(code: int | None, user: str, monitors: str, field: str) -> Fault:
     if code in (errno.EACCES, errno.EPERM):
         fix = f"compare userKey in the key Secret with `ceph auth get-key client.{user}`"
         return Fault("CephAuthenticationFailed", f"Ceph rejects the key of client.{user}; {fix}")
@@ -106,16 +115,16 @@ def _connection_fault(code: int | None, user: str, monitors: str) -> Fault:
         fix = "use an image with a newer Ceph client, or an older key type"
         return Fault("CephAuthenticationFailed", f"the image's Ceph client cannot read the key of client.{user}; {fix}")
     problem = "do not respond" if code == errno.ETIMEDOUT else "cannot be resolved or reached"
-    return Fault("CephMonitorsUnreachable", f"the Ceph monitors {monitors} {problem}; check them and spec.rbd.networks")
+    return Fault("CephMonitorsUnreachable", f"the Ceph monitors {monitors} {problem}; check them and {field}.networks")
 
 
-def _pool_fault(code: int | None, user: str, pool: str) -> Fault:
+def _pool_fault(code: int | None, user: str, pool: str, field: str) -> Fault:
     if code == errno.ENOENT:
-        return Fault("CephPoolNotFound", f'pool "{pool}" does not exist; create it or correct spec.rbd.pool')
+        return Fault("CephPoolNotFound", f'pool "{pool}" does not exist; create it or correct {field}.pool')
     if code in (errno.EACCES, errno.EPERM):
         fix = f"grant it `osd 'profile rbd pool={pool}'`"
         return Fault("CephAccessDenied", f'client.{user} may not use pool "{pool}"; {fix}')
-    fix = "check `ceph status` and spec.rbd.networks"
+    fix = f"check `ceph status` and {field}.networks"
     return Fault("CephOSDsUnreachable", f'the monitors respond, but the OSDs of pool "{pool}" do not; {fix}')
 
 
@@ -140,11 +149,38 @@ def check_nfs(options: argparse.Namespace) -> Facts:
         usage = os.statvfs(options.directory)
     except OSError as error:
         raise Fault("NFSServerUnreachable", f"{options.share} does not respond: {error.strerror}") from None
-    if not os.access(options.directory, os.W_OK | os.X_OK):
-        fix = f"export it read-write, owned by UID {os.getuid()} with mode 0770"
-        raise Fault("ExportNotWritable", f"{options.share} is not writable; {fix}")
     total, free = usage.f_blocks * usage.f_frsize, usage.f_bavail * usage.f_frsize
-    return {"totalBytes": total, "freeBytes": free, "filesystem": filesystem}
+    facts = {"totalBytes": total, "freeBytes": free, "filesystem": filesystem}
+    try:
+        _write_probe(Path(options.directory))
+    except OSError as error:
+        raise _write_fault(error, options.share, facts) from None
+    return facts
+
+
+def _write_probe(directory: Path) -> None:
+    """Create, write and remove a file. The NFS client would answer access() from its cache, long after a fix."""
+    # The driver's `du` fails if a file vanishes under it, as when a volume is deleted. When it places a new volume it
+    # excludes '*snapshot*', so the name limits the harm to a rare capacity report that is a minute late.
+    path = directory / f".moorage-probe-not-a-snapshot-{uuid.uuid4().hex}"
+    descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+    try:
+        with open(descriptor, "wb") as file:
+            file.write(os.urandom(4096))  # too large and too random to be stored in the inode
+            file.flush()
+            os.fsync(descriptor)
+    finally:
+        path.unlink(missing_ok=True)
+
+
+def _write_fault(error: OSError, share: str, facts: Facts) -> Fault:
+    if error.errno in (errno.ENOSPC, errno.EDQUOT):
+        message = f"{share} is full ({error.strerror}); free space on it, or raise its size or quota"
+        return Full("ExportFull", message, {**facts, "freeBytes": 0})
+    if error.errno in (errno.EACCES, errno.EPERM, errno.EROFS):
+        fix = f"export it read-write, owned by UID {os.getuid()} with mode 0770"
+        return Fault("ExportNotWritable", f"{share} is not writable; {fix}")
+    return Fault("NFSServerUnreachable", f"{share} does not respond: {error.strerror}")
 
 
 def _mount_fault(share: str, error_file: Path) -> Fault:
@@ -157,7 +193,7 @@ def _mount_fault(share: str, error_file: Path) -> Fault:
     return Fault(reason, f"{share} cannot be mounted: {error}")
 
 
-def check_registry(host: str) -> Facts:
+def check_registry(host: str, binary: str = "cinder-volume") -> Facts:
     """Read the service's heartbeat and its number of volumes from Cinder's database."""
     import pymysql
 
@@ -178,20 +214,22 @@ def check_registry(host: str) -> Facts:
             connection.cursor() as cursor,
         ):
             cursor.execute(
-                "SELECT report_count, updated_at FROM services"
-                " WHERE host = %s AND `binary` = 'cinder-volume' AND deleted = 0",
-                (host,),
+                "SELECT report_count, updated_at FROM services WHERE host = %s AND `binary` = %s AND deleted = 0",
+                (host, binary),
             )
             reports, updated = cursor.fetchone() or (0, None)
-            cursor.execute(
-                "SELECT COUNT(*) FROM volumes WHERE deleted = 0 AND (host = %s OR host LIKE %s)", (host, f"{host}#%")
-            )
-            (volumes,) = cursor.fetchone()
+            volumes = _count_volumes(cursor, host) if binary == "cinder-volume" else None
     except pymysql.Error as error:
         message = f"the database at {url.hostname}:{url.port} cannot be read (error {error.args[0]})"
         raise Fault("DatabaseUnavailable", message) from None
     heartbeat = updated.replace(tzinfo=timezone.utc).timestamp() if updated else None  # noqa: UP017 - Python 3.10
     return {"reports": reports, "heartbeat": heartbeat, "volumes": volumes}
+
+
+def _count_volumes(cursor: Any, host: str) -> int:
+    query = "SELECT COUNT(*) FROM volumes WHERE deleted = 0 AND (host = %s OR host LIKE %s)"
+    cursor.execute(query, (host, f"{host}#%"))
+    return int(cursor.fetchone()[0])
 
 
 def check_broker(addresses: list[str]) -> Facts:
@@ -246,10 +284,10 @@ class Monitor:
                     return result, False
             silence = now - self._silent_since
             if silence > self._down_after:
-                message = "the storage works, but cinder-volume sends no heartbeat and will be restarted; see its log"
+                message = "the storage works, but the service sends no heartbeat and will be restarted; see its log"
                 return Fault("HeartbeatStale", message), silence > self._restart_after
             if not self._has_reported:
-                return Fault("ServiceStarting", "waiting for the volume service's heartbeat"), False
+                return Fault("ServiceStarting", "waiting for the service's heartbeat"), False
             return None, False
 
     def status(self) -> Facts:
@@ -258,6 +296,8 @@ class Monitor:
         for result in (self.storage.result, self.registry.result):
             if not isinstance(result, Fault):
                 found.update(result)
+            elif isinstance(result, Full):
+                found.update(result.facts)
         if heartbeat := found.pop("heartbeat", None):
             found["heartbeatAge"] = max(0.0, datetime.now(timezone.utc).timestamp() - heartbeat)  # noqa: UP017
         return found
@@ -265,7 +305,12 @@ class Monitor:
     def passes(self, path: str) -> bool:
         """Whether the probe at this path succeeds."""
         fault, restart = self.diagnose()
-        probes = {"/storage": not isinstance(self.storage.result, Fault), "/ready": fault is None, "/live": not restart}
+        storage = self.storage.result
+        probes = {
+            "/storage": isinstance(storage, Full) or not isinstance(storage, Fault),
+            "/ready": fault is None,
+            "/live": not restart,
+        }
         return probes.get(path, path == "/status")
 
 
@@ -299,6 +344,8 @@ def _arguments() -> argparse.Namespace:
     parser.add_argument("type", choices=("NFS", "RBD"))
     for name in ("host", "config", "cluster", "user", "pool", "share", "directory", "mount-error"):
         parser.add_argument(f"--{name}")
+    parser.add_argument("--binary", default="cinder-volume")
+    parser.add_argument("--field", default="spec.rbd", help="the path of the storage's settings, for messages")
     parser.add_argument("--port", type=int)
     parser.add_argument("--restart-after", type=int)
     parser.add_argument("--broker", action="append")
@@ -316,7 +363,10 @@ def main() -> None:
         storage = Check(lambda: check_nfs(options), Fault("NFSServerUnreachable", f"{options.share} does not respond"))
     monitor = Monitor(
         storage,
-        Check(lambda: check_registry(options.host), Fault("DatabaseUnavailable", "the database does not respond")),
+        Check(
+            lambda: check_registry(options.host, options.binary),
+            Fault("DatabaseUnavailable", "the database does not respond"),
+        ),
         Check(lambda: check_broker(options.broker), Fault("BrokerUnreachable", "the broker does not respond")),
         config.getint("DEFAULT", "service_down_time", fallback=60),
         options.restart_after,
@@ -325,7 +375,7 @@ def main() -> None:
 
     def settled() -> bool:
         fault, _ = monitor.diagnose()
-        line = f"{fault.reason}: {fault.message}" if fault else "the volume service is up"
+        line = f"{fault.reason}: {fault.message}" if fault else "the service is up"
         if logged != [line]:
             logged[:] = [line]
             print(line, file=sys.stderr, flush=True)

@@ -1,18 +1,15 @@
-"""Fetch the diagnosis from the monitor in a backend's volume pod."""
+"""Fetch the diagnosis from the monitor in a volume or backup pod."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final
 
 from pydantic import ValidationError
 
-from moorage.cinder.types.backend import CinderBackend
 from moorage.cinder.types.service import Cinder
-from moorage.cinder.workload import names
-from moorage.cinder.workload.failures import list_pods, pod_failures
-from moorage.cinder.workload.pods import MONITOR_PORT
 from moorage.core.meta import JsonObject, Key, is_terminating
 from moorage.http.errors import HttpError
 from moorage.kube.errors import Forbidden
@@ -21,8 +18,9 @@ from moorage.runtime.parsing import text_at
 from moorage.runtime.pod_failures import SERVING, has_container_error
 from moorage.runtime.projection import replaced, rolled_out
 
-from .manifests import labels
-from .state import Diagnosis, PodReport
+from .diagnosis import Diagnosis, PodReport
+from .failures import list_pods, pod_failures
+from .pods import MONITOR_PORT
 
 _TIMEOUT: Final = 2.0
 _MAX_RESPONSE: Final = 8192
@@ -41,7 +39,7 @@ class _Entry:
 
 @dataclass
 class HealthCache:
-    """The last report of each backend. Pods are listed only after the Deployment changed or a request failed."""
+    """The last report of each service. Pods are listed only after the Deployment changed or a request failed."""
 
     _entries: dict[Key, _Entry] = field(default_factory=dict)
 
@@ -49,10 +47,16 @@ class HealthCache:
         self._entries.pop(key, None)
 
     async def report(
-        self, ctx: ReconcileContext, cinder: Cinder, backend: CinderBackend, deployment: JsonObject
+        self,
+        ctx: ReconcileContext,
+        key: Key,
+        cinder: Cinder,
+        deployment: JsonObject,
+        host: str,
+        labels: Mapping[str, str],
     ) -> PodReport:
-        version, known = deployment["metadata"]["resourceVersion"], self._entries.get(backend.key)
-        host = names.host(cinder.metadata.name, backend.metadata.name)
+        """Report on the service `host`, whose pods have these labels. `key` names the resource that it belongs to."""
+        version, known = deployment["metadata"]["resourceVersion"], self._entries.get(key)
         pod, report = None, PodReport()
         if known is not None and known.deployment_version == version:
             if ctx.now() < known.expires:
@@ -60,18 +64,18 @@ class HealthCache:
             if known.pod is not None and known.report.diagnosis is not None and rolled_out(deployment):
                 pod, report = known.pod, PodReport(await _diagnosis(ctx, known.pod, host))
         if report.diagnosis is None and replaced(deployment):  # an old pod would report on the old settings
-            pod, report = await _find_pod(ctx, cinder, backend, host)
+            pod, report = await _find_pod(ctx, cinder, labels, host)
         unreachable = report.diagnosis is None and rolled_out(deployment)
         expires = ctx.now() + (_REUSE_UNREACHABLE if unreachable else _REUSE)
-        self._entries[backend.key] = _Entry(version, expires, pod, report)
+        self._entries[key] = _Entry(version, expires, pod, report)
         return report
 
 
 async def _find_pod(
-    ctx: ReconcileContext, cinder: Cinder, backend: CinderBackend, host: str
+    ctx: ReconcileContext, cinder: Cinder, labels: Mapping[str, str], host: str
 ) -> tuple[JsonObject | None, PodReport]:
     try:
-        pods = await list_pods(ctx, cinder, labels(cinder, backend, names.VOLUME))
+        pods = await list_pods(ctx, cinder, labels)
     except Forbidden:
         return None, PodReport()
     cause = (await pod_failures(ctx, cinder, pods)).get(SERVING) if pods else None

@@ -1,0 +1,47 @@
+"""What the monitor and the pods of a volume or backup service report."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Final
+
+from moorage.schema.model import Model
+
+DIAGNOSES: Final = (
+    "ServiceStarting", "CephAuthenticationFailed", "CephMonitorsUnreachable", "CephPoolNotFound", "CephAccessDenied",
+    "CephPoolFull", "CephOSDsUnreachable", "MountRefused", "NFSServerUnreachable", "ExportNotWritable", "ExportFull",
+    "DatabaseUnavailable", "BrokerUnreachable", "BrokerLoginRefused", "HeartbeatStale",
+    "ImageMissingDriverDependencies",
+)  # fmt: skip
+"""The reasons that the monitor reports."""
+
+
+class Diagnosis(Model):
+    """The report of a pod's monitor. `reason` is empty while the service is up."""
+
+    host: str
+    reason: str = ""
+    message: str = ""
+    heartbeat_age: float | None = None
+    volumes: int | None = None
+    total_bytes: int | None = None
+    free_bytes: int | None = None
+    filesystem: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class PodReport:
+    """What the pods of a service reveal.
+
+    Args:
+        running: the names of the pods that have not terminated.
+        failure: the last output of a failed container, or why one cannot start.
+        obstacle: another cause, such as a pod that has no node yet.
+        volumes_left: the count that the removal Job's pod reported.
+    """
+
+    diagnosis: Diagnosis | None = None
+    running: tuple[str, ...] = ()
+    failure: str | None = None
+    volumes_left: int | None = None
+    obstacle: str | None = None
