@@ -1,12 +1,15 @@
 """The logic of the programs that run in Cinder's pods. tests/e2e/cinder runs them against the real services."""
 
+import argparse
+import errno
 import os
 import socket
 
 import pytest
 
-from moorage.cinder.scripts import broker_probe, remove_service
-from moorage.cinder.scripts.monitor import HUNG_AFTER, Check, Fault, Monitor
+from moorage.cinder.scripts import broker_probe, monitor_nfs, remove_service
+from moorage.cinder.scripts.faults import Fault, Full
+from moorage.cinder.scripts.monitor import HUNG_AFTER, Check, Monitor
 
 ROW = "cinder-volume    cinder@nfs-a    nova enabled"
 NOT_FOUND = "Host not found. Failed to remove cinder-volume on cinder@nfs-a."
@@ -38,8 +41,8 @@ def test_a_removal_succeeds_only_if_the_row_is_verifiably_gone(tmp_path, monkeyp
 class Pod:
     """A monitor whose checks and clock the test controls."""
 
-    def __init__(self):
-        self.now, self.reports, self.broken = 0, 5, None
+    def __init__(self, broken=None):
+        self.now, self.reports, self.broken = 0, 5, broken
         self.checks = [
             Check(lambda name=name: self._run(name), Fault(f"{name} hangs", ""), lambda: self.now)
             for name in ("storage", "database", "broker")
@@ -50,6 +53,8 @@ class Pod:
     def _run(self, name):
         if name == self.broken:
             raise Fault(name, "")
+        if name == "storage" and self.broken == "full":
+            raise Full("full", "", {"freeBytes": 0})
         return {"reports": self.reports}
 
     def after(self, seconds, heartbeat=False):
@@ -86,6 +91,44 @@ def test_an_outage_never_restarts_the_service_and_restarts_the_countdown(depende
     pod.broken = None
     assert pod.after(30) == ("ServiceStarting", True)
     assert pod.after(160) == ("HeartbeatStale", False)
+
+
+def test_full_storage_neither_holds_back_nor_restarts_the_service():
+    pod = Pod("full")
+    assert pod.after(1000) == ("full", True)
+    assert (pod.monitor.passes("/storage"), pod.monitor.passes("/ready")) == (True, False)
+    assert pod.monitor.status()["freeBytes"] == 0
+
+
+def test_service_is_held_back_only_until_its_storage_first_works():
+    pod, found = Pod("storage"), []
+    for pod.broken in ("storage", None, "storage"):
+        pod.after(10)
+        found.append(pod.monitor.status()["heldBack"])
+    assert found == [True, False, False]
+
+
+@pytest.mark.parametrize(
+    ("code", "reason"),
+    [
+        (errno.EROFS, "ExportNotWritable"),
+        (errno.ENOSPC, "ExportFull"),
+        (errno.EDQUOT, "ExportFull"),
+        (errno.EIO, "NFSServerUnreachable"),
+    ],
+)
+def test_failed_export_write_is_named_and_leaves_no_file(tmp_path, monkeypatch, code, reason):
+    def fail(_descriptor):
+        raise OSError(code, os.strerror(code))
+
+    options = argparse.Namespace(share="server:/export", directory=str(tmp_path))
+    monkeypatch.setattr(monitor_nfs, "_filesystem", lambda _directory: "nfs4")
+    assert monitor_nfs.check_nfs(options)["filesystem"] == "nfs4"
+    monkeypatch.setattr(os, "fsync", fail)
+    with pytest.raises(Fault) as raised:
+        monitor_nfs.check_nfs(options)
+    assert raised.value.reason == reason
+    assert list(tmp_path.iterdir()) == []
 
 
 def test_a_check_that_never_returns_is_a_fault():

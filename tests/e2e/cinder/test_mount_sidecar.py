@@ -12,7 +12,7 @@ from tests.real.process import Command, poll
 
 from moorage.app.machine import IMAGES
 from moorage.cinder import scripts
-from moorage.cinder.scripts.monitor import _mount_fault
+from moorage.cinder.scripts.monitor_nfs import _mount_fault
 from moorage.node.images.store import ImageStore, default_cache
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1200)]

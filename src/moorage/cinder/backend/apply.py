@@ -8,7 +8,7 @@ from functools import partial
 from moorage.cinder import metrics
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.workload.diagnosis import PodReport
-from moorage.cinder.workload.names import removal_annotation
+from moorage.cinder.workload.names import removal_annotation, removal_job
 from moorage.openstack import jobs
 from moorage.openstack.kinds import DEPLOYMENT, JOB
 from moorage.runtime import children
@@ -30,7 +30,10 @@ async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> Backe
         terminating_is_refusal=True,
     )
     state = result.state
-    if result.refusal is not None:
+    if result.refusal is not None and plan.step == "KeyCheck" and state.key_change is not None:
+        # The service is unaffected, so this only explains why it keeps its key.
+        state = replace(state, key_change=replace(state.key_change, failure=result.refusal.message))
+    elif result.refusal is not None:
         return replace(state, refusal=result.refusal)
     return replace(state, done=state.done | {plan.step})
 
@@ -47,7 +50,13 @@ async def _perform(ctx: ReconcileContext, state: BackendState, action: Action) -
     if action.resource == DEPLOYMENT:
         changed = (child or {}).get("spec") != (state.deployment or {}).get("spec")
         return replace(state, deployment=child, pods=PodReport() if changed else state.pods)
-    return replace(state, job=child) if action.resource == JOB else state
+    if action.resource != JOB:
+        return state
+    target = action.live if isinstance(action, children.Remove) else action.manifest
+    if target["metadata"]["name"] == removal_job(state.backend.spec.cinder_ref.name, state.name):
+        return replace(state, job=child)
+    change = state.key_change and replace(state.key_change, failure=None)  # that was about the previous Job
+    return replace(state, key_job=child, key_change=change)
 
 
 async def _annotate_cinder(ctx: ReconcileContext, state: BackendState, job_uid: str | None) -> None:

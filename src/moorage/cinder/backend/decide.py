@@ -17,6 +17,7 @@ from moorage.runtime.spec import Finalized
 from . import manifests
 from .detach import detach, stop_service, sweep_secrets
 from .render import Unrenderable
+from .rotation import key_hold, remove_key_job, running_backend
 from .state import BackendState, Plan
 
 POLL: Final = 15.0
@@ -42,11 +43,20 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
         return Waiting("WaitingForProjection", message, after=POLL)
     if state.deployment is not None and is_terminating(state.deployment):
         return Waiting("WaitingForProjection", "the previous volume service is still stopping", after=POLL)
+    hold = key_hold(state)
     if "VolumeService" not in state.done:
-        deployment = manifests.volume_deployment(cinder, state.backend, state.baseline, files.name, state.host_mount)
+        # A held key holds back the backend's other edits, but not those of the Cinder, such as an upgrade.
+        backend, mounted = (running_backend(state), state.mounted_secret) if hold else (state.backend, None)
+        deployment = manifests.volume_deployment(
+            cinder, backend, state.baseline, mounted or files.name, state.host_mount
+        )
         secret = Project(SECRET, manifests.projection_secret(cinder, state.backend, files))
         return Plan("VolumeService", (*_tampered(state, files), secret, Ensure(DEPLOYMENT, deployment)))
-    return _prune(state, files) or Done(after=POLL / 3 if _is_starting(state.deployment) else POLL)
+    return (
+        state.once("KeyCheck", *(filter(None, [hold.action]) if hold else remove_key_job(state)))
+        or _prune(state, files)
+        or Done(after=POLL / 3 if _is_starting(state.deployment) else POLL)
+    )
 
 
 def _is_starting(deployment: JsonObject | None) -> bool:
@@ -66,10 +76,10 @@ def _tampered(state: BackendState, files: Bundle) -> list[Remove]:
 
 
 def _prune(state: BackendState, files: Bundle) -> Plan | None:
-    """Keep the current Secret and the newest others, once no pod can mount an old one."""
+    """Keep the declared Secret, the mounted one and the newest others, once no pod can mount an old one."""
     if not replaced(state.deployment):
         return None
-    old = [secret for secret in state.secrets if secret["metadata"]["name"] != files.name]
+    old = [secret for secret in state.secrets if secret["metadata"]["name"] not in (files.name, state.mounted_secret)]
     return state.once(
         "SweepSecrets", *(Remove(SECRET, secret) for secret in sorted(old, key=_age, reverse=True)[KEEP:])
     )

@@ -10,15 +10,16 @@ from moorage.cinder import indices, metrics
 from moorage.cinder.types.backend import KIND
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.cinder.types.service import Cinder, parse_cinder
-from moorage.cinder.workload import names
+from moorage.cinder.workload import key_check, names
 from moorage.cinder.workload.baseline import Baseline, baseline_of
 from moorage.cinder.workload.diagnosis import Diagnosis, PodReport
-from moorage.cinder.workload.failures import list_pods, pod_failures
+from moorage.cinder.workload.failures import job_failure, list_pods, pod_failures
 from moorage.cinder.workload.health import HealthCache
+from moorage.cinder.workload.key_check import KeyChange, KeyFiles
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, controlled_by, controller_of
-from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
+from moorage.render.bundle import Bundle
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.parsing import text_at, value_at
 from moorage.runtime.projection import rolled_out
@@ -67,6 +68,7 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
         cinder=cinder,
         deployment=ctx.cache.get(DEPLOYMENT, Key(namespace, names.volume_deployment(name, state.name))),
         job=ctx.cache.get(JOB, Key(namespace, names.removal_job(name, state.name))),
+        key_job=ctx.cache.get(JOB, Key(namespace, key_check.job_name(names.volume_deployment(name, state.name)))),
         secrets=ctx.cache.list(SECRET, index=indices.BACKEND_CHILDREN, value=children),
     )
     baseline = _baseline(ctx, cinder, state.active_deployment)
@@ -74,9 +76,9 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
         pods = PodReport() if state.owns(state.deployment) else await _remaining_pods(ctx, state, cinder)
         return replace(state, baseline=baseline, pods=pods)
     credentials, key = await resolve_key(ctx, backend)
-    deployment, mounted = state.active_deployment, _mounted_files(state)
+    deployment, mounted = state.active_deployment, state.mounted_files
     host, selector = names.host(name, state.name), labels(cinder, backend, names.VOLUME)
-    return replace(
+    state = replace(
         state,
         baseline=baseline,
         credentials=credentials,
@@ -85,14 +87,19 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
         moves=tuple(mounted_edits(mounted or {}, state.name, backend.spec)),
         pods=await health.report(ctx, backend.key, cinder, deployment, host, selector) if deployment else PodReport(),
     )
+    return replace(state, key_change=await _key_change(ctx, state, cinder))
 
 
-def _mounted_files(state: BackendState) -> Mapping[str, bytes] | None:
-    """Return the files of the volume service, or None if there is no service."""
-    if state.active_deployment is None:
+async def _key_change(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> KeyChange | None:
+    """Return the change of key that needs a test, if any."""
+    files, deployment, mounted = state.files, state.active_deployment, state.mounted_secret
+    running = (state.mounted_files or {}).get("keyring")
+    if not isinstance(files, Bundle) or deployment is None or mounted is None or running is None:
         return None
-    mounted = (secret_data(item) for item in state.secrets if item["metadata"]["name"] == state.mounted_secret)
-    return next(mounted, {})
+    if files.data.get("keyring", running) == running or not key_check.may_work(deployment, state.pods):
+        return None
+    failure = await job_failure(ctx, cinder, state.key_job)
+    return KeyChange("spec.rbd", KeyFiles(files.name), KeyFiles(mounted), ctx.now(), failure)
 
 
 def _baseline(ctx: ReconcileContext, cinder: Cinder, deployment: JsonObject | None) -> Baseline | None:

@@ -12,6 +12,7 @@ from moorage.cinder.catalog import unknown_backend_options
 from moorage.cinder.types.service import Phase
 from moorage.cinder.workload import names
 from moorage.cinder.workload.diagnosis import DIAGNOSES
+from moorage.cinder.workload.key_check import CHECKING_KEY, KEY_HELD_BACK
 from moorage.core.conditions import Condition, aggregate, false, find, true
 from moorage.core.edits import CHANGE_HELD_BACK
 from moorage.core.meta import JsonObject
@@ -22,19 +23,19 @@ from moorage.runtime.clusters.placement import UNAVAILABLE
 from moorage.runtime.projection import rolled_out
 from moorage.runtime.spec import Event, Report
 
-from .state import BackendState
+from .rotation import key_hold
+from .state import CONFIG_PROJECTED, BackendState
 
-CONFIG_PROJECTED: Final = "ConfigProjected"
 SERVICE_UP: Final = "ServiceUp"
 REASONS: Final = {
     "CredentialsReady": (
         "CredentialsNotRequired", "CredentialsAvailable", "WaitingForCredentials", "WaitingForParent", UNAVAILABLE,
     ),
-    CONFIG_PROJECTED: ("ConfigProjected", "WaitingForProjection", CHANGE_HELD_BACK),
+    CONFIG_PROJECTED: ("ConfigProjected", "WaitingForProjection", CHANGE_HELD_BACK, CHECKING_KEY, KEY_HELD_BACK),
     SERVICE_UP: ("ServiceUp", "NotProjected", "PodFailing", *DIAGNOSES),
     "Ready": ("AllReady", "NotAllReady", "Detaching"),
 }  # fmt: skip
-EVENTS: Final = ("ServiceRemoveSkipped", "VolumesStranded", CHANGE_HELD_BACK, UNAVAILABLE)
+EVENTS: Final = ("ServiceRemoveSkipped", "VolumesStranded", CHANGE_HELD_BACK, KEY_HELD_BACK, UNAVAILABLE)
 """The other events about a backend are emitted on its Cinder."""
 _GIB: Final = 2**30
 
@@ -53,9 +54,8 @@ def report(state: BackendState, outcome: Outcome) -> Report:
         **({} if phase == "Projected" and service.is_true else {"reason": cause.reason, "message": cause.message}),
         **_measurements(state),
     }
-    return Report(
-        (*parts, service, ready), {"volumeService": status}, tuple(_events(state, phase, cause.message, service))
-    )
+    events = (*_events(state, phase, cause.message, service), *_key_events(state, projected))
+    return Report((*parts, service, ready), {"volumeService": status}, events)
 
 
 def _detaching(state: BackendState, outcome: Outcome) -> Report:
@@ -69,6 +69,8 @@ def _detaching(state: BackendState, outcome: Outcome) -> Report:
 def _config_projected(state: BackendState, outcome: Outcome) -> Condition | None:
     if state.cinder is not None and not state.credentials.is_true:
         return find(state.stored, CONFIG_PROJECTED)  # not observed until the credentials are ready
+    if isinstance(outcome, Done) and (hold := key_hold(state)):
+        return false(CONFIG_PROJECTED, hold.reason, hold.message)
     if isinstance(outcome, Done) and state.option_fault:
         return false(
             CONFIG_PROJECTED, CHANGE_HELD_BACK, f"the service keeps the previous value of {state.option_fault}"
@@ -170,6 +172,12 @@ def _events(state: BackendState, phase: Phase, cause: str, service: Condition) -
     if unknown := unknown_backend_options(state.backend.spec.extra_options or {}):
         message = f"backend {state.name}: Cinder ignores the unknown extraOptions {', '.join(unknown)}"
         yield Event("Warning", "UnknownBackendOption", message, cinder)
+
+
+def _key_events(state: BackendState, projected: Condition | None) -> Iterator[Event]:
+    before = find(state.stored, CONFIG_PROJECTED)
+    if projected and projected.reason == KEY_HELD_BACK and projected.message != (before and before.message):
+        yield Event("Warning", KEY_HELD_BACK, projected.message)
 
 
 def _stranded(state: BackendState) -> Iterator[Event]:

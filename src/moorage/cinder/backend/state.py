@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Final, Literal, TypeAlias
 
@@ -9,9 +10,11 @@ from moorage.cinder.types.backend import CinderBackend
 from moorage.cinder.types.service import GROUP, Cinder
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.diagnosis import PodReport
+from moorage.cinder.workload.key_check import KeyChange
 from moorage.core.conditions import Condition
 from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject, controlled_by, is_terminating
+from moorage.core.secret_data import secret_data
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Create, Ensure, Project, Refusal, Remove
 from moorage.runtime.spec import Event
@@ -19,11 +22,14 @@ from moorage.runtime.spec import Event
 from .manifests import BACKEND_VOLUME
 from .render import Unrenderable
 
+CONFIG_PROJECTED: Final = "ConfigProjected"
 FINALIZER: Final = f"{GROUP}/service-remove"
 FORCE_RELEASE: Final = f"{GROUP}/force-release"
 """Set to "true" on a backend to delete it without removing its service from the registry."""
 
-Step = Literal["StopVolumeService", "SweepSecrets", "VolumeService", "ServiceRemove", "RecordRemoval", "Release"]
+Step = Literal[
+    "StopVolumeService", "SweepSecrets", "KeyCheck", "VolumeService", "ServiceRemove", "RecordRemoval", "Release"
+]
 """The values of the `sub_reconciler` metric label."""
 
 
@@ -62,7 +68,8 @@ class BackendState:
         moves: how the declared storage differs from the mounted one.
         baseline: the image and configuration to run, or None until the Cinder has deployed its scheduler.
         host_mount: the host directory with this backend's NFS export, in one-machine mode.
-        deployment, job: the objects with these children's names, owned or not.
+        key_change: the new Ceph key, while it needs a test before the service gets it.
+        deployment, job, key_job: the objects with these children's names, owned or not.
         secrets: every generation of the projection Secret.
         done: the steps already applied in this reconcile.
     """
@@ -79,6 +86,8 @@ class BackendState:
     host_mount: str | None = None
     deployment: JsonObject | None = field(default=None, repr=False)
     job: JsonObject | None = field(default=None, repr=False)
+    key_job: JsonObject | None = field(default=None, repr=False)
+    key_change: KeyChange | None = None
     secrets: tuple[JsonObject, ...] = field(default=(), repr=False)
     pods: PodReport = field(default_factory=PodReport)
     done: frozenset[Step] = frozenset()
@@ -110,6 +119,13 @@ class BackendState:
         return next(
             (item.get("secret", {}).get("secretName") for item in volumes if item["name"] == BACKEND_VOLUME), None
         )
+
+    @property
+    def mounted_files(self) -> Mapping[str, bytes] | None:
+        """The files of the volume service, or None if there is no service."""
+        if self.active_deployment is None:
+            return None
+        return next((secret_data(item) for item in self.secrets if item["metadata"]["name"] == self.mounted_secret), {})
 
     def once(self, step: Step, *actions: Action) -> Plan | None:
         """Plan a step, unless it has no actions or this reconcile has applied it."""

@@ -6,7 +6,8 @@ import argparse
 import sys
 
 if __name__ == "__main__":
-    from monitor import Fault, check_rbd  # type: ignore[import-not-found]  # next to this script
+    from faults import Fault, Full  # type: ignore[import-not-found]  # next to this script
+    from monitor_ceph import check_rbd  # type: ignore[import-not-found]
 
     parser = argparse.ArgumentParser()
     for name in ("cluster", "user", "pool"):
@@ -14,5 +15,7 @@ if __name__ == "__main__":
     parser.add_argument("--field", default="spec.backup.ceph")
     try:
         check_rbd(parser.parse_args())
+    except Full:
+        pass
     except Fault as fault:
         sys.exit(fault.message)

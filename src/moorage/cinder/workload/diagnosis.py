@@ -17,11 +17,17 @@ DIAGNOSES: Final = (
 
 
 class Diagnosis(Model):
-    """The report of a pod's monitor. `reason` is empty while the service is up."""
+    """The report of a pod's monitor.
+
+    Attributes:
+        reason: empty while the service is up.
+        held_back: the service has not started in this pod, because its storage has never worked.
+    """
 
     host: str
     reason: str = ""
     message: str = ""
+    held_back: bool = False
     heartbeat_age: float | None = None
     volumes: int | None = None
     total_bytes: int | None = None

@@ -6,9 +6,10 @@ from collections.abc import Collection, Iterable, Mapping
 from urllib.parse import unquote, urlsplit
 
 from moorage.cinder.types.service import Cinder
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, controlled_by
 from moorage.core.remote_errors import redact
 from moorage.core.secret_data import secret_data
+from moorage.kube.errors import Forbidden
 from moorage.openstack.database import CONNECTION_SECRET
 from moorage.openstack.jobs import unfinished_jobs
 from moorage.openstack.kinds import POD, SECRET
@@ -36,6 +37,18 @@ async def pod_failures(
     """Return the newest failure of each Job, and that of the other pods under `SERVING`."""
     secrets = [*_derived_values(ctx, cinder), *more_secrets]
     return await workload_failures(ctx, pods, unfinished_jobs(jobs), lambda text: redact(text, secrets))
+
+
+async def job_failure(ctx: ReconcileContext, cinder: Cinder, job: JsonObject | None) -> str | None:
+    """Return why one unfinished Job failed or cannot run, if the operator may list pods."""
+    if job is None or not unfinished_jobs([job]):
+        return None
+    try:
+        pods = await list_pods(ctx, cinder, job["spec"]["template"]["metadata"]["labels"])
+    except Forbidden:
+        return None
+    own = [pod for pod in pods if controlled_by(pod, job["metadata"]["uid"])]
+    return (await pod_failures(ctx, cinder, own, [job])).get(job["metadata"]["name"])
 
 
 def _derived_values(ctx: ReconcileContext, cinder: Cinder) -> Iterable[str]:

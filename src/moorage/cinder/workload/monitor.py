@@ -9,7 +9,7 @@ from typing import Final
 from moorage.cinder.types.ceph import CephPool
 from moorage.core.meta import JsonObject
 from moorage.openstack.database import connection_env
-from moorage.openstack.pods import SECURITY_CONTEXT, TMP, Volume, config_volume, database_tls_volumes
+from moorage.openstack.pods import SECURITY_CONTEXT, Volume, database_tls_volumes
 from moorage.openstack.profile import ServiceInstance
 
 from . import pods
@@ -86,13 +86,12 @@ def monitor_container(
     options |= {"binary": binary, "field": field}
     arguments = [f"--{name}={value}" for name, value in options.items() if value is not None]
     command = pods.script("monitor.py", type_, *arguments, *(f"--broker={item}" for item in baseline.brokers))
-    mounts = [
-        volume.mount
-        for volume in (config_volume(instance.profile, baseline.config), TMP, *database_tls_volumes(instance), *volumes)
-    ]
+    shared = [volume for volume in pods.volumes(baseline) if volume.name not in ("scripts", "state")]
+    mounts = [volume.mount for volume in (*shared, *database_tls_volumes(instance), *volumes)]
+    transport = [item for item in pods.credentials_env(instance) if item["name"] == "OS_DEFAULT__TRANSPORT_URL"]
     return {
         **sidecar("monitor", instance.image.reference, command, mounts),
-        "env": [pods.POD_IP, connection_env(instance)],
+        "env": [pods.POD_IP, connection_env(instance), *transport],
         "ports": [{"name": "monitor", "containerPort": pods.MONITOR_PORT, "protocol": "TCP"}],
         # Holds back the service until the storage works, however long that takes.
         "startupProbe": _probe("/storage", periodSeconds=2, failureThreshold=2**31 - 1),
