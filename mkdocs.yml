@@ -44,6 +44,8 @@ nav:
       - guides/cinder.md
       - guides/cinder-rbd.md
       - guides/cinder-nfs.md
+      - guides/cinder-backups.md
+      - guides/cinder-move.md
       - guides/cinder-rotate-key.md
       - guides/cinder-detach.md
       - guides/cinder-troubleshooting.md
@@ -87,6 +89,7 @@ nav:
       - reference/keystoneidentitybackend.md
       - reference/cinder.md
       - reference/cinderbackend.md
+      - reference/cinderbackupbackend.md
       - reference/pocketidinstance.md
       - reference/pocketidoidcclient.md
       - reference/pocketiduser.md

@@ -1,4 +1,4 @@
-"""The operator's writes, CPU time and memory with 50 and 500 Cinder backends, half of them NFS and half RBD.
+"""The operator's writes, CPU time and memory with 50 and 500 Cinder backends, half NFS and half RBD, with migration on.
 
 The operator runs both Cinder controllers against the embedded API server, each in its own process. The benchmark acts as
 the kubelet: it completes Jobs and rollouts, and responds for the API and for the monitor in each volume pod. Attaching
@@ -22,6 +22,7 @@ from bench.plan import Plan
 from bench.servers import NAMESPACE, embedded_server
 from bench.table import Row, format_number, paired, spread
 from moorage.app.waiting import until
+from moorage.cinder import SYSTEM
 from moorage.cinder.types.backend import KIND as BACKEND
 from moorage.cinder.types.service import KIND as CINDER
 from moorage.core import conditions
@@ -112,7 +113,7 @@ async def _attach_and_edit(folder: Path, kubeconfig: Path, count: int) -> Run:
     spec = {"kubeconfig": str(kubeconfig), "namespace": NAMESPACE, "ready": str(ready), "controllers": _CONTROLLERS}
     audit_log = folder / "data" / "audit.log"
     async with Client(load_kubeconfig(str(kubeconfig))) as client, asyncio.timeout(600):
-        await kopf_comparison.install_crds(client, CINDER, BACKEND)
+        await kopf_comparison.install_crds(client, *SYSTEM.kinds)
         async with cinder_cluster.kubelet(client) as monitors:
             with subprocesses.serving("operator", spec, folder, ready=ready) as operator:
                 await cinder_cluster.create_cinder(client)

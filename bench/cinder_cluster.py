@@ -65,6 +65,7 @@ async def create_cinder(client: Client) -> None:
         "keystoneEndpoint": "http://keystone:5000/v3",
         "serviceUser": account,
         "networkPolicy": {"ingress": [{"podSelector": {}}]},
+        "volume": {"migrateTo": ["NFS", "RBD"]},
     }
     await client.create(CINDER.resource, {"metadata": {"name": CINDER_KEY.name, "namespace": NAMESPACE}, "spec": spec})
 

@@ -121,6 +121,27 @@ rules:
   verbs:
   - update
 - apiGroups:
+  - cinder.openstack.c5c3.io
+  resources:
+  - cinderbackupbackends
+  verbs:
+  - get
+  - list
+  - watch
+  - patch
+- apiGroups:
+  - cinder.openstack.c5c3.io
+  resources:
+  - cinderbackupbackends/status
+  verbs:
+  - patch
+- apiGroups:
+  - cinder.openstack.c5c3.io
+  resources:
+  - cinderbackupbackends/finalizers
+  verbs:
+  - update
+- apiGroups:
   - pocketid.internal
   resources:
   - pocketidinstances
@@ -572,6 +593,7 @@ rules:
   resources:
   - cinders
   - cinderbackends
+  - cinderbackupbackends
   verbs:
   - get
   - list
@@ -625,6 +647,7 @@ rules:
   resources:
   - cinders
   - cinderbackends
+  - cinderbackupbackends
   verbs:
   - get
   - list

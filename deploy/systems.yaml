@@ -296,6 +296,7 @@ systems:
     kinds:
     - Cinder
     - CinderBackend
+    - CinderBackupBackend
     rules:
     - apiGroups:
       - cinder.openstack.c5c3.io
@@ -337,6 +338,27 @@ systems:
       - cinder.openstack.c5c3.io
       resources:
       - cinderbackends/finalizers
+      verbs:
+      - update
+    - apiGroups:
+      - cinder.openstack.c5c3.io
+      resources:
+      - cinderbackupbackends
+      verbs:
+      - get
+      - list
+      - watch
+      - patch
+    - apiGroups:
+      - cinder.openstack.c5c3.io
+      resources:
+      - cinderbackupbackends/status
+      verbs:
+      - patch
+    - apiGroups:
+      - cinder.openstack.c5c3.io
+      resources:
+      - cinderbackupbackends/finalizers
       verbs:
       - update
     - apiGroups:

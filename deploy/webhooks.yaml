@@ -129,6 +129,31 @@ webhooks:
     - cinderbackends
     scope: Namespaced
   reinvocationPolicy: IfNeeded
+- name: mutate.cinderbackupbackends.cinder.openstack.c5c3.io
+  admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: moorage-webhook
+      namespace: moorage-system
+      path: /mutate-cinder-openstack-c5c3-io-v1alpha1-cinderbackupbackend
+      port: 443
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 10
+  rules:
+  - apiGroups:
+    - cinder.openstack.c5c3.io
+    apiVersions:
+    - v1alpha1
+    operations:
+    - CREATE
+    - UPDATE
+    resources:
+    - cinderbackupbackends
+    scope: Namespaced
+  reinvocationPolicy: IfNeeded
 - name: mutate.pocketidinstances.pocketid.internal
   admissionReviewVersions:
   - v1
@@ -404,6 +429,30 @@ webhooks:
     - UPDATE
     resources:
     - cinderbackends
+    scope: Namespaced
+- name: validate.cinderbackupbackends.cinder.openstack.c5c3.io
+  admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: moorage-webhook
+      namespace: moorage-system
+      path: /validate-cinder-openstack-c5c3-io-v1alpha1-cinderbackupbackend
+      port: 443
+  failurePolicy: Fail
+  matchPolicy: Equivalent
+  sideEffects: None
+  timeoutSeconds: 10
+  rules:
+  - apiGroups:
+    - cinder.openstack.c5c3.io
+    apiVersions:
+    - v1alpha1
+    operations:
+    - CREATE
+    - UPDATE
+    resources:
+    - cinderbackupbackends
     scope: Namespaced
 - name: validate.pocketidinstances.pocketid.internal
   admissionReviewVersions:

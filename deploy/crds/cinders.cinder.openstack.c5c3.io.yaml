@@ -880,8 +880,8 @@ spec:
                       fieldPath: .replicas
                   sidecarResources:
                     type: object
-                    description: 'Resources of the monitor and mount sidecars. Default: requests 10m and 64Mi, limits 250m
-                      and 256Mi.'
+                    description: 'Of the monitor and mount sidecars, also in the backup pod. Default: requests 10m and 64Mi,
+                      limits 250m and 256Mi.'
                     properties:
                       requests:
                         type: object
@@ -891,6 +891,21 @@ spec:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                         description: Maximum quantities by resource name.
+                  migrateTo:
+                    type: array
+                    items:
+                      type: string
+                      enum:
+                      - NFS
+                      - RBD
+                    description: The types of backend to which volumes can move. Every volume pod gets the keys or exports
+                      of all backends of these types, and for NFS a privileged sidecar. `[]` turns off the warning that volumes
+                      cannot move.
+                    maxItems: 2
+                    x-kubernetes-list-type: set
+                    example:
+                    - NFS
+                    - RBD
                   heartbeatStaleSeconds:
                     type: integer
                     format: int32
@@ -906,7 +921,7 @@ spec:
                 properties:
                   enabled:
                     type: boolean
-                    description: Runs the backup service.
+                    description: Stores backups in the pool `ceph`. Leave it off to use a CinderBackupBackend.
                     default: false
                   driver:
                     type: string
@@ -1430,6 +1445,35 @@ spec:
                 type: integer
                 format: int32
                 description: Number of attached backends.
+              backupTarget:
+                type: object
+                description: The CinderBackupBackend in use.
+                properties:
+                  backend:
+                    type: string
+                    description: Its name.
+                  uid:
+                    type: string
+                    description: Its UID.
+                  generation:
+                    type: integer
+                    format: int64
+                    description: The generation that the phase refers to.
+                  phase:
+                    type: string
+                    enum:
+                    - WaitingForCredentials
+                    - Pending
+                    - Projected
+                    description: How far it is applied.
+                  message:
+                    type: string
+                    description: Why its key cannot be used.
+                required:
+                - backend
+                - uid
+                - generation
+                - phase
               volumeServices:
                 type: array
                 items:

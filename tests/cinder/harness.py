@@ -1,4 +1,4 @@
-"""Both Cinder controllers on the embedded API server, with a simulated node and no admission webhooks."""
+"""The Cinder controllers on the embedded API server, with a simulated node and no admission webhooks."""
 
 import base64
 import contextlib
@@ -15,8 +15,10 @@ from tests.keystone.service.harness import LoopbackResolver, established, finish
 from tests.real.prepared_apiserver import prepared_apiserver
 
 from moorage.cinder.backend.controller import build_controller as backend_controller
+from moorage.cinder.backup_backend.controller import CONTROLLER as BACKUP_CONTROLLER
 from moorage.cinder.service.controller import build_controller as cinder_controller
 from moorage.cinder.types.backend import KIND as BACKEND_KIND
+from moorage.cinder.types.backup_backend import KIND as BACKUP_KIND
 from moorage.cinder.types.service import KIND as CINDER_KIND
 from moorage.core.meta import is_terminating, key_of
 from moorage.kube.resources import CRDS, NAMESPACES
@@ -26,6 +28,7 @@ from moorage.runtime.reconciler import Reconciler
 
 EXAMPLES = Path(__file__).parents[2] / "examples"
 CINDER, BACKEND = CINDER_KIND.resource, BACKEND_KIND.resource
+BACKUP_BACKEND = BACKUP_KIND.resource
 KEY = "AQDHlkVoYx3QKRAAk9m6j4QzG8w2yK0hfr9c6g=="
 
 
@@ -102,7 +105,7 @@ class Harness(Cloud):
         raise AssertionError("the controllers do not converge")
 
     async def _reconcile_all(self, fence):
-        specs, before = (backend_controller(), cinder_controller()), self.client.writes
+        specs, before = (backend_controller(), cinder_controller(), BACKUP_CONTROLLER), self.client.writes
         async with cached_context(self.client, specs, fence, resolver=LoopbackResolver(self.stub_port)) as ctx:
             for kind in (DEPLOYMENT, JOB, SECRET, BACKEND):
                 self._record_writes(ctx, kind)
@@ -148,10 +151,11 @@ class Harness(Cloud):
     async def state(self):
         """Everything that must be the same after a crash."""
         found = {kind.kind: await self.names(kind) for kind in OWNED}
-        for kind in (CINDER, BACKEND):
+        for kind in (CINDER, BACKEND, BACKUP_BACKEND):
             for obj in (await self.client.list(kind, self.namespace)).items:
                 status, meta = obj["status"], obj["metadata"]
                 conditions = {item["type"]: (item["status"], item["reason"]) for item in status["conditions"]}
+                status.get("backupTarget", {}).pop("uid", None)
                 found[meta["name"]] = (
                     {**status, "conditions": conditions},
                     meta.get("annotations") or {},
@@ -174,7 +178,7 @@ async def _with_stub(client):
 
 
 async def _deploy(client):
-    for kind in (CINDER_KIND, BACKEND_KIND):
+    for kind in (CINDER_KIND, BACKEND_KIND, BACKUP_KIND):
         await client.create(CRDS, kind.crd())
         await established(client, kind)
     for obj in (*example("cinder/10-secrets.yaml"), *example("cinder/40-cinder.yaml")):

@@ -16,6 +16,7 @@ ANNOTATION = "cobaltcore.c5c3.io/last-service-remove-nfs-a-job-uid"
 @pytest.fixture
 async def harness(tmp_path):
     async with deployed(tmp_path) as opened:
+        await opened.edit(CINDER, "cinder", volume={"migrateTo": []})
         await opened.attach("nfs-a")
         await opened.attach("nfs-a-b", nfs={"path": "/other"})
         await opened.drive()

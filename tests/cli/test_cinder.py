@@ -25,6 +25,7 @@ KEY_256 = "AgCJZYhqAAAAACAAzN3oJQqLEc18jp4Hl3dbK8N0X2Uzx3PPdMXNmIU6voA="
 EXAMPLES = CASES / "cinder-backend" / "with-status.yaml"
 NFS, RBD = yaml.safe_load_all(EXAMPLES.read_text())
 CINDER = plain(CASES / "cinder-service" / "admission" / "00-minimal" / "given.yaml")["object"]
+CINDER["spec"]["volume"] = {"migrateTo": ["RBD"]}
 READY = condition("Ready", "True", "AllReady")
 FIGURES = {"heartbeatAgeSeconds": 0, "volumes": 3, "totalGiB": 100, "freeGiB": 80}
 BACKENDS = {
@@ -51,7 +52,7 @@ def secret(**content):
 
 
 async def declare(client):
-    cinders, backends = (kind.resource for kind in SYSTEM.kinds)
+    cinders, backends, _ = (kind.resource for kind in SYSTEM.kinds)
     for kind in SYSTEM.kinds:
         await client.apply(resources.CRDS, kind.crd())
     await client.create(resources.NAMESPACES, {"metadata": {"name": "openstack"}})

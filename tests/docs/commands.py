@@ -39,8 +39,10 @@ CINDER = (
     "docs/guides/cinder.md",
     "docs/guides/cinder-rbd.md",
     "docs/guides/cinder-nfs.md",
+    "docs/guides/cinder-backups.md",
     "docs/guides/cinder-troubleshooting.md",
     "docs/guides/cinder-rotate-key.md",
+    "docs/guides/cinder-move.md",
     "docs/guides/cinder-detach.md",
 )
 """Pages that need a Ceph cluster, in this order: each continues from the one before."""

@@ -29,7 +29,7 @@ def test_page_commands_succeed(tmp_path):
         ceph(tmp_path / "ceph") as cluster,
         machine(tmp_path, "--nfs-mount", f"nfs.example.com:/volumes={export}") as up,
     ):
-        for name in ("cinder-backends/rbd.yaml", "cinder/backup.patch"):
+        for name in ("cinder-backends/rbd.yaml", "cinder-backends/backup-rbd.yaml"):
             file = checkout / "examples" / name
             file.write_text(file.read_text().replace("ceph-mon.example.com", cluster.monitor))
         reader = Reader(up, checkout, {"CEPH_CONF": str(cluster.conf), **openstack.client.variables})
@@ -42,8 +42,9 @@ def test_page_commands_succeed(tmp_path):
 
         hosts = {row["Host"] for row in openstack.json("volume", "service", "list") if row["Binary"] == "cinder-volume"}
         assert hosts == {"cinder@nfs-a"}
-        assert len(cluster.images("volumes")) == len(cluster.images("backups")) == 1
-        assert len(list(export.glob("volume-*"))) == 1
+        assert len(cluster.images("backups")) == 1
+        assert cluster.images("volumes") == [], "the volume has moved to the export"
+        assert len(list(export.glob("volume-*"))) == 2
 
 
 def test_guide_explains_every_service_fault():

@@ -22,7 +22,7 @@ from moorage.kube.resources import NAMESPACES
 Doomed = tuple[ResourceType, Key]
 
 _OURS: Final = (
-    ("KeystoneIdentityBackend", "CinderBackend", "DelegatableService"),
+    ("KeystoneIdentityBackend", "CinderBackend", "CinderBackupBackend", "DelegatableService"),
     ("PocketIDOIDCClient",),
     ("PocketIDUserGroup", "PocketIDAPI"),
     ("PocketIDUser",),

@@ -27,6 +27,7 @@ _ALWAYS_KEPT: Final = {
     "ExternalKeystone": "the cloud and the files installed there; it waits for its backends, and its Secrets are deleted",
     "Cinder": "its database and all volumes",
     "CinderBackend": "its volumes, which cannot be managed until the backend is attached again",
+    "CinderBackupBackend": "its backups, which cannot be restored until it is attached again",
 }
 _SERVICE_CHILDREN: Final = (
     "app.kubernetes.io/managed-by=keystone-operator",

@@ -8,11 +8,12 @@ from collections.abc import Iterator, Sequence
 from typing import Literal
 
 from moorage.app.systems import admissions_of
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.unfilled import unfilled
 from moorage.runtime import gitops, manifests
 from moorage.runtime.manifests import Manifest, Note
 from moorage.runtime.offline import Finding, LintResult, kinds_in, lint, path_of
+from moorage.runtime.parsing import value_at
 from moorage.schema import FieldError
 
 _DATA_KINDS = ("Secret", "ConfigMap")
@@ -29,7 +30,8 @@ def lint_files(paths: Sequence[str], old: Sequence[str]) -> LintResult:
 def lint_manifests(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:
     result = _admit(given, stored)
     late = [finding for finding in _release_warnings(result, given) if finding not in result.findings]
-    return result._replace(findings=(*result.findings, *late, *_kind_warnings(given), *_secret_warnings(result, given)))
+    late += (*_kind_warnings(given), *_migration_warnings(result, given), *_secret_warnings(result, given))
+    return result._replace(findings=(*result.findings, *late))
 
 
 def admit_files(paths: Sequence[str]) -> LintResult:
@@ -131,6 +133,22 @@ def _kind_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:
             yield _finding(item, "warning", path, "Warning", f"{path}: the reference is to a Keystone; {MISSING_KIND}")
 
 
+def _migration_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:
+    """Warn once for each Cinder whose volumes cannot move between its backends."""
+    types: dict[Key, list[str]] = {}
+    for obj in result.admitted:
+        if obj["kind"] == "CinderBackend":
+            types.setdefault(key_of(obj)._replace(name=obj["spec"]["cinderRef"]["name"]), []).append(
+                obj["spec"]["type"]
+            )
+    for item in given:
+        if item.kind == "Cinder" and item.key in types:
+            from moorage.cinder.validation import migration_warnings
+
+            for text in migration_warnings(value_at(item.object, "spec", "volume", "migrateTo"), types[item.key]):
+                yield _finding(item, "warning", path_of(text), "Warning", text)
+
+
 def _secret_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:
     """Report problems with the input's Secrets on the resources that reference them."""
     places = {(item.kind, item.key): item for item in reversed(given)}
@@ -147,7 +165,7 @@ def _unusable_secrets(result: LintResult) -> Iterator[tuple[str, Key, str]]:
 
         for key, why in keystone.find_secret_warnings(result.admitted, result.others):
             yield "KeystoneIdentityBackend", key, why
-    if kinds & {"Cinder", "CinderBackend"}:
+    if kinds & {"Cinder", "CinderBackend", "CinderBackupBackend"}:
         from moorage.cinder import secret_warnings as cinder
 
         yield from cinder.find_secret_warnings(result.admitted, result.others)

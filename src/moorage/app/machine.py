@@ -21,6 +21,7 @@ from moorage.app.local_connection import local_connection
 from moorage.app.machine_state import State, in_state
 from moorage.app.systems import ADMISSIONS, CONTROLLERS, KINDS
 from moorage.cinder.backend import controller as cinder_backends
+from moorage.cinder.service import controller as cinder_service
 from moorage.core.addresses import Network
 from moorage.core.errors import ExternalError, InputError, StorageError
 from moorage.core.meta import JsonObject
@@ -86,8 +87,8 @@ async def _run(options: UpOptions, lock: int) -> None:
         operator_options = Options(
             local=True, metrics_bind=options.metrics_bind, admissions=ADMISSIONS, allowed=options.allowed
         )
-        backends = cinder_backends.build_controller(options.nfs_mounts)
-        controllers = [backends if spec.kind is backends.kind else spec for spec in CONTROLLERS]
+        mounting = [module.build_controller(options.nfs_mounts) for module in (cinder_service, cinder_backends)]
+        controllers = [next((ours for ours in mounting if ours.kind is spec.kind), spec) for spec in CONTROLLERS]
         operator = Operator(controllers, client, operator_options)
         handlers.operator = operator
         settings = NodeOptions(recipes=(*options.images, *IMAGES), say=click.echo, publications=options.publications)

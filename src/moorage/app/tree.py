@@ -7,6 +7,7 @@ from typing import Any
 
 from moorage.app.status import explanation, state_of
 from moorage.cinder.types.backend import KIND as CINDER_BACKEND
+from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.workload.names import backend_label, bounded
 from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, Key, key_of, owners_of
@@ -58,7 +59,9 @@ async def _listed(client: Client, resource: Any, namespace: str) -> list[JsonObj
 async def _bound(client: Client, resource: Any, namespace: str) -> list[JsonObject]:
     """List the resources that could be attached to one of this kind."""
     if resource.kind == "Cinder":
-        return await _listed(client, CINDER_BACKEND.resource, namespace)
+        return [
+            obj for kind in (CINDER_BACKEND, BACKUP_BACKEND) for obj in await _listed(client, kind.resource, namespace)
+        ]
     if resource == EXTERNAL_KEYSTONES:
         return await _listed(client, IDENTITY_BACKEND.resource, namespace)
     if resource.kind != "PocketIDInstance":
@@ -94,7 +97,7 @@ def _is_attached(item: JsonObject, root: JsonObject) -> bool:
         return not owners_of(item) and key_of(root) in keystones_named_by(item) and retention_of(root).includes(item)
     if root["kind"] == EXTERNAL_KEYSTONES.kind:
         return is_external(item) and keystone_key(item) == key_of(root)
-    if item["kind"] == CINDER_BACKEND.kind:
+    if item["kind"] in (CINDER_BACKEND.kind, BACKUP_BACKEND.kind):
         return _cinder_of(item) == key_of(root).name
     bound = (item.get("status") or {}).get("instance")
     return bool(bound and Key(bound["namespace"], bound["name"]) == key_of(root))
@@ -140,7 +143,7 @@ def _summary(obj: JsonObject) -> str:
         case "Job":
             done = status.get("succeeded", 0)
             return "complete" if done else f"{status.get('active', 0)} active, {status.get('failed', 0)} failed"
-        case "CinderBackend" | "KeystoneIdentityBackend":
+        case "CinderBackend" | "CinderBackupBackend" | "KeystoneIdentityBackend":
             reason, message = explanation(state_of(obj))
             return ": ".join(filter(None, ("ready" if reason == "AllReady" else reason, message)))
         case kind if kind.startswith("PocketID"):

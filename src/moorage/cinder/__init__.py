@@ -1,4 +1,4 @@
-"""The Cinder and CinderBackend resources and their controllers.
+"""The Cinder, CinderBackend and CinderBackupBackend resources and their controllers.
 
 Modules load lazily, so that `moorage lint` does not import the HTTP stack.
 """
@@ -9,4 +9,6 @@ from typing import Final
 
 from moorage.runtime.system import System
 
-SYSTEM: Final = System(__name__, {"Cinder": "service", "CinderBackend": "backend"}, access="rbac")
+SYSTEM: Final = System(
+    __name__, {"Cinder": "service", "CinderBackend": "backend", "CinderBackupBackend": "backup_backend"}, access="rbac"
+)

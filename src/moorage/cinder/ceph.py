@@ -14,6 +14,9 @@ from .types.ceph import CephPool
 
 USER_KEY: Final = "userKey"
 CONFIG_DIR: Final = "/etc/ceph"
+CONNECT_TIMEOUT: Final = {"name": "CEPH_ARGS", "value": "--client_mount_timeout=15"}
+"""Bounds the connections that os-brick opens to move or back up a volume. Each blocks the whole service, by default for
+five minutes, and some refused logins look like an unreachable monitor."""
 _HEADER: Final = struct.Struct("<HIIH")
 """A key's type, creation time in seconds and nanoseconds, and length."""
 _LENGTHS: Final = {1: 16, 2: 32}
@@ -61,6 +64,11 @@ def _hint(text: bytes) -> str:
 
 def config_name(pool: CephPool) -> str:
     return f"{pool.cluster_name}.conf"
+
+
+def backend_config_name(backend: str) -> str:
+    """A name for a backend's ceph.conf that is the same in every pod. Cluster names have no dot, so it is unique."""
+    return f"{backend}.backend.conf"
 
 
 def keyring_name(cluster: str, user: str) -> str:

@@ -1,4 +1,4 @@
-"""Cache indices that both Cinder controllers use."""
+"""Cache indices that the Cinder controllers share."""
 
 from __future__ import annotations
 
@@ -11,6 +11,7 @@ from moorage.runtime.parsing import text_at
 from moorage.runtime.spec import Index
 
 from .types.backend import KIND as BACKEND
+from .types.backup_backend import KIND as BACKUP_BACKEND
 from .workload.names import backend_label, bounded
 
 BACKENDS_OF: Final = "cinder/backends-of"
@@ -21,6 +22,10 @@ BACKENDS_BY_LABEL: Final = "cinder/backends-by-label"
 """Backends by `namespace/` and the label value on their children."""
 BACKEND_CHILDREN: Final = "cinder/backend-children"
 """The children of backends, by their Cinder's UID and by `UID/label value`."""
+BACKUP_BACKENDS_OF: Final = "cinder/backup-backends-of"
+"""Backup backends by their Cinder's `namespace/name`."""
+BACKUP_BACKENDS_WITH_KEY: Final = "cinder/backup-backends-with-key"
+"""Backup backends by their key Secret's `namespace/name`."""
 BACKEND_CHILD_KINDS: Final = (DEPLOYMENT, JOB, SECRET)
 
 
@@ -48,4 +53,8 @@ INDICES: Final = (
     Index(BACKEND.resource, BACKENDS_WITH_KEY, _key_secret, declared=True),
     Index(BACKEND.resource, BACKENDS_BY_LABEL, _label, declared=True),
     *(Index(kind, BACKEND_CHILDREN, _owner_and_backend) for kind in BACKEND_CHILD_KINDS),
+)
+BACKUP_INDICES: Final = (
+    Index(BACKUP_BACKEND.resource, BACKUP_BACKENDS_OF, lambda backend: [str(parent_key(backend))], declared=True),
+    Index(BACKUP_BACKEND.resource, BACKUP_BACKENDS_WITH_KEY, _key_secret, declared=True),
 )

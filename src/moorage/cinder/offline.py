@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.outcome import Stalled
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault
 from moorage.openstack import workloads
@@ -15,21 +16,26 @@ from moorage.render.bundle import Bundle
 from . import ceph
 from .backend import manifests as backend_manifests
 from .backend.render import Unrenderable, render_files
+from .indices import parent_key
 from .service import manifests
 from .service.attached import AttachedBackend
 from .service.backup import BackupFiles, backup_deployment, backup_files
+from .service.backup_target import BackupTarget, backup_target
 from .service.credentials import Secrets, secret_names
+from .service.migration import migration_secret
 from .service.network import network_policy
 from .service.render import SharedObjects, render_shared
+from .service.storage_access import MountedFiles, storage_access
 from .types.backend import KIND as BACKEND
 from .types.backend import CinderBackend
+from .types.backup_backend import KIND as BACKUP_BACKEND
 from .types.service import KIND as CINDER
 from .types.service import Cinder
 from .workload.baseline import Baseline
 
 
 def render(objects: Sequence[JsonObject], others: Iterable[JsonObject]) -> Rendered:
-    """Render the children of the admitted Cinders and CinderBackends, with the Secrets and ConfigMaps in `others`."""
+    """Render the children of the admitted Cinders and their backends, with the Secrets and ConfigMaps in `others`."""
     references, output = References(others), Output()
     cinders = {key_of(obj): CINDER.parse(obj).resolved() for obj in _of_kind(objects, CINDER.kind)}
     attached: dict[Key, list[AttachedBackend]] = {key: [] for key in cinders}
@@ -48,8 +54,19 @@ def render(objects: Sequence[JsonObject], others: Iterable[JsonObject]) -> Rende
             attached[parent].append(AttachedBackend({**obj, "status": {"volumeService": service}}))
         elif isinstance(found, Bundle):
             output.skip(BACKEND.kind, backend.key, f'Cinder "{parent.name}" is not among the files, or was refused')
+    targets: dict[Key, list[JsonObject]] = {key: [] for key in cinders}
+    for obj in _of_kind(objects, BACKUP_BACKEND.kind):
+        if (parent := parent_key(obj)) in cinders:
+            targets[parent].append(obj)
+        else:
+            output.skip(
+                BACKUP_BACKEND.kind, key_of(obj), f'Cinder "{parent.name}" is not among the files, or was refused'
+            )
     for key, cinder in cinders.items():
-        baseline = _render_cinder(cinder, attached[key], references, output)
+        mounted = {item.name: files[name].data for item in attached[key] if (name := key_of(item.stored)) in files}
+        baseline = _render_cinder(
+            cinder, attached[key], mounted, backup_target(cinder, targets[key]), references, output
+        )
         for item in attached[key]:
             backend = BACKEND.parse({**item.stored, "status": {}})
             if baseline is not None and (bundle := files.get(backend.key)):
@@ -74,10 +91,15 @@ def _backend_files(backend: CinderBackend, references: References) -> Bundle | s
 
 
 def _render_cinder(
-    cinder: Cinder, backends: Sequence[AttachedBackend], references: References, output: Output
+    cinder: Cinder,
+    backends: Sequence[AttachedBackend],
+    mounted: MountedFiles,
+    target: BackupTarget | None,
+    references: References,
+    output: Output,
 ) -> Baseline | None:
     spec, namespace = cinder.spec, cinder.metadata.namespace
-    names = [*secret_names(spec), *(backend.text("rbd", "keySecretRef", "name") for backend in backends)]
+    names = [*secret_names(spec), *([target.pool.key_secret_ref.name] if target and target.pool else [])]
     secrets: Secrets = {name: references.secret(namespace, name) for name in names}
     policy = spec.policy_overrides.config_map_ref if spec.policy_overrides else None
     shared = render_shared(
@@ -88,22 +110,24 @@ def _render_cinder(
         return None
     output.add_files(namespace, shared.config)
     output.children += [action.manifest for action in shared.children(cinder)]
-    output.children += filter(None, _workloads(cinder, shared.baseline, backends))
-    backup = backup_files(cinder, backends, secrets)
+    output.children += filter(None, _workloads(cinder, shared.baseline))
+    output.children += filter(
+        None, [network_policy(cinder, backends, target), migration_secret(cinder, storage_access(backends, mounted))]
+    )
+    backup = backup_files(cinder, target, backends, mounted, secrets) if target else None
     if isinstance(backup, BackupFiles):
         output.add_files(namespace, backup.bundle)
         output.children.append(backup.bundle.secret(namespace, cinder.ref, cinder.instance.labels))
-        output.children.append(backup_deployment(cinder, shared.baseline, backup.bundle))
+        output.children.append(backup_deployment(cinder, shared.baseline, backup))
     elif backup is not None:
-        output.skip(CINDER.kind, cinder.key, f"spec.backup.ceph.keySecretRef: {backup}")
+        output.skip(CINDER.kind, cinder.key, backup.message if isinstance(backup, Stalled) else str(backup))
     return shared.baseline
 
 
-def _workloads(cinder: Cinder, baseline: Baseline, backends: Sequence[AttachedBackend]) -> Iterator[JsonObject | None]:
+def _workloads(cinder: Cinder, baseline: Baseline) -> Iterator[JsonObject | None]:
     for build in (manifests.db_sync, manifests.bootstrap, manifests.scheduler, manifests.api, manifests.db_purge):
         yield build(cinder, baseline)
     yield workloads.service(cinder.instance)
     yield manifests.disruption_budget(cinder)
     for feature in common_features(cinder.instance, cinder.spec).values():
         yield from (need.manifest for need in feature.needs)
-    yield network_policy(cinder, backends)

@@ -15,7 +15,11 @@ from moorage.runtime.parsing import text_at
 
 from . import ceph
 
-_POOLS: Final = {"CinderBackend": ("spec", "rbd"), "Cinder": ("spec", "backup", "ceph")}
+_POOLS: Final = {
+    "CinderBackend": ("spec", "rbd"),
+    "CinderBackupBackend": ("spec", "rbd"),
+    "Cinder": ("spec", "backup", "ceph"),
+}
 
 
 def find_secret_warnings(

@@ -26,7 +26,7 @@ SECURITY_CONTEXT: Final = {
     "capabilities": {"drop": ["ALL"]},
 }
 REQUIRED: Final = "requiredDuringSchedulingIgnoredDuringExecution"
-_SECRET_MODE: Final = 0o400
+SECRET_MODE: Final = 0o400
 _DEFAULT_RESOURCES: Final = {
     "requests": {"cpu": "100m", "memory": "256Mi"},
     "limits": {"cpu": "500m", "memory": "512Mi"},
@@ -57,7 +57,7 @@ def config_volume(profile: ServiceProfile, config_map: str) -> Volume:
 def secret_volume(name: str, path: str, secret: str, files: Mapping[str, str] | None = None) -> Volume:
     """Mount a Secret. `files` maps file names to data keys; by default, each key is a file."""
     items = [{"key": key, "path": file} for file, key in sorted((files or {}).items())]
-    source = {"secretName": secret, "defaultMode": _SECRET_MODE, **({"items": items} if items else {})}
+    source = {"secretName": secret, "defaultMode": SECRET_MODE, **({"items": items} if items else {})}
     return Volume(name, path, {"secret": source})
 
 

@@ -19,11 +19,12 @@ from moorage.cinder.types.backend import KIND as BACKEND_KIND
 from moorage.cinder.types.service import KIND as CINDER_KIND
 from moorage.demo.servers.ceph import Ceph, ceph
 from moorage.kube import resources
+from moorage.runtime.projection import rolled_out
 
 EXAMPLES = Path(__file__).parents[3] / "examples"
 CINDER, BACKEND = CINDER_KIND.resource, BACKEND_KIND.resource
 NFS_SERVER = "localhost"
-EXPORTS = ("a", "b", "locked")
+EXPORTS = ("a", "b", "locked", "backups")
 PASSWORD = "pa$$word %s $state_path \\$ \"'"
 """Contains everything that oslo.config, a URL or the kubelet could expand."""
 
@@ -63,6 +64,22 @@ class Session(Cloud):
 
     async def up(self, name):
         return await self.until(BACKEND, name, holds("ServiceUp"))
+
+    async def restarted(self, name, old_secret):
+        """Wait until the backend runs with other files than those of `old_secret`."""
+        await self.until(BACKEND, name, lambda obj: obj["status"]["volumeService"]["projectionSecret"] != old_secret)
+        return await self.up(name)
+
+    async def migrate_to(self, types, backends=()):
+        """Turn migration on, and wait until the running `backends` have restarted with it."""
+        await self.client.patch(CINDER, self.key("cinder"), {"spec": {"volume": {"migrateTo": types}}})
+        for name in backends:
+            await self.until(
+                resources.DEPLOYMENTS,
+                f"cinder-volume-{name}",
+                lambda obj: "cinder-migration" in str(obj["spec"]) and rolled_out(obj),
+            )
+            await self.up(name)
 
     async def detach(self, *names):
         for name in names:

@@ -32,6 +32,7 @@ STARTERS: Final = {
     "cinder": Starter("cinder"),
     "nfs": Starter("nfs"),
     "rbd": Starter("rbd"),
+    "cinderbackupbackend": Starter("backups"),
     "delegatableservice": Starter("heat"),
     "pocketidinstance": Starter("main", "pocket-id"),
     "pocketidoidcclient": Starter("my-app", "pocket-id"),

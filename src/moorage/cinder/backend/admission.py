@@ -4,20 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import suppress
+from functools import partial
 from typing import Final
 
 from pydantic import ValidationError
 
 from moorage.cinder import catalog
-from moorage.cinder.types import service
-from moorage.cinder.types.backend import DEFAULT_MOUNT_OPTIONS, KIND, CinderBackend, CinderBackendSpec, Nfs
-from moorage.cinder.validation import check_ceph_pool
-from moorage.core.invisible import has_invisible
+from moorage.cinder.types.backend import KIND, CinderBackend, CinderBackendSpec
+from moorage.cinder.validation import check_options, check_storage, cinder_of
 from moorage.core.jsoncopy import copied
-from moorage.core.meta import JsonObject, ResourceType
+from moorage.core.meta import JsonObject
 from moorage.openstack.options import check_option, is_stored
-from moorage.runtime.parsing import text_at, value_at
-from moorage.schema.fielderror import FieldError, forbidden, invalid
+from moorage.runtime.parsing import value_at
+from moorage.schema.fielderror import FieldError, invalid
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict
 from moorage.schema.structural import blocks_rules
 
@@ -28,7 +27,6 @@ MAX_NAME: Final = 35
 """The name part of the annotation `last-service-remove-<name>-job-uid` may have 63 characters."""
 MAX_NAMES: Final = 47
 """The name of the Job `<cinder>-<name>-service-remove` becomes a label value, which may have 63 characters."""
-_SINGLE_LINE: Final = "must not contain newline, carriage-return or other control characters"
 
 
 def default(obj: JsonObject) -> JsonObject:
@@ -50,13 +48,7 @@ def _findings(backend: CinderBackend, review: Review) -> Iterator[Finding]:
     spec = backend.spec
     if review.operation == "CREATE":
         yield from _check_name(backend.metadata.name, spec.cinder_ref.name)
-    if (spec.type == "NFS") != (spec.nfs is not None) or (spec.type == "RBD") != (spec.rbd is not None):
-        yield invalid("spec", spec.type, "set exactly the block that matches type: nfs for NFS, rbd for RBD")
-    if spec.nfs is not None:
-        yield from _check_export(spec.nfs)
-        yield from _check_mount_options(spec.nfs.mount_options)
-    if spec.rbd is not None:
-        yield from check_ceph_pool("spec.rbd", spec.rbd)
+    yield from check_storage(spec.type, spec.nfs, spec.rbd)
     yield from _check_extra_options(spec, review.old)
     yield from _edit_warnings(spec, review.old)
     yield from _cache_warnings(spec, review.parent)
@@ -76,42 +68,6 @@ def _check_name(name: str, cinder: str) -> Iterator[FieldError]:
         yield invalid(path, name, detail)
 
 
-def _check_export(nfs: Nfs) -> Iterator[Finding]:
-    if not (nfs.server[:1].isalnum() and nfs.server[-1:].isalnum()):
-        yield invalid("spec.nfs.server", nfs.server, "must start and end with a letter or a digit")
-    if "\\" in nfs.path:
-        detail = "must not contain a backslash: the driver reads \\040 as a space and would use another export"
-        yield invalid("spec.nfs.path", nfs.path, detail)
-    if nfs.path != "/" and {"", ".", ".."} & set(nfs.path.split("/")[1:]):
-        yield "spec.nfs.path: has //, . or .., or ends with /; write it as the server exports it, because volumes record it"
-
-
-def _check_mount_options(text: str) -> Iterator[Finding]:
-    path = "spec.nfs.mountOptions"
-    if has_invisible(text):
-        yield invalid(path, text, _SINGLE_LINE)
-        return
-    if text.lstrip().startswith("-"):
-        yield invalid(path, text, f"must not start with -; list only the options, such as {DEFAULT_MOUNT_OPTIONS}")
-        return
-    if not text:
-        yield f"{path}: is empty, so the kernel's defaults apply, including a hard mount; leave the field out for a soft one"
-        return
-    if any(char.isspace() for char in text):
-        yield f"{path}: contains whitespace, which mount may refuse; separate the options with commas only"
-    pairs = [option.strip().partition("=") for option in text.split(",")]
-    names = [name for name, _, _ in pairs]
-    # The last of these options wins.
-    mode = next((name for name in reversed(names) if name in ("hard", "soft", "softerr")), "hard")
-    if mode == "hard":
-        yield f"{path}: a hard mount blocks the volume service while the server is unreachable; use soft"
-    versions = [value for name, _, value in pairs if name in ("vers", "nfsvers")]
-    if not versions:
-        yield f"{path}: names no NFS version, so each mount negotiates one; add nfsvers=4.1"
-    elif versions[-1] == "3" and "nolock" not in names:
-        yield f"{path}: NFSv3 locking needs rpc.statd, which the pod does not run; add nolock, or use nfsvers=4.1"
-
-
 def _edit_warnings(spec: CinderBackendSpec, old: JsonObject | None) -> Iterator[str]:
     if old is not None:
         with suppress(ValidationError):  # this update repairs an unparseable stored object
@@ -119,21 +75,12 @@ def _edit_warnings(spec: CinderBackendSpec, old: JsonObject | None) -> Iterator[
 
 
 def _check_extra_options(spec: CinderBackendSpec, old: JsonObject | None) -> Iterator[Finding]:
-    """Messages leave out the values, which may be passwords."""
-    for key, value in sorted((spec.extra_options or {}).items()):
-        path = f"spec.extraOptions[{key}]"
-        if not options.KEY.fullmatch(key):
-            yield invalid("spec.extraOptions", key, "an option name may contain only letters, digits and _")
-        elif why := options.denial(spec.type, key):
-            yield forbidden(path, f"{why}; remove it")
-        elif has_invisible(value):
-            yield forbidden(path, f"the value {_SINGLE_LINE}")
-        else:
-            stored = is_stored(old, value, "extraOptions", key)
-            yield from check_option(
-                catalog.BACKEND_TYPES, path, catalog.driver_section(spec.type), key, value, stored=stored
-            )
-            yield from _option_warnings(path, key, value)
+    def check_value(path: str, key: str, value: str) -> Iterator[Finding]:
+        section, stored = catalog.driver_section(spec.type), is_stored(old, value, "extraOptions", key)
+        yield from check_option(catalog.BACKEND_TYPES, path, section, key, value, stored=stored)
+        yield from _option_warnings(path, key, value)
+
+    return check_options(spec.extra_options or {}, partial(options.denial, spec.type), check_value)
 
 
 def _option_warnings(path: str, key: str, value: str) -> Iterator[str]:
@@ -156,11 +103,6 @@ def _cache_warnings(spec: CinderBackendSpec, cinder: JsonObject | None) -> Itera
         yield f"{path}: the cache stays inactive until Cinder {name} sets spec.internalTenant"
 
 
-def _cinder_of(obj: JsonObject) -> tuple[ResourceType, str] | None:
-    name = text_at(obj, "spec", "cinderRef", "name")
-    return (service.KIND.resource, name) if name else None
-
-
 ADMISSION: Final = Admission(
-    KIND, default, validate, parent=_cinder_of, meets=overlaps.overlap_keys, agrees=overlaps.agreements
+    KIND, default, validate, parent=cinder_of, meets=overlaps.overlap_keys, agrees=overlaps.agreements
 )

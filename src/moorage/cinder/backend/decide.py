@@ -48,7 +48,7 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
         # A held key holds back the backend's other edits, but not those of the Cinder, such as an upgrade.
         backend, mounted = (running_backend(state), state.mounted_secret) if hold else (state.backend, None)
         deployment = manifests.volume_deployment(
-            cinder, backend, state.baseline, mounted or files.name, state.host_mount
+            cinder, backend, state.baseline, mounted or files.name, state.host_mounts
         )
         secret = Project(SECRET, manifests.projection_secret(cinder, state.backend, files))
         return Plan("VolumeService", (*_tampered(state, files), secret, Ensure(DEPLOYMENT, deployment)))

@@ -14,12 +14,14 @@ _ZONE: Final = "backend_availability_zone"
 _STRANDED: Final = (
     "existing {0} do not move, so Cinder can no longer use them, and deleting them leaves their data behind"
 )
-_FIX: Final = "; attach the new storage as another backend and migrate the volumes"
+_FIX: Final = (
+    "; attach the new storage as another backend and move the volumes, which needs the Cinder's spec.volume.migrateTo"
+)
 
 
 def spec_edits(old: CinderBackendSpec, new: CinderBackendSpec) -> Iterator[Edit]:
     if old.nfs and new.nfs:
-        yield from _export_edits(old.nfs.share, new.nfs.share)
+        yield from export_edits(old.nfs.share, new.nfs.share, "volumes")
     if old.rbd and new.rbd:
         yield from pool_edits("spec.rbd", old.rbd, new.rbd, "volumes")
     before, after = ((spec.extra_options or {}).get(_ZONE, "") for spec in (old, new))
@@ -32,7 +34,7 @@ def mounted_edits(files: Mapping[str, bytes], name: str, spec: CinderBackendSpec
     """Compare a backend's storage with the one in the files that its Deployment mounts."""
     text = {file: content.decode(errors="replace") for file, content in files.items() if file != "keyring"}
     if spec.nfs and "shares" in text:
-        return list(_export_edits(text["shares"].strip(), spec.nfs.share))
+        return list(export_edits(text["shares"].strip(), spec.nfs.share, "volumes"))
     pool = read_ini(text.get("backend.conf", "")).get(name, {}).get("rbd_pool")
     monitors = read_ini(text.get("ceph.conf", "")).get("global", {}).get("mon_host")
     if not (spec.rbd and pool and monitors):
@@ -42,7 +44,7 @@ def mounted_edits(files: Mapping[str, bytes], name: str, spec: CinderBackendSpec
 
 
 def pool_edits(path: str, old: CephPool, new: CephPool, what: str) -> Iterator[Edit]:
-    effect = _STRANDED.format(what) + (_FIX if what == "volumes" else "; restore or delete them first")
+    effect = _stranding(what)
     if old.pool != new.pool:
         yield Edit(f"{path}.pool", old.pool, new.pool, effect)
     if not _hosts(old.monitors) & _hosts(new.monitors):
@@ -50,12 +52,16 @@ def pool_edits(path: str, old: CephPool, new: CephPool, what: str) -> Iterator[E
         yield Edit(f"{path}.monitors", before, after, f"unless this is the same Ceph cluster, {effect}")
 
 
+def _stranding(what: str) -> str:
+    return _STRANDED.format(what) + (_FIX if what == "volumes" else "; restore or delete them first")
+
+
 def _hosts(monitors: Sequence[str]) -> set[str]:
     return {monitor.partition(":")[0].lower() for monitor in monitors}
 
 
-def _export_edits(old: str, new: str) -> Iterator[Edit]:
+def export_edits(old: str, new: str, what: str) -> Iterator[Edit]:
     """Each volume records the export as it was written, so even another name of the same server strands it."""
     for field, before, after in zip(("server", "path"), old.split(":", 1), new.split(":", 1), strict=False):
         if before != after:
-            yield Edit(f"spec.nfs.{field}", before, after, _STRANDED.format("volumes") + _FIX)
+            yield Edit(f"spec.nfs.{field}", before, after, _stranding(what))

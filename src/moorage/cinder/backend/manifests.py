@@ -2,36 +2,28 @@
 
 from __future__ import annotations
 
-import hashlib
+from collections.abc import Mapping
 from typing import Final
 
 from moorage.cinder import ceph
 from moorage.cinder.types.backend import CinderBackend, Nfs
 from moorage.cinder.types.ceph import CephPool
 from moorage.cinder.types.service import Cinder
-from moorage.cinder.workload import names, pods
+from moorage.cinder.workload import exports, names, pods
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.monitor import (
-    MOUNT_ERROR,
-    MOUNT_STATUS,
     Export,
     monitor_container,
     service_probes,
-    sidecar,
 )
 from moorage.core.meta import JsonObject
 from moorage.openstack.kinds import JOB
-from moorage.openstack.pods import Volume, secret_volume
+from moorage.openstack.pods import SECRET_MODE, Volume, secret_volume
 from moorage.render.bundle import Bundle
 
-from .render import BACKEND_DIR, MOUNT_BASE, OVERLAY_DIR
+from .render import BACKEND_DIR, OVERLAY_DIR
 
 BACKEND_VOLUME: Final = "backend"
-_MOUNTS: Final = Volume("mounts", MOUNT_BASE, {"emptyDir": {"medium": "Memory"}}, read_only=False)
-"""Holds the mount point. It must be a tmpfs: if a killed sidecar leaves the export mounted, the kubelet would empty an
-ordinary emptyDir recursively, volumes included. A tmpfs it first unmounts, which fails while the export is mounted."""
-_STABLE_USER: Final = "moorage.internal/stable-user"
-"""Makes the one-machine node run every generation of a pod as the same host user."""
 
 
 def labels(cinder: Cinder, backend: CinderBackend, component: str) -> dict[str, str]:
@@ -43,30 +35,33 @@ def projection_secret(cinder: Cinder, backend: CinderBackend, files: Bundle) -> 
     return files.secret(cinder.metadata.namespace, cinder.ref, marks)
 
 
-def mount_point(nfs: Nfs) -> str:
-    """The directory in which the driver expects the export. It skips its own mount if one is there."""
-    return f"{MOUNT_BASE}/{hashlib.md5(nfs.share.encode(), usedforsecurity=False).hexdigest()}"
-
-
 def volume_deployment(
-    cinder: Cinder, backend: CinderBackend, baseline: Baseline, secret: str, host_mount: str | None = None
+    cinder: Cinder,
+    backend: CinderBackend,
+    baseline: Baseline,
+    secret: str,
+    host_mounts: Mapping[str, str] | None = None,
 ) -> JsonObject:
-    """Build the Deployment. `host_mount` is a directory in which the host has already mounted the NFS export."""
+    """Build the Deployment. In one-machine mode, `host_mounts` has the directory of each export that the host mounts."""
     instance = pods.instance_of(cinder, baseline)
     settings = pods.with_defaults(cinder.spec.volume.deployment, copies_data=True)
     files = (f"{BACKEND_DIR}/backend.conf", f"{OVERLAY_DIR}/volume.conf")
     container = pods.rpc_container(instance, baseline, settings, "cinder-volume", files)
+    container["env"].append(ceph.CONNECT_TIMEOUT)
+    if cinder.spec.volume.migrates_to_rbd and backend.spec.type == "RBD":
+        # The source of a move opens the path that the destination reports, so each backend needs its own.
+        path = f"{ceph.CONFIG_DIR}/{ceph.backend_config_name(backend.metadata.name)}"
+        container["env"].append({"name": f"OS_{backend.metadata.name.upper()}__RBD_CEPH_CONF", "value": path})
     stale = cinder.spec.volume.heartbeat_stale_seconds
     container |= service_probes(stale)
-    volumes = _file_volumes(backend, secret)
+    volumes = [*_file_volumes(backend, secret), *_ceph_volumes(cinder, backend, secret)]
     template = pods.service_template(instance, baseline, settings, names.VOLUME, container, volumes)
     pods.mount_sudo(template)
     host, keyring = names.host(instance.name, backend.metadata.name), [item for item in volumes if item.name == "ceph"]
     monitor = monitor_container(instance, baseline, host, _storage(backend), stale, keyring)
     if (resources := cinder.spec.volume.sidecar_resources) is not None:
         monitor["resources"] = resources.to_wire()
-    if backend.spec.type == "NFS" and backend.spec.nfs is not None:
-        _add_export(template, monitor, backend.spec.nfs, host_mount)
+    _add_exports(template, monitor, cinder, backend.spec.nfs if backend.spec.type == "NFS" else None, host_mounts)
     template["spec"]["initContainers"].append(monitor)
     selector = labels(cinder, backend, names.VOLUME)
     template["metadata"]["labels"] |= selector
@@ -77,17 +72,34 @@ def volume_deployment(
     return manifest
 
 
+def mounted_secret(deployment: JsonObject | None) -> str | None:
+    """The name of the projection Secret in a volume Deployment."""
+    volumes = (deployment["spec"]["template"]["spec"].get("volumes") or ()) if deployment else ()
+    return next((item.get("secret", {}).get("secretName") for item in volumes if item["name"] == BACKEND_VOLUME), None)
+
+
 def _file_volumes(backend: CinderBackend, secret: str) -> list[Volume]:
     spec = backend.spec
     shares = {f"{backend.metadata.name}.shares": "shares"} if spec.type == "NFS" else {}
-    volumes = [
+    return [
         secret_volume(BACKEND_VOLUME, BACKEND_DIR, secret, {"backend.conf": "backend.conf", **shares}),
         secret_volume("overlay", OVERLAY_DIR, secret, {"volume.conf": "volume.conf"}),
     ]
-    if spec.type == "RBD" and (rbd := spec.rbd) is not None:
-        files = {ceph.config_name(rbd): "ceph.conf", ceph.keyring_name(rbd.cluster_name, rbd.user): "keyring"}
-        volumes.append(secret_volume("ceph", ceph.CONFIG_DIR, secret, files))
-    return volumes
+
+
+def _ceph_volumes(cinder: Cinder, backend: CinderBackend, secret: str) -> list[Volume]:
+    """Fill /etc/ceph with the backend's own files, and for migration with those of the other backends."""
+    rbd = backend.spec.rbd if backend.spec.type == "RBD" else None
+    own = {ceph.config_name(rbd): "ceph.conf", ceph.keyring_name(rbd.cluster_name, rbd.user): "keyring"} if rbd else {}
+    if not cinder.spec.volume.migrates_to_rbd:
+        return [secret_volume("ceph", ceph.CONFIG_DIR, secret, own)] if own else []
+    sources: list[JsonObject] = [{"secret": {"name": _migration_secret(cinder), "optional": True}}]
+    if own:  # last, because of two files with one name the later is used
+        own[ceph.backend_config_name(backend.metadata.name)] = "ceph.conf"
+        sources.append(
+            {"secret": {"name": secret, "items": [{"key": own[path], "path": path} for path in sorted(own)]}}
+        )
+    return [Volume("ceph", ceph.CONFIG_DIR, {"projected": {"defaultMode": SECRET_MODE, "sources": sources}})]
 
 
 def _storage(backend: CinderBackend) -> CephPool | Export:
@@ -95,27 +107,23 @@ def _storage(backend: CinderBackend) -> CephPool | Export:
     if spec.type == "RBD" and spec.rbd is not None:
         return spec.rbd
     assert spec.nfs is not None  # otherwise the files could not be rendered
-    return Export(spec.nfs.share, mount_point(spec.nfs))
+    return Export(spec.nfs.share, exports.mount_point(spec.nfs.share))
 
 
-def _add_export(template: JsonObject, monitor: JsonObject, nfs: Nfs, host_mount: str | None) -> None:
-    """Make the export visible to the service and the monitor, which stay unprivileged."""
-    pod = template["spec"]
-    if host_mount is not None:
-        export = Volume("export", mount_point(nfs), {"hostPath": {"path": host_mount, "type": "Directory"}}, False)
-        template["metadata"]["annotations"][_STABLE_USER] = "true"
-        volumes, shared = [export], export.mount
-    else:
-        command = pods.script("mount_nfs.py", nfs.share, mount_point(nfs), nfs.mount_options, MOUNT_ERROR)
-        mounts = [{**_MOUNTS.mount, "mountPropagation": "Bidirectional"}, MOUNT_STATUS.mount]
-        root = {"privileged": True, "runAsNonRoot": False, "runAsUser": 0}
-        mounter = sidecar("mount", monitor["image"], command, mounts)
-        pod["initContainers"].append({**mounter, "resources": monitor["resources"], "securityContext": root})
-        monitor["volumeMounts"].append({**MOUNT_STATUS.mount, "readOnly": True})
-        volumes, shared = [_MOUNTS, MOUNT_STATUS], {**_MOUNTS.mount, "mountPropagation": "HostToContainer"}
-    pod["volumes"] += [{"name": volume.name, **volume.source} for volume in volumes]
-    for container in (monitor, pod["containers"][0]):
-        container["volumeMounts"].append(shared)
+def _add_exports(
+    template: JsonObject, monitor: JsonObject, cinder: Cinder, own: Nfs | None, host_mounts: Mapping[str, str] | None
+) -> None:
+    """Which other exports the pod gets must not show in its template, or editing one backend would restart all."""
+    others = "NFS" in (cinder.spec.volume.migrate_to or ())
+    if host_mounts is not None and (own is None or own.share in host_mounts):
+        wanted = {share: path for share, path in host_mounts.items() if others or (own and share == own.share)}
+        exports.add_host_mounts(template, monitor, wanted)
+    elif own or others:
+        exports.add_mount_sidecar(template, monitor, own, _migration_secret(cinder) if others else None)
+
+
+def _migration_secret(cinder: Cinder) -> str:
+    return f"{cinder.metadata.name}-{names.MIGRATION}"
 
 
 def removal_job(cinder: Cinder, backend: CinderBackend, baseline: Baseline) -> JsonObject:

@@ -52,7 +52,7 @@ async def observe(
         ),
         stored=conditions.from_wire((obj.get("status") or {}).get("conditions")),
         local=ctx.local,
-        host_mount=host_mounts.get(backend.spec.nfs.share) if backend.spec.nfs else None,
+        host_mounts=host_mounts if ctx.local or host_mounts else None,
     )
     if parent is not None:
         state = await _with_parent(health, ctx, state, parse_cinder(parent))

@@ -2,12 +2,9 @@
 
 from __future__ import annotations
 
-import re
 from typing import Final
 
 from moorage.cinder.types.backend import BackendType
-
-KEY: Final = re.compile(r"[A-Za-z0-9_]+")
 
 _IDENTITY: Final = "is derived from the resource names, because existing volumes are found by it"
 _UNPRIVILEGED: Final = "is fixed, so that the driver works on the export without root"

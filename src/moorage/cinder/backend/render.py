@@ -9,18 +9,18 @@ from typing import Final
 from moorage.cinder import ceph
 from moorage.cinder.catalog import BACKEND_TYPES, driver_section
 from moorage.cinder.types.backend import CinderBackend, Nfs, Rbd
-from moorage.cinder.types.service import PROFILE
+from moorage.cinder.validation import OPTION_NAME
 from moorage.cinder.workload import names
+from moorage.cinder.workload.exports import MOUNT_BASE
 from moorage.core.secret import SecretText
 from moorage.openstack.options import allowed, read_ini, unreadable
 from moorage.render.bundle import Bundle
 from moorage.render.ini import UnsafeValue, encode, render_ini
 
-from .options import KEY, denial
+from .options import denial
 
 BACKEND_DIR: Final = "/etc/cinder/backends.conf.d"
 OVERLAY_DIR: Final = "/etc/cinder/volume.conf.d"
-MOUNT_BASE: Final = f"{PROFILE.state_dir}/mnt"
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +31,9 @@ class Unrenderable:
 
 
 def render_files(
-    backend: CinderBackend, key: SecretText | None, mounted: Mapping[str, bytes] | None = None
+    backend: CinderBackend,
+    key: SecretText | None,
+    mounted: Mapping[str, bytes] | None = None,
 ) -> Bundle | Unrenderable:
     """Render the data of the projection Secret. An RBD backend needs its `key`.
 
@@ -88,7 +90,7 @@ def _running_options(name: str, mounted: Mapping[str, bytes]) -> dict[str, str]:
 def _extra_options(backend: CinderBackend) -> dict[str, str]:
     spec = backend.spec
     options = allowed(spec.extra_options or {}).items()
-    return {key: value for key, value in options if KEY.fullmatch(key) and not denial(spec.type, key)}
+    return {key: value for key, value in options if OPTION_NAME.fullmatch(key) and not denial(spec.type, key)}
 
 
 def _common_options(backend: CinderBackend) -> dict[str, str]:

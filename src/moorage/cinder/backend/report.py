@@ -12,6 +12,7 @@ from moorage.cinder.catalog import unknown_backend_options
 from moorage.cinder.types.service import Phase
 from moorage.cinder.workload import names
 from moorage.cinder.workload.diagnosis import DIAGNOSES
+from moorage.cinder.workload.exports import one_machine_advice
 from moorage.cinder.workload.key_check import CHECKING_KEY, KEY_HELD_BACK
 from moorage.core.conditions import Condition, aggregate, false, find, true
 from moorage.core.edits import CHANGE_HELD_BACK
@@ -98,7 +99,7 @@ def _service_up(state: BackendState) -> Condition:
         message = "; ".join(filter(None, (redact(diagnosis.message), state.pods.obstacle)))
         return _one_machine_fault(state, diagnosis.reason) or false(SERVICE_UP, diagnosis.reason, message)
     if rolled_out(deployment):
-        return true(SERVICE_UP, "ServiceUp", _not_nfs(state))
+        return true(SERVICE_UP, "ServiceUp", "; ".join(filter(None, (_not_nfs(state), _unmounted(state)))))
     stuck = failure or any(
         (item["type"], item["status"]) in (("ReplicaFailure", "True"), ("Progressing", "False"))
         for item in (deployment.get("status") or {}).get("conditions") or ()
@@ -113,8 +114,7 @@ def _one_machine_fault(state: BackendState, reason: str) -> Condition | None:
     if not state.local or nfs is None:
         return None
     if state.host_mount is None:
-        fix = f"mount it on the host and start `moorage up --nfs-mount {nfs.share}=FOLDER`"
-        return false(SERVICE_UP, "MountRefused", f"pods cannot mount in one-machine mode; {fix}")
+        return false(SERVICE_UP, "MountRefused", one_machine_advice(nfs.share))
     if reason == "ExportNotWritable":
         fix = "export it with rw,all_squash,anonuid=42424,anongid=42424, and give that user its root directory"
         return false(SERVICE_UP, reason, f"{state.host_mount} is not writable for the pod's host user; {fix}")
@@ -131,6 +131,11 @@ def _not_nfs(state: BackendState) -> str:
     if filesystem is None or filesystem.startswith("nfs"):
         return ""
     return f"volumes are stored in {state.host_mount or 'a directory'}, which is {redact(filesystem)} and not NFS"
+
+
+def _unmounted(state: BackendState) -> str:
+    errors = state.pods.diagnosis.unmounted if state.pods.diagnosis else ""
+    return errors and f"volumes cannot move to an export that this pod cannot mount: {redact(errors)}"
 
 
 def _identity(state: BackendState, phase: Phase) -> JsonObject:

@@ -19,7 +19,7 @@ from moorage.render.bundle import Bundle
 from moorage.runtime.children import Create, Ensure, Project, Refusal, Remove
 from moorage.runtime.spec import Event
 
-from .manifests import BACKEND_VOLUME
+from .manifests import mounted_secret
 from .render import Unrenderable
 
 CONFIG_PROJECTED: Final = "ConfigProjected"
@@ -67,7 +67,7 @@ class BackendState:
         option_fault: names the declared options that are held back, if any.
         moves: how the declared storage differs from the mounted one.
         baseline: the image and configuration to run, or None until the Cinder has deployed its scheduler.
-        host_mount: the host directory with this backend's NFS export, in one-machine mode.
+        host_mounts: the host's directory of each NFS export, in one-machine mode.
         key_change: the new Ceph key, while it needs a test before the service gets it.
         deployment, job, key_job: the objects with these children's names, owned or not.
         secrets: every generation of the projection Secret.
@@ -83,7 +83,7 @@ class BackendState:
     moves: tuple[Edit, ...] = ()
     baseline: Baseline | None = None
     local: bool = False
-    host_mount: str | None = None
+    host_mounts: Mapping[str, str] | None = None
     deployment: JsonObject | None = field(default=None, repr=False)
     job: JsonObject | None = field(default=None, repr=False)
     key_job: JsonObject | None = field(default=None, repr=False)
@@ -102,6 +102,11 @@ class BackendState:
     def deleting(self) -> bool:
         return bool(self.backend.metadata.deletion_timestamp)
 
+    @property
+    def host_mount(self) -> str | None:
+        nfs = self.backend.spec.nfs
+        return (self.host_mounts or {}).get(nfs.share) if nfs else None
+
     def owns(self, child: JsonObject | None) -> bool:
         return child is not None and self.cinder is not None and controlled_by(child, self.cinder.metadata.uid)
 
@@ -113,12 +118,7 @@ class BackendState:
 
     @property
     def mounted_secret(self) -> str | None:
-        volumes = (
-            (self.active_deployment["spec"]["template"]["spec"].get("volumes") or ()) if self.active_deployment else ()
-        )
-        return next(
-            (item.get("secret", {}).get("secretName") for item in volumes if item["name"] == BACKEND_VOLUME), None
-        )
+        return mounted_secret(self.active_deployment)
 
     @property
     def mounted_files(self) -> Mapping[str, bytes] | None:

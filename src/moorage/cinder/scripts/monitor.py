@@ -153,7 +153,9 @@ def serve(monitor: Monitor, host: str, port: int) -> None:
         timeout = TIMEOUT
 
         def do_GET(self) -> None:
-            body = json.dumps({"host": host, **monitor.status()}).encode()
+            body = json.dumps(
+                {"host": host, "unmounted": monitor_nfs.other_mount_errors(), **monitor.status()}
+            ).encode()
             self.send_response(200 if monitor.passes(self.path) else 503)
             self.send_header("Content-Type", "application/json")
             self.send_header("Content-Length", str(len(body)))

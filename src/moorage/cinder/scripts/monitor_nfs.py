@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
 import errno
 import os
 import uuid
@@ -71,3 +72,12 @@ def _mount_fault(share: str, error_file: Path) -> Fault:
     unreachable = ("timed out", "connection refused", "no route", "unreachable", "resolve")
     reason = "NFSServerUnreachable" if any(words in error.lower() for words in unreachable) else "MountRefused"
     return Fault(reason, f"{share} cannot be mounted: {error}")
+
+
+def other_mount_errors(directory: str = "/run/nfs-mount") -> str:
+    """Read why the mount sidecar cannot mount the exports of other backends. They do not affect the probes."""
+    errors = []
+    for file in sorted(Path(directory).glob("*.other"))[:3]:
+        with contextlib.suppress(FileNotFoundError):
+            errors.append(file.read_text()[:300])
+    return "; ".join(errors)

@@ -6,8 +6,11 @@ from dataclasses import replace
 from functools import partial
 
 from moorage.cinder import metrics
-from moorage.core.meta import Key, key_of
+from moorage.cinder.workload.diagnosis import PodReport
+from moorage.cinder.workload.names import BACKUP
+from moorage.core.meta import JsonObject, Key, key_of
 from moorage.openstack.health import check_api
+from moorage.openstack.kinds import DEPLOYMENT
 from moorage.runtime import children
 from moorage.runtime.children import HandOver, Prune, Remove, TakeOver
 from moorage.runtime.context import ReconcileContext
@@ -44,4 +47,10 @@ async def _perform(ctx: ReconcileContext, state: CinderState, action: Action) ->
     live = {name: child for name, child in state.live.items() if name != key}
     if (child := await children.perform(ctx, action)) is not None:
         live[key] = child
+    if key == (DEPLOYMENT.kind, f"{state.name}-{BACKUP}") and _spec(child) != _spec(state.live.get(key)):
+        state = replace(state, backup_pod=PodReport())  # it was about the previous pod
     return replace(state, live=live)
+
+
+def _spec(child: JsonObject | None) -> object:
+    return (child or {}).get("spec")

@@ -1,92 +1,125 @@
-"""Render the backup service. It reads each RBD volume as that backend's user, so it needs all of their keyrings."""
+"""Render the backup service. It reads volumes straight from their backends, so it needs all keyrings and exports."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Final
 
 from moorage.cinder import ceph
+from moorage.cinder.catalog import option_types
 from moorage.cinder.types.service import Cinder
-from moorage.cinder.workload import pods
+from moorage.cinder.workload import exports, pods
 from moorage.cinder.workload.baseline import Baseline
+from moorage.cinder.workload.monitor import Export, monitor_container, service_probes
 from moorage.cinder.workload.names import BACKUP
 from moorage.core.meta import JsonObject
+from moorage.core.outcome import Stalled
 from moorage.core.secret_data import SecretFault
+from moorage.openstack.options import unreadable
 from moorage.openstack.pods import secret_volume
 from moorage.render.bundle import Bundle
-from moorage.render.ini import render_ini
+from moorage.render.ini import UnsafeValue, render_ini
 
 from .attached import AttachedBackend
+from .backup_target import BackupTarget
 from .credentials import Secrets
+from .storage_access import MountedFiles, storage_access
 
 _CONFIG_DIR: Final = "/etc/cinder/backup.conf.d"
 _CONFIG_FILE: Final = "backup.conf"
+_CEPH_PREFIX: Final = "ceph-"
+_REPORT_SOON: Final = {
+    "backup_driver_stats_polling_interval": "10",
+    "periodic_fuzzy_delay": "0",
+    "periodic_interval": "2",
+}
+"""The service's first report to the scheduler says that it is down, so the second must follow soon."""
 
 
 @dataclass(frozen=True, slots=True)
 class BackupFiles:
-    """The backup pod's files, and a message for each backend whose keyring had to be left out."""
+    """The backup pod's files.
+
+    Args:
+        conflicts: a message for each backend whose keyring had to be left out.
+        shares: the exports of the NFS backends.
+    """
 
     bundle: Bundle = field(repr=False)
     conflicts: tuple[str, ...]
+    target: BackupTarget
+    shares: tuple[str, ...] = ()
 
 
 def backup_files(
-    cinder: Cinder, backends: Iterable[AttachedBackend], secrets: Secrets
-) -> BackupFiles | SecretFault | None:
-    """Render the files, or return None if the service is disabled. Of two keys for one file, the first is used."""
-    target = cinder.spec.backup_target
-    if target is None:
-        return None
-    key = ceph.read_key(secrets.get(target.key_secret_ref.name), target.key_secret_ref.name)
-    if isinstance(key, SecretFault):
-        return key
-    options = {
-        "backup_driver": "cinder.backup.drivers.ceph.CephBackupDriver",
-        "backup_ceph_conf": f"{ceph.CONFIG_DIR}/{ceph.config_name(target)}",
-        "backup_ceph_pool": target.pool,
-        "backup_ceph_user": target.user,
-        # The service's first report to the scheduler says that it is down, so the second must follow soon.
-        "backup_driver_stats_polling_interval": "10",
-        "periodic_fuzzy_delay": "0",
-        "periodic_interval": "2",
-    }
-    files = {
-        _CONFIG_FILE: render_ini({"DEFAULT": options}),
-        f"ceph-{ceph.config_name(target)}": ceph.config_file(target),
-        f"ceph-{ceph.keyring_name(target.cluster_name, target.user)}": ceph.keyring_file(target.user, key),
-    }
-    conflicts = []
-    for backend in backends:
-        user, secret = backend.text("rbd", "user"), backend.text("rbd", "keySecretRef", "name")
-        key = ceph.read_key(secrets.get(secret), secret)
-        if not backend.projected or isinstance(key, SecretFault):
-            continue
-        name = ceph.keyring_name(backend.text("rbd", "clusterName") or "ceph", user)
-        keyring = ceph.keyring_file(user, key)
-        if files.setdefault(f"ceph-{name}", keyring) != keyring:
-            conflicts.append(
-                f"the volumes of backend {backend.name} cannot be backed up, because {ceph.CONFIG_DIR}/{name} already"
-                " holds another key; give the backend its own spec.rbd.user or spec.rbd.clusterName"
-            )
+    cinder: Cinder, target: BackupTarget, backends: Iterable[AttachedBackend], mounted: MountedFiles, secrets: Secrets
+) -> BackupFiles | SecretFault | Stalled:
+    """Render the files, or return why the running service must stay as it is."""
+    if faults := unreadable(option_types(cinder), "DEFAULT", target.extra, {}):
+        listed = (
+            f"spec.extraOptions[{key}]: Cinder cannot read this value; write {why}" for key, why in faults.items()
+        )
+        return Stalled("ConfigError", "; ".join(listed))
+    try:
+        files = {_CONFIG_FILE: render_ini({"DEFAULT": {**_REPORT_SOON, **target.extra, **target.options}})}
+    except UnsafeValue as error:
+        return Stalled("ConfigError", str(error))
+    own = {}
+    if pool := target.pool:
+        key = ceph.read_key(secrets.get(pool.key_secret_ref.name), pool.key_secret_ref.name)
+        if isinstance(key, SecretFault):
+            return SecretFault(f"{target.path}.keySecretRef: {key}", missing=key.missing)
+        files[_CEPH_PREFIX + ceph.config_name(pool)] = ceph.config_file(pool)
+        own[ceph.keyring_name(pool.cluster_name, pool.user)] = ceph.keyring_file(pool.user, key)
+    access = storage_access(backends, mounted, own)
+    files |= {_CEPH_PREFIX + name: keyring for name, keyring in access.keyrings.items()}
+    if access.exports:
+        files[exports.LIST_KEY] = access.export_list
     bundle = Bundle(f"{cinder.metadata.name}-{BACKUP}", {name: text.encode() for name, text in files.items()})
-    return BackupFiles(bundle, tuple(conflicts))
+    return BackupFiles(bundle, access.conflict_messages("cannot be backed up"), target, tuple(access.exports))
 
 
-def backup_deployment(cinder: Cinder, baseline: Baseline, files: Bundle) -> JsonObject:
+def backup_deployment(
+    cinder: Cinder, baseline: Baseline, files: BackupFiles, host_mounts: Mapping[str, str] | None = None
+) -> JsonObject:
+    """Build the Deployment. In one-machine mode, `host_mounts` has the directory of each export that the host mounts."""
     instance, settings = cinder.instance, pods.with_defaults(cinder.spec.backup.deployment, copies_data=True)
-    ceph_files = {key.removeprefix("ceph-"): key for key in files.data if key != _CONFIG_FILE}
-    volumes = (
-        secret_volume(BACKUP, _CONFIG_DIR, files.name, {_CONFIG_FILE: _CONFIG_FILE}),
-        secret_volume("ceph", ceph.CONFIG_DIR, files.name, ceph_files),
-    )
+    secret, target, stale = files.bundle.name, files.target, cinder.spec.volume.heartbeat_stale_seconds
+    ceph_files = {key.removeprefix(_CEPH_PREFIX): key for key in files.bundle.data if key.startswith(_CEPH_PREFIX)}
+    keyrings = [secret_volume("ceph", ceph.CONFIG_DIR, secret, ceph_files)] if ceph_files else []
+    volumes = (secret_volume(BACKUP, _CONFIG_DIR, secret, {_CONFIG_FILE: _CONFIG_FILE}), *keyrings)
     container = pods.rpc_container(instance, baseline, settings, "cinder-backup", [f"{_CONFIG_DIR}/{_CONFIG_FILE}"])
+    container["command"][:1] = pods.script("run_backup.py")
+    container["env"].append(ceph.CONNECT_TIMEOUT)
+    container |= service_probes(stale)
     container["readinessProbe"]["successThreshold"] = 4  # long enough for the second report to the scheduler
     template = pods.service_template(instance, baseline, settings, BACKUP, container, volumes)
-    target = cinder.spec.backup_target
-    assert target is not None
-    options = (f"--cluster={target.cluster_name}", f"--user={target.user}", f"--pool={target.pool}")
-    pods.add_check(template, "storage", pods.script("check_pool.py", *options))
     pods.mount_sudo(template)
+    nfs = target.nfs
+    storage = Export(nfs.share, exports.mount_point(nfs.share)) if nfs else target.pool
+    assert storage is not None
+    monitor = monitor_container(
+        instance,
+        baseline,
+        instance.name,
+        storage,
+        stale,
+        [] if nfs else keyrings,
+        binary="cinder-backup",
+        field=target.path,
+    )
+    if (resources := cinder.spec.volume.sidecar_resources) is not None:
+        monitor["resources"] = resources.to_wire()
+    shares = {*files.shares, *([nfs.share] if nfs else [])}
+    if host_mounts is not None:
+        exports.add_host_mounts(template, monitor, {share: host_mounts[share] for share in shares & set(host_mounts)})
+    elif shares:
+        exports.add_mount_sidecar(template, monitor, nfs, secret if files.shares else None)
+    template["spec"]["initContainers"].append(monitor)
     return pods.deployment(instance, baseline, template, BACKUP)
+
+
+def mounts_files(deployment: JsonObject | None, files: BackupFiles) -> bool:
+    volumes = deployment["spec"]["template"]["spec"].get("volumes") or () if deployment else ()
+    return any(volume.get("secret", {}).get("secretName") == files.bundle.name for volume in volumes)

@@ -19,7 +19,6 @@ _SCRIPTS: Final = (
     "broker_probe.py",
     "check_broker.py",
     "check_key.py",
-    "check_pool.py",
     "faults.py",
     "monitor.py",
     "monitor_broker.py",
@@ -29,6 +28,7 @@ _SCRIPTS: Final = (
     "mount_nfs.py",
     "register.py",
     "remove_service.py",
+    "run_backup.py",
     "sudo",
 )
 

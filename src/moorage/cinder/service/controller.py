@@ -2,20 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from functools import partial
 from typing import Final
 
 from moorage.cinder import indices
 from moorage.cinder.types.backend import KIND as BACKEND
+from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.types.service import KIND, PROFILE, parse_cinder
+from moorage.cinder.workload.health import HealthCache
 from moorage.cinder.workload.names import backend_label
 from moorage.core.meta import JsonObject, Key, controller_of, key_of
 from moorage.openstack.external.kinds import CREATED
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
 from moorage.runtime.clusters.placement import Placement
 from moorage.runtime.parsing import text_at
-from moorage.runtime.spec import Caches, ControllerSpec, Index, Watch, by_index, owned
+from moorage.runtime.spec import Caches, ControllerSpec, Index, Watch, by_index, declared_change, owned
 
 from .apply import apply
 from .credentials import secret_names
@@ -55,7 +57,7 @@ def _by_purge_job(job: JsonObject, _caches: Caches) -> Iterable[Key]:
 
 
 def _by_key_secret(secret: JsonObject, caches: Caches) -> Iterable[Key]:
-    backends = caches.list(BACKEND.resource, index=indices.BACKENDS_WITH_KEY, value=_full_name(secret))
+    backends = caches.list(BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_WITH_KEY, value=_full_name(secret))
     return map(indices.parent_key, backends)
 
 
@@ -73,26 +75,31 @@ _WATCHES: Final = (
     Watch(SECRET, by_index(KIND.resource, _WITH_SECRET, _full_name)),
     Watch(CONFIG_MAP, by_index(KIND.resource, _WITH_POLICY, _full_name)),
     Watch(JOB, _by_purge_job),
-    Watch(SECRET, _by_key_secret, delay=_BACKEND_DELAY),
+    Watch(SECRET, _by_key_secret),
+    Watch(BACKUP_BACKEND.resource, lambda backend, _caches: [indices.parent_key(backend)], declared_change),
     Watch(DEPLOYMENT, owned(KIND), _of_backend, _BACKEND_DELAY),
     Watch(BACKEND.resource, lambda backend, _caches: [indices.parent_key(backend)], delay=_BACKEND_DELAY),
 )
 _INDICES: Final = (
     *indices.INDICES,
+    *indices.BACKUP_INDICES,
     Index(KIND.resource, _WITH_SECRET, _secrets_of, declared=True),
     Index(KIND.resource, _WITH_POLICY, _policy_of, declared=True),
     Index(JOB, PURGE_JOBS, _cron_job_of),
 )
 
 
-def build_controller() -> ControllerSpec[CinderState, Plan]:
-    """Build a controller with its own health cache. Children are garbage collected, so it needs no finalizer."""
+def build_controller(host_mounts: Mapping[str, str] | None = None) -> ControllerSpec[CinderState, Plan]:
+    """Build a controller with its own health cache. Children are garbage collected, so it needs no finalizer.
+
+    In one-machine mode, `host_mounts` gives the directory of each `server:path` export.
+    """
     health: dict[Key, ApiHealth] = {}
     return ControllerSpec(
         name="cinder",
         kind=KIND,
         finalizer=None,
-        observe=partial(observe, health),
+        observe=partial(observe, health, HealthCache(), host_mounts or {}),
         decide=decide,
         apply=partial(apply, health),
         report=report,

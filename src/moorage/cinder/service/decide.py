@@ -10,9 +10,12 @@ from typing import Final
 
 from moorage.cinder.types.service import PROFILE
 from moorage.cinder.workload.baseline import annotation_of
+from moorage.cinder.workload.diagnosis import DIAGNOSES
+from moorage.cinder.workload.exports import one_machine_advice
 from moorage.cinder.workload.names import BACKUP, SCHEDULER, VOLUME
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.core.remote_errors import redact
 from moorage.core.secret_data import SecretFault
 from moorage.openstack import releases, workloads
 from moorage.openstack.external.autoscaling import autoscaled
@@ -26,8 +29,8 @@ from moorage.runtime.pod_failures import with_rollout_causes
 from moorage.runtime.projection import KEEP, replaced, rolled_out
 
 from . import adoption, invariants, manifests
-from .backup import backup_deployment
-from .decide_backends import backends_projected, orphans_removed, volume_services
+from .backup import BackupFiles, backup_deployment, mounts_files
+from .decide_backends import backends_projected, migration, orphans_removed, volume_services
 from .network import network_policy
 from .render import SharedObjects
 from .state import CheckHealth, CinderState, Plan, RuleResult
@@ -53,7 +56,7 @@ def config(state: CinderState) -> RuleResult:
 def network(state: CinderState) -> RuleResult:
     if "NetworkPolicy" in state.done and state.cinder.spec.network_policy is not None:
         return Satisfied("NetworkPolicyReady")  # building the policy again would read every backend
-    if desired := network_policy(state.cinder, state.backends):
+    if desired := network_policy(state.cinder, state.backends, state.backup_target):
         return Plan("NetworkPolicy", (Ensure(NETWORK_POLICY, desired),))
     live = state.owned(NETWORK_POLICY)
     return (live and state.once("NetworkPolicy", Remove(NETWORK_POLICY, live))) or Satisfied("NetworkPolicyNotRequired")
@@ -93,7 +96,8 @@ def schema(state: CinderState) -> RuleResult:
 def scheduler(state: CinderState) -> RuleResult:
     if plan := state.once("Scheduler", Ensure(DEPLOYMENT, manifests.scheduler(state.cinder, state.baseline))):
         return plan
-    return _rollout(state, SCHEDULER, "WaitingForScheduler") or Satisfied("SchedulerReady")
+    expected = f"pods become ready once they are logged in to the broker at {', '.join(state.baseline.brokers)}"
+    return _rollout(state, SCHEDULER, "WaitingForScheduler", expected) or Satisfied("SchedulerReady")
 
 
 def backup(state: CinderState) -> RuleResult:
@@ -103,14 +107,33 @@ def backup(state: CinderState) -> RuleResult:
         stop = live and not is_terminating(live) and state.once("Backup", Remove(DEPLOYMENT, live, "Foreground"))
         return stop or Satisfied("BackupNotRequired")
     if isinstance(files, SecretFault):
-        return Waiting("WaitingForBackup", f"spec.backup.ceph.keySecretRef: {files}", after=15)
+        return Waiting("WaitingForBackup", str(files), after=15)
+    if isinstance(files, Stalled):
+        return files
     if waits_for := _rollout_waits_for(state, BACKUP):
         return Waiting("WaitingForBackup", f"the change is rolled out to {waits_for} first", after=_POLL)
+    nfs = files.target.nfs
+    if nfs and state.host_mounts is not None and nfs.share not in state.host_mounts:
+        return Stalled("MountRefused", one_machine_advice(nfs.share))
     secret = files.bundle.secret(cinder.metadata.namespace, cinder.ref, cinder.instance.labels)
-    deployment = backup_deployment(cinder, state.baseline, files.bundle)
+    deployment = backup_deployment(cinder, state.baseline, files, state.host_mounts)
     if plan := state.once("Backup", Project(SECRET, secret), Ensure(DEPLOYMENT, deployment)):
         return plan
-    return _rollout(state, BACKUP, "WaitingForBackup") or Satisfied("BackupReady", "; ".join(files.conflicts[:5]))
+    return _backup_fault(state) or Satisfied("BackupReady", "; ".join(files.conflicts[:5]))
+
+
+def _backup_fault(state: CinderState) -> Waiting | None:
+    diagnosis, failure = state.backup_pod.diagnosis, state.backup_pod.failure
+    # A container's own error says more than a missing heartbeat.
+    silent = ("ServiceStarting", "HeartbeatStale") if failure else ("ServiceStarting",)
+    if diagnosis is not None and diagnosis.reason in DIAGNOSES and diagnosis.reason not in silent:
+        return Waiting(diagnosis.reason, redact(diagnosis.message), after=_POLL)
+    if diagnosis is not None and diagnosis.unmounted:
+        message = (
+            f"volumes on NFS cannot be backed up, because the backup pod cannot mount {redact(diagnosis.unmounted)}"
+        )
+        return Waiting("MountRefused", message, after=_POLL)
+    return _rollout(state, BACKUP, "WaitingForBackup", "the pod becomes ready after its first heartbeats")
 
 
 def api(state: CinderState) -> RuleResult:
@@ -175,23 +198,25 @@ def _prune(state: CinderState) -> Plan | None:
     actions = [
         Prune(CONFIG_MAP, item.base, item.name, KEEP) for item in (state.rendered.config, state.rendered.scripts)
     ]
-    if not isinstance(state.backup, SecretFault):
+    if state.backup is None or (isinstance(state.backup, BackupFiles) and _runs_backup(state, state.backup)):
         current = state.backup.bundle.name if state.backup else ""
         actions.append(Prune(SECRET, f"{state.name}-{BACKUP}", current, 0))  # they hold the keys of detached backends
     return state.once("Prune", *actions)
+
+
+def _runs_backup(state: CinderState, files: BackupFiles) -> bool:
+    return mounts_files(state.owned(DEPLOYMENT, BACKUP), files)
 
 
 def _deployment(state: CinderState, component: str) -> JsonObject | None:
     return state.owned(DEPLOYMENT, "" if component == API else component)
 
 
-def _rollout(state: CinderState, component: str, reason: str) -> Waiting | None:
+def _rollout(state: CinderState, component: str, reason: str, expected: str | None = None) -> Waiting | None:
     live = _deployment(state, component)
     if rolled_out(live):
         return None
-    cause = state.pod_failures.get(component)
-    if cause is None and component != API:
-        cause = f"pods become ready once they are logged in to the broker at {', '.join(state.baseline.brokers)}"
+    cause = state.pod_failures.get(component, expected)
     replicas = live["spec"]["replicas"] if live else 0
     return Waiting(reason, workloads.rollout_progress(live, replicas, cause), after=_POLL)
 
@@ -227,6 +252,7 @@ def _outdated(state: CinderState, before: str | None) -> str:
 
 GROUPS: Final[Groups[CinderState, Plan]] = (
     (
+        Rule("BackendsReady", migration, blocking=False),
         Rule("BackendsReady", backends_projected, blocking=False),
         Rule("VolumeServicesReady", orphans_removed, blocking=False),
         Rule("VolumeServicesReady", volume_services, blocking=False),

@@ -5,12 +5,16 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from moorage.cinder.workload.names import MIGRATION
 from moorage.core.listing import join_limited
 from moorage.core.outcome import Waiting
-from moorage.runtime.pipeline import Satisfied
+from moorage.openstack.kinds import SECRET
+from moorage.runtime.children import Ensure, Remove
+from moorage.runtime.pipeline import NOT_APPLICABLE, Satisfied
 
 from .attached import AttachedBackend
-from .state import CinderState, RuleResult
+from .migration import migration_secret
+from .state import CinderState, Plan, RuleResult
 
 MAX_LISTED: Final = 20
 """Most backends to name in a message."""
@@ -24,6 +28,16 @@ def backends_projected(state: CinderState) -> RuleResult:
     if pending := [backend for backend in attached if not backend.projected]:
         return Waiting("WaitingForBackends", _listed(pending))
     return Satisfied("AllBackendsProjected", f"{len(attached)} projected")
+
+
+def migration(state: CinderState) -> RuleResult:
+    """Keep the Secret through which volume pods reach each other's storage, or delete it if migration is off."""
+    if "Migration" in state.done:
+        return NOT_APPLICABLE
+    if state.access is not None and (secret := migration_secret(state.cinder, state.access)):
+        return Plan("Migration", (Ensure(SECRET, secret),))
+    live = state.owned(SECRET, MIGRATION)
+    return Plan("Migration", (Remove(SECRET, live),)) if live else NOT_APPLICABLE
 
 
 def volume_services(state: CinderState) -> RuleResult:

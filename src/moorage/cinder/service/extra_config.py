@@ -9,6 +9,7 @@ from typing import Final
 from moorage.cinder import catalog
 from moorage.cinder.backend import options
 from moorage.cinder.types.service import Cinder
+from moorage.cinder.validation import OPTION_NAME
 from moorage.core.invisible import has_invisible
 from moorage.core.meta import JsonObject
 from moorage.openstack.option_types import FALSE_WORDS
@@ -56,7 +57,7 @@ def check(cinder: Cinder, old: JsonObject | None = None) -> Iterator[Finding]:
 
 def _check_option(cinder: Cinder, section: str, key: str, value: str, old: JsonObject | None) -> Iterator[Finding]:
     path = f"spec.extraConfig[{section}][{key}]"
-    if not options.KEY.fullmatch(key):
+    if not OPTION_NAME.fullmatch(key):
         yield invalid(f"spec.extraConfig[{section}]", key, "an option name may contain only letters, digits and _")
     elif why := denial(section, key):
         yield forbidden(path, why)

@@ -14,6 +14,7 @@ from moorage.core.meta import JsonObject
 from moorage.openstack import workloads
 
 from .attached import AttachedBackend
+from .backup_target import BackupTarget
 from .credentials import broker_addresses
 
 _CEPH_MONITOR_PORTS: Final = (3300, 6789)
@@ -24,7 +25,9 @@ _NFS_PORT: Final = 2049
 _NFS3_PORTS: Final = (111, 20048)
 
 
-def network_policy(cinder: Cinder, backends: Sequence[AttachedBackend]) -> JsonObject | None:
+def network_policy(
+    cinder: Cinder, backends: Sequence[AttachedBackend], backup: BackupTarget | None = None
+) -> JsonObject | None:
     """Build the policy if one is declared. Deleted backends still count, because their pods may be flushing data."""
     spec = cinder.spec
     if spec.network_policy is None:
@@ -34,6 +37,8 @@ def network_policy(cinder: Cinder, backends: Sequence[AttachedBackend]) -> JsonO
     ports |= {80} if spec.keystone_endpoint.startswith("http://") else set()
     for options in {backend.text("nfs", "mountOptions") for backend in backends if backend.text("type") == "NFS"}:
         ports |= _nfs_ports(options)
+    if backup and backup.nfs:
+        ports |= _nfs_ports(backup.nfs.mount_options)
     policy = workloads.network_policy(
         cinder.instance, spec.network_policy, ingress=[PROFILE.port], egress=ports, gateway=spec.gateway
     )
@@ -41,7 +46,7 @@ def network_policy(cinder: Cinder, backends: Sequence[AttachedBackend]) -> JsonO
     policy["spec"]["ingress"].append(monitor)
     networks = [item for backend in backends for item in backend.texts("rbd", "networks")]
     monitors = [item for backend in backends for item in backend.texts("rbd", "monitors")]
-    if target := spec.backup_target:
+    if target := backup.pool if backup else None:
         networks, monitors = [*networks, *target.networks], [*monitors, *target.monitors]
     if cidrs := sorted(filter(_is_canonical, set(networks))):
         policy["spec"]["egress"].insert(2, _ceph_rule(cidrs, set(monitors)))

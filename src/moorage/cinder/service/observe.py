@@ -7,11 +7,22 @@ from dataclasses import replace
 from typing import Final
 
 from moorage.cinder import indices, metrics
+from moorage.cinder.backend.manifests import mounted_secret
 from moorage.cinder.types.backend import KIND as BACKEND
+from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.types.service import KIND, Cinder, parse_cinder
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.cinder.workload.failures import list_pods, pod_failures
-from moorage.cinder.workload.names import BACKEND_LABEL, BACKUP, SCHEDULER, backend_label, bounded
+from moorage.cinder.workload.health import HealthCache
+from moorage.cinder.workload.names import (
+    BACKEND_LABEL,
+    BACKUP,
+    MIGRATION,
+    SCHEDULER,
+    backend_label,
+    bounded,
+    volume_deployment,
+)
 from moorage.core import conditions
 from moorage.core.digest import json_digest
 from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating
@@ -34,14 +45,16 @@ from moorage.runtime.projection import rolled_out
 from . import manifests
 from .attached import AttachedBackend
 from .backup import backup_files
+from .backup_target import BackupTarget, backup_target
 from .credentials import Secrets, secret_names
 from .render import render_shared
 from .state import ApiHealth, CinderState
+from .storage_access import MountedFiles, storage_access
 
 PURGE_JOBS: Final = "cinder/purge-jobs"
 """Jobs by the UID of their CronJob."""
 _CHILDREN: Final = (
-    (SECRET, (f"-{CONNECTION_SECRET}", f"-{DB_CHECK}")),
+    (SECRET, (f"-{CONNECTION_SECRET}", f"-{DB_CHECK}", f"-{MIGRATION}")),
     (JOB, (f"-{DB_CHECK}", f"-{manifests.DB_SYNC}", f"-{manifests.DB_MIGRATE}", f"-{manifests.BOOTSTRAP}")),
     (CRON_JOB, (f"-{manifests.DB_PURGE}",)),
     (DEPLOYMENT, ("", f"-{SCHEDULER}", f"-{BACKUP}")),
@@ -51,10 +64,13 @@ _CHILDREN: Final = (
 _COMPONENT: Final = "app.kubernetes.io/component"
 
 
-async def observe(health: dict[Key, ApiHealth], ctx: ReconcileContext, key: Key) -> CinderState | None:
+async def observe(
+    health: dict[Key, ApiHealth], monitors: HealthCache, host_mounts: Mapping[str, str], ctx: ReconcileContext, key: Key
+) -> CinderState | None:
     obj = ctx.cache.get(KIND.resource, key)
     if obj is None:
         health.pop(key, None)
+        monitors.forget(key)
         metrics.set_gauge(metrics.DB_PURGE_FAILED, key, None)
         return None
     cinder, reported = parse_cinder(obj), conditions.from_wire((obj.get("status") or {}).get("conditions"))
@@ -70,7 +86,12 @@ async def observe(health: dict[Key, ApiHealth], ctx: ReconcileContext, key: Key)
         for suffix in suffixes
         if (child := ctx.cache.get(kind, Key(key.namespace, key.name + suffix))) is not None
     }
-    secrets, installed = _secrets(ctx, cinder, backends), _installed_release(cinder, live)
+    target = backup_target(
+        cinder, ctx.cache.list(BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_OF, value=str(key))
+    )
+    migrates = bool(cinder.spec.volume.migrate_to)
+    mounted = _mounted_files(ctx, cinder, backends) if target or migrates else {}
+    secrets, installed = _secrets(ctx, cinder, target), _installed_release(cinder, live)
     release, running = installed or cinder.spec.open_stack_release, _running_config(ctx, key, live)
     state = CinderState(
         cinder=cinder,
@@ -78,7 +99,10 @@ async def observe(health: dict[Key, ApiHealth], ctx: ReconcileContext, key: Key)
         rendered=render_shared(cinder, secrets, _policy(ctx, cinder), release, running),
         installed=installed,
         backends=backends,
-        backup=backup_files(cinder, backends, secrets),
+        access=storage_access(backends, mounted) if migrates else None,
+        backup_target=target,
+        backup=backup_files(cinder, target, backends, mounted, secrets) if target else None,
+        host_mounts=host_mounts if ctx.local or host_mounts else None,
         stored=reported,
         live={**live, **external.live},
         features=features,
@@ -89,13 +113,26 @@ async def observe(health: dict[Key, ApiHealth], ctx: ReconcileContext, key: Key)
         health=health.get(key),
     )
     _measure(state)
+    if target and (deployment := state.owned(DEPLOYMENT, BACKUP)):
+        labels = cinder.instance.selector(BACKUP)
+        state = replace(state, backup_pod=await monitors.report(ctx, key, cinder, deployment, key.name, labels))
     return await _with_pods(ctx, state, secrets) if _is_unsettled(state) else state
 
 
-def _secrets(ctx: ReconcileContext, cinder: Cinder, backends: Iterable[AttachedBackend]) -> Secrets:
-    names = set(secret_names(cinder.spec))
-    if cinder.spec.backup_target:
-        names.update(backend.text("rbd", "keySecretRef", "name") for backend in backends)
+def _mounted_files(ctx: ReconcileContext, cinder: Cinder, backends: Iterable[AttachedBackend]) -> MountedFiles:
+    """Read the Secret that each backend's Deployment mounts."""
+    found = {}
+    for backend in backends:
+        name = volume_deployment(cinder.metadata.name, backend.name)
+        deployment = ctx.cache.get(DEPLOYMENT, Key(cinder.metadata.namespace, name))
+        secret = ctx.cache.get(SECRET, Key(cinder.metadata.namespace, mounted_secret(deployment) or ""))
+        if secret is not None and controlled_by(secret, cinder.metadata.uid):
+            found[backend.name] = secret_data(secret, only=("shares", "ceph.conf", "keyring"))
+    return found
+
+
+def _secrets(ctx: ReconcileContext, cinder: Cinder, target: BackupTarget | None) -> Secrets:
+    names = {*secret_names(cinder.spec), *([target.pool.key_secret_ref.name] if target and target.pool else [])}
     return {name: ctx.cache.get(SECRET, Key(cinder.metadata.namespace, name)) for name in names}
 
 

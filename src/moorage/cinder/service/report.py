@@ -7,9 +7,13 @@ from functools import partial
 from typing import Final
 
 from moorage.cinder.types.service import MAX_VOLUME_SERVICES
+from moorage.cinder.validation import migration_warnings
+from moorage.cinder.workload.diagnosis import DIAGNOSES
+from moorage.cinder.workload.names import BACKUP
 from moorage.core.conditions import Condition, false, find, true
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Outcome
+from moorage.core.secret_data import SecretFault
 from moorage.openstack.adoption.decide import REASON as EXISTING_DATABASE
 from moorage.openstack.external import rules as features
 from moorage.openstack.kinds import DEPLOYMENT
@@ -17,7 +21,7 @@ from moorage.runtime.clusters.placement import ABANDONED, UNAVAILABLE
 from moorage.runtime.pipeline import ready_condition, rule_conditions
 from moorage.runtime.spec import Event, Report
 
-from .backup import BackupFiles
+from .backup import BackupFiles, mounts_files
 from .conf import overridden
 from .decide import GROUPS
 from .decide_backends import MAX_LISTED
@@ -52,12 +56,15 @@ REASONS: Final = {
     "CinderAPIReady": (
         "APIHealthy", "APIUnhealthy", "EndpointNotReady", "HealthCheckTimeout", "ConnectionFailed", "HealthCheckFailed",
     ),
-    "BackendsReady": ("AllBackendsProjected", "NoBackends", "WaitingForBackends"),
+    "BackendsReady": ("AllBackendsProjected", "NoBackends", "WaitingForBackends", *_REFUSED),
     "VolumeServicesReady": (
         "VolumeServicesReady", "NoVolumeServices", "WaitingForVolumeServices", "VolumeServiceDown",
         "ServiceRemoveInProgress", "ServiceRemoveJobFailed", "WriteRefused",
     ),
-    "BackupReady": ("BackupReady", "BackupNotRequired", "WaitingForBackup", *_REFUSED),
+    "BackupReady": (
+        "BackupReady", "BackupNotRequired", "WaitingForBackup", "ConfigError",
+        *(reason for reason in DIAGNOSES if reason != "ServiceStarting"), *_REFUSED,
+    ),
     "DBPurgeReady": ("DBPurgeScheduled", "DBPurgeSuspended", "DBPurgeJobFailed", *_REFUSED),
     **OPTIONAL,
     EXTRA_CONFIG: ("NoOwnedKeysOverridden", "OwnedKeysOverridden"),
@@ -73,7 +80,7 @@ _WARNED: Final = (
 """Reasons that need user action, and so emit a warning event when they appear."""
 EVENTS: Final = (
     "DatabaseSynced", "UpgradeStarted", "UpgradeComplete", "CinderBackendSkipped", "VolumeServiceDown",
-    "UnknownBackendOption", "SharedBackendStorage", "CephFileConflict", "ServiceRemoved", "ServiceRemoveJobFailed",
+    "UnknownBackendOption", "SharedBackendStorage", "CephFileConflict", "MigrationDisabled", "ServiceRemoved", "ServiceRemoveJobFailed",
     "VolumesLeftOnBackend", "ExtraConfigOwnedKeyOverride", *_WARNED, UNAVAILABLE, ABANDONED,
 )  # fmt: skip
 """All event reasons, including those that the backend controller emits on the Cinder."""
@@ -81,7 +88,7 @@ _STEPS: Final = {
     "Config": "SecretsReady", "Prune": "SecretsReady", "NetworkPolicy": "NetworkPolicyReady",
     "Bootstrap": "BootstrapReady", "Database": "DatabaseReady", "Scheduler": "SchedulerReady", "Backup": "BackupReady",
     "APIDeployment": "DeploymentReady", "Orphans": "VolumeServicesReady", "HealthCheck": "CinderAPIReady",
-    "DBPurge": "DBPurgeReady", **features.CONDITIONS,
+    "DBPurge": "DBPurgeReady", "Migration": "BackendsReady", **features.CONDITIONS,
 }  # fmt: skip
 
 
@@ -110,8 +117,21 @@ def _status(state: CinderState, database: Condition | None) -> JsonObject:
         "endpoint": state.cinder.public_endpoint if state.owned(DEPLOYMENT) else None,
         "backends": sum(not backend.deleting for backend in state.backends),
         "volumeServices": sorted(services[:MAX_VOLUME_SERVICES], key=lambda service: service["backend"]) or None,
+        "backupTarget": _backup_target(state),
         **_release_status(state, database),
     }
+
+
+def _backup_target(state: CinderState) -> JsonObject | None:
+    """Report on the CinderBackupBackend in use, whose own controller derives its conditions from this."""
+    backend, files = state.backup_target.backend if state.backup_target else None, state.backup
+    if backend is None:
+        return None
+    found = {"backend": backend.metadata.name, "uid": backend.metadata.uid, "generation": backend.metadata.generation}
+    if isinstance(files, SecretFault):
+        return {**found, "phase": "WaitingForCredentials", "message": str(files)}
+    projected = isinstance(files, BackupFiles) and mounts_files(state.owned(DEPLOYMENT, BACKUP), files)
+    return {**found, "phase": "Projected" if projected else "Pending"}
 
 
 def _release_status(state: CinderState, database: Condition | None) -> JsonObject:
@@ -151,6 +171,12 @@ def _events(state: CinderState, status: JsonObject) -> Iterator[Event]:
         yield Event("Normal", "UpgradeComplete", f"release {status['installedRelease']} is installed")
     if isinstance(state.backup, BackupFiles):
         yield from (Event("Warning", "CephFileConflict", text) for text in state.backup.conflicts[:MAX_LISTED])
+    volume = state.cinder.spec.volume
+    if state.access is not None and volume.migrates_to_rbd:
+        conflicts = state.access.conflict_messages("cannot come from NFS or another Ceph cluster")
+        yield from (Event("Warning", "CephFileConflict", text) for text in conflicts[:MAX_LISTED])
+    types = [backend.text("type") for backend in state.backends if not backend.deleting]
+    yield from (Event("Warning", "MigrationDisabled", text) for text in migration_warnings(volume.migrate_to, types))
     users: dict[str, list[str]] = {}
     for backend in state.backends:
         if backend.projected:

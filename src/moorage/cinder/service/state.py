@@ -9,6 +9,7 @@ from typing import Literal, TypeAlias
 
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.baseline import Baseline
+from moorage.cinder.workload.diagnosis import PodReport
 from moorage.core.conditions import Condition
 from moorage.core.meta import JsonObject, ResourceType, controlled_by
 from moorage.core.outcome import Outcome, Stalled, Waiting
@@ -22,11 +23,13 @@ from moorage.runtime.pipeline import Satisfied
 
 from .attached import AttachedBackend
 from .backup import BackupFiles
+from .backup_target import BackupTarget
 from .render import SharedObjects
+from .storage_access import StorageAccess
 
 Step = Literal[
     "Config", "NetworkPolicy", "Bootstrap", "Database", "Scheduler", "Backup", "APIDeployment", "Orphans", "Prune",
-    "HealthCheck", "DBPurge", FeatureStep,
+    "HealthCheck", "DBPurge", "Migration", FeatureStep,
 ]  # fmt: skip
 """The values of the `sub_reconciler` metric label."""
 
@@ -68,6 +71,8 @@ class CinderState:
 
     Args:
         installed: the release of the last completed installation or upgrade.
+        access: the keys and exports of all backends, if migration is on.
+        host_mounts: the host's directory of each NFS export, in one-machine mode.
         live: objects that have a child's name, owned or not, by (kind, name).
         volume_deployments: the Deployments of the backends.
         orphans: children of backends that no longer exist.
@@ -83,7 +88,11 @@ class CinderState:
     rendered: SharedObjects | Waiting | Stalled
     installed: str | None = None
     backends: tuple[AttachedBackend, ...] = ()
-    backup: BackupFiles | SecretFault | None = None
+    access: StorageAccess | None = None
+    backup_target: BackupTarget | None = None
+    backup: BackupFiles | SecretFault | Stalled | None = None
+    backup_pod: PodReport = field(default_factory=PodReport)
+    host_mounts: Mapping[str, str] | None = None
     stored: tuple[Condition, ...] = ()
     live: Mapping[tuple[str, str], JsonObject] = field(default_factory=dict, repr=False)
     volume_deployments: tuple[JsonObject, ...] = field(default=(), repr=False)

@@ -13,6 +13,14 @@ from .service import GROUP, VERSION, VolumeServiceStatus
 
 DEFAULT_MOUNT_OPTIONS: Final = "nfsvers=4.1,soft,timeo=30,retrans=2"
 BackendType = Literal["NFS", "RBD"]
+MATCHING_BLOCK: Final = Rule(
+    "(self.type == 'NFS') == has(self.nfs) && (self.type == 'RBD') == has(self.rbd)",
+    "set exactly the block that matches type: nfs for NFS, rbd for RBD",
+)
+OPTION_SIZES: Final = Rule(
+    "self.all(k, size(k) <= 256 && size(self[k]) <= 1024)",
+    "keys may have at most 256 characters and values at most 1024",
+)
 
 
 class CinderRef(Model):
@@ -89,19 +97,9 @@ class CinderBackendSpec(Model):
         None,
         doc="More options of the backend's section. Options that Moorage sets are refused.",
         max_properties=32,
-        rules=(
-            Rule(
-                "self.all(k, size(k) <= 256 && size(self[k]) <= 1024)",
-                "keys may have at most 256 characters and values at most 1024",
-            ),
-        ),
+        rules=(OPTION_SIZES,),
     )
-    rules: ClassVar[tuple[Rule, ...]] = (
-        Rule(
-            "(self.type == 'NFS') == has(self.nfs) && (self.type == 'RBD') == has(self.rbd)",
-            "set exactly the block that matches type: nfs for NFS, rbd for RBD",
-        ),
-    )
+    rules: ClassVar[tuple[Rule, ...]] = (MATCHING_BLOCK,)
 
 
 class CinderBackendStatus(Model):

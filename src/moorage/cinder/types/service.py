@@ -164,7 +164,16 @@ class Volume(Model):
         None, doc="Always 1 replica with the Recreate strategy. Default grace period: 60 s.", rules=_SINGLE_PROCESS
     )
     sidecar_resources: Resources | None = field(
-        None, doc="Resources of the monitor and mount sidecars. Default: requests 10m and 64Mi, limits 250m and 256Mi."
+        None,
+        doc="Of the monitor and mount sidecars, also in the backup pod. Default: requests 10m and 64Mi, limits 250m and 256Mi.",
+    )
+    migrate_to: tuple[Literal["NFS", "RBD"], ...] | None = field(
+        None,
+        doc="The types of backend to which volumes can move. Every volume pod gets the keys or exports of all backends"
+        " of these types, and for NFS a privileged sidecar. `[]` turns off the warning that volumes cannot move.",
+        max_items=2,
+        list_type="set",
+        example=["NFS", "RBD"],
     )
     heartbeat_stale_seconds: int = field(
         180,
@@ -174,11 +183,15 @@ class Volume(Model):
         format="int32",
     )
 
+    @property
+    def migrates_to_rbd(self) -> bool:
+        return "RBD" in (self.migrate_to or ())
+
 
 class Backup(Model):
-    """The cinder-backup pod, which backs up the volumes of RBD backends."""
+    """The cinder-backup pod. It runs with a target: this block's pool, or a CinderBackupBackend."""
 
-    enabled: bool = field(False, doc="Runs the backup service.")
+    enabled: bool = field(False, doc="Stores backups in the pool `ceph`. Leave it off to use a CinderBackupBackend.")
     driver: Literal["ceph"] = field("ceph", doc="The backup driver.")
     ceph: CephPool | None = field(None, doc="The pool that stores the backups; required when enabled.")
     deployment: Deployment | None = field(
@@ -256,7 +269,7 @@ class CinderSpec(Model):
 
     @property
     def backup_target(self) -> CephPool | None:
-        """The pool that stores backups, if the backup service is enabled."""
+        """The pool that stores backups, if the `backup` block is enabled."""
         return self.backup.ceph if self.backup.enabled else None
 
 
@@ -279,6 +292,16 @@ class VolumeServiceStatus(Model):
     free_gib: int | None = field(None, doc="Unused capacity.", alias="freeGiB", format="int64")
 
 
+class BackupTargetStatus(Model):
+    """The CinderBackupBackend that the backup service uses."""
+
+    backend: str = field(doc="Its name.")
+    uid: str = field(doc="Its UID.")
+    generation: int = field(doc="The generation that the phase refers to.", format="int64")
+    phase: Literal["WaitingForCredentials", "Pending", "Projected"] = field(doc="How far it is applied.")
+    message: str | None = field(None, doc="Why its key cannot be used.")
+
+
 class CinderStatus(Model):
     """Observed state of the Cinder."""
 
@@ -289,6 +312,7 @@ class CinderStatus(Model):
     target_release: str | None = field(None, doc="The release of an upgrade in progress.")
     upgrade_phase: str | None = field(None, doc="Phase of an upgrade: Expanding, RollingUpdate, then Migrating.")
     backends: int | None = field(None, doc="Number of attached backends.", format="int32")
+    backup_target: BackupTargetStatus | None = field(None, doc="The CinderBackupBackend in use.")
     volume_services: tuple[VolumeServiceStatus, ...] = field(
         (), doc="The volume service of each backend.", max_items=MAX_VOLUME_SERVICES, default_in_schema=False
     )

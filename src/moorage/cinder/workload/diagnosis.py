@@ -22,6 +22,7 @@ class Diagnosis(Model):
     Attributes:
         reason: empty while the service is up.
         held_back: the service has not started in this pod, because its storage has never worked.
+        unmounted: the mount errors of the exports of other backends.
     """
 
     host: str
@@ -33,6 +34,7 @@ class Diagnosis(Model):
     total_bytes: int | None = None
     free_bytes: int | None = None
     filesystem: str | None = None
+    unmounted: str = ""
 
 
 @dataclass(frozen=True, slots=True)

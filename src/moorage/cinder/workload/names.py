@@ -13,6 +13,7 @@ BACKEND_UID: Final = f"{GROUP}/backend-uid"
 SCHEDULER: Final = "scheduler"
 VOLUME: Final = "volume"
 BACKUP: Final = "backup"
+MIGRATION: Final = "migration"
 SERVICE_REMOVE: Final = "service-remove"
 
 

@@ -1,4 +1,4 @@
 refusedBy: ''
 errors: []
 warnings:
-- 'spec.nfs.mountOptions: a hard mount blocks the volume service while the server is unreachable; use soft'
+- 'spec.nfs.mountOptions: a hard mount blocks the service while the server is unreachable; use soft'

@@ -1,0 +1,1 @@
+"""The CinderBackupBackend kind. Its Cinder runs the backup service, and this controller reports on it."""

@@ -1,0 +1,113 @@
+"""Move, back up and restore volumes on a real Cinder, and compare every byte."""
+
+import asyncio
+
+import pytest
+from tests.e2e.cinder.deployment import CINDER, NFS_SERVER, deployed, session
+from tests.e2e.cinder.volume_data import Volumes
+from tests.e2e.cloud import condition, holds
+
+from moorage.cinder.types.backup_backend import KIND
+
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)]
+BACKUP_BACKEND = KIND.resource
+BACKENDS = ("fast", "slow", "other", "nfs-a")
+
+
+@pytest.fixture(scope="module")
+def volumes(tmp_path_factory):
+    async def attach(found):
+        async with session(found.deployment) as api:
+            await found.attach(api, *BACKENDS)
+
+    with deployed(tmp_path_factory.mktemp("cinder")) as running:
+        asyncio.run(attach(Volumes(running)))
+        yield Volumes(running)
+
+
+@pytest.fixture
+async def api(volumes):
+    async with session(volumes.deployment) as opened:
+        yield opened
+
+
+def target(name, type_, block):
+    spec = {"cinderRef": {"name": "cinder"}, "type": type_, type_.lower(): block}
+    metadata = {"name": name, "namespace": "openstack"}
+    return {"apiVersion": "cinder.openstack.c5c3.io/v1alpha1", "kind": KIND.kind, "metadata": metadata, "spec": spec}
+
+
+async def test_a_move_without_consent_fails_and_harms_neither_volume_nor_service(volumes, api):
+    await api.until(CINDER, "cinder", holds("Ready"))
+    assert any(text.startswith("spec.volume.migrateTo") for text in await api.events("MigrationDisabled"))
+    data, pods = volumes.create("stays", "fast"), await api.volume_pods("fast")
+    assert volumes.move("stays", "slow") == "fast"
+    assert volumes.digest("stays") == data
+    await api.up("fast")
+    assert await api.volume_pods("fast") == pods
+
+
+async def test_data_survives_moves_between_all_kinds_of_backend(volumes, api):
+    await api.migrate_to(["NFS", "RBD"], BACKENDS)
+    data = volumes.create("moved", "fast")
+    for backend in ("slow", "other", "nfs-a", "fast"):
+        assert volumes.move("moved", backend) == backend
+        assert volumes.digest("moved") == data, backend
+    assert volumes.deployment.ceph.images("slow") == volumes.deployment.ceph.images("other") == []
+
+    pods = {name: await api.volume_pods(name) for name in ("fast", "other", "nfs-a")}
+    before = (await api.up("slow"))["status"]["volumeService"]["projectionSecret"]
+    await api.store_key("slow", volumes.deployment.ceph.rotate_key("slow"))
+    await api.restarted("slow", before)
+    await volumes.attach(api, "nfs-b")
+    for backend in ("slow", "nfs-a", "nfs-b"):
+        assert volumes.move("moved", backend) == backend
+    assert volumes.digest("moved") == data
+    assert {name: await api.volume_pods(name) for name in pods} == pods
+
+
+async def test_each_kind_of_volume_is_restored_from_each_kind_of_target(volumes, api):
+    deployment = volumes.deployment
+    data = {backend: volumes.create(f"on-{backend}", backend) for backend in ("fast", "nfs-a")}
+    await api.until(CINDER, "cinder", holds("BackupReady"))
+    for backend in data:
+        volumes.back_up(f"on-{backend}", f"ceph-{backend}")
+
+    vault = target("vault", "NFS", {"server": NFS_SERVER, "path": "/backups"})
+    await api.apply([vault])
+    await api.until(BACKUP_BACKEND, "vault", holds("ConfigProjected", "False", "MultipleBackupBackends"))
+    await api.client.patch(CINDER, api.key("cinder"), {"spec": {"backup": {"enabled": False}}})
+    await api.until(BACKUP_BACKEND, "vault", holds("Ready"))
+    for backend, digest in data.items():
+        volumes.back_up(f"on-{backend}", f"nfs-{backend}")
+        assert volumes.restore(f"nfs-{backend}", f"new-{backend}", backend) == digest
+
+    stored = sorted(deployment.export("backups").rglob("*backup*"))
+    await api.client.delete(BACKUP_BACKEND, api.key("vault"))
+    await api.apply([target("pool", "RBD", deployment.pool("backups", "backup"))])
+    await api.until(BACKUP_BACKEND, "pool", holds("Ready"))
+    assert stored
+    assert sorted(deployment.export("backups").rglob("*backup*")) == stored
+    for backend, digest in data.items():
+        assert volumes.restore(f"ceph-{backend}", f"copy-{backend}", backend) == digest
+
+    await api.client.delete(BACKUP_BACKEND, api.key("pool"))
+    await api.apply([vault])
+    await api.until(BACKUP_BACKEND, "vault", holds("Ready"))
+    volumes.write("on-nfs-a", "damage")
+    assert volumes.restore("nfs-nfs-a", "on-nfs-a") == data["nfs-a"]
+
+
+async def test_a_backup_target_that_stops_working_is_named_and_recovers(volumes, api):
+    ceph = volumes.deployment.ceph
+    for stored in (await api.client.list(BACKUP_BACKEND, api.namespace)).items:
+        await api.client.delete(BACKUP_BACKEND, api.key(stored["metadata"]["name"]))
+    await api.client.patch(CINDER, api.key("cinder"), {"spec": {"backup": {"enabled": False}}})
+    await api.apply([target("pool", "RBD", volumes.deployment.pool("backups", "backup"))])
+    await api.until(BACKUP_BACKEND, "pool", holds("Ready"))
+    key = ceph.rotate_key("backup")
+    await api.until(CINDER, "cinder", holds("BackupReady", "False", "CephAuthenticationFailed"), limit=90)
+    down = await api.until(BACKUP_BACKEND, "pool", holds("Ready", "False"))
+    assert "client.backup" in condition(down, "Ready")[2]
+    await api.store_key("backup", key)
+    await api.until(BACKUP_BACKEND, "pool", holds("Ready"))
