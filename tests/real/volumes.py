@@ -44,7 +44,12 @@ class VolumeClient:
         shown: dict[str, Any] = {}
 
         def reached() -> bool:
-            shown.update(self.json(*words))
+            try:
+                shown.update(self.json(*words))
+            except RuntimeError as error:
+                if "More than one" in str(error):  # during a move, the copy has the same name
+                    return False
+                raise
             if shown["status"] != status and shown["status"].startswith("error"):
                 raise RuntimeError(f"openstack {' '.join(words)}: {shown}")
             return shown["status"] == status

@@ -5,7 +5,6 @@ import random
 from dataclasses import dataclass
 
 from tests.e2e.cinder.deployment import NFS_SERVER, CinderDeployment
-from tests.real.process import poll
 
 MIB = 2**20
 
@@ -67,11 +66,6 @@ class Volumes:
         """Retype the volume, and return the backend on which it ends up."""
         self.deployment.openstack("volume", "set", "--type", backend, "--retype-policy", "on-demand", name)
         self.deployment.openstack.wait("volume", "show", name, limit=300)
-
-        def is_cleaned_up():
-            return [row["Name"] for row in self.deployment.openstack.json("volume", "list")].count(name) == 1
-
-        poll(is_cleaned_up, what="the temporary volume is deleted", limit=120)
         return self._location(name)[0]
 
     def back_up(self, name, backup):
