@@ -134,6 +134,9 @@ def main(*arguments: str) -> None:
             follow_list(exports, own[0] if own else "", *listing)
         stop.wait(INTERVAL)
     release_all(list(exports.values()))
+    if listing:  # a sidecar that crashed may have left exports that are no longer listed
+        for name in os.listdir(listing[1]):
+            unmount(f"{listing[1]}/{name}")
 
 
 if __name__ == "__main__":
