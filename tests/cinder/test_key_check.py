@@ -1,4 +1,4 @@
-"""A changed Ceph key is tested before a volume service gets it. tests/e2e/cinder runs the test against Ceph."""
+"""A changed Ceph key is tested before a volume or backup service gets it. tests/e2e/cinder runs the test against Ceph."""
 
 import pytest
 from tests.cinder.harness import BACKEND, CINDER, Harness, cephx_key, copies, deployed
@@ -8,9 +8,11 @@ from tests.waiting import until
 
 from moorage.cinder.workload import health
 from moorage.cinder.workload.diagnosis import Diagnosis
+from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 
 VOLUME, CHECK = "cinder-volume-rbd-a", "cinder-volume-rbd-a-key-check"
+BACKUP_CHECK = "cinder-backup-key-check"
 REJECTED = "Ceph rejects the key of client.cinder"
 
 
@@ -160,3 +162,49 @@ async def test_crash_never_lets_a_rejected_key_in(tmp_path):
         assert (await harness.get(DEPLOYMENT, VOLUME))["metadata"]["generation"] == 1
 
     assert await every_crash_point(copies(tmp_path, about_to_reject), drive, Harness.state) >= 4
+
+
+async def backing_up(harness):
+    pool = {"pool": "backups", "user": "saver", "monitors": ["mon"], "networks": ["10.9.0.0/16"]}
+    await harness.store_key(cephx_key(10), "saver")
+    await harness.edit(CINDER, "cinder", backup={"enabled": True, "ceph": {**pool, "keySecretRef": {"name": "saver"}}})
+    await harness.drive()
+
+
+async def backup_keys(harness):
+    volumes = (await harness.get(DEPLOYMENT, "cinder-backup"))["spec"]["template"]["spec"]["volumes"]
+    name = next(item["secret"]["secretName"] for item in volumes if item["name"] == "backup")
+    files = secret_data(await harness.get(SECRET, name))
+    return {file.split(".")[-2]: data.split()[-1].decode() for file, data in files.items() if file.endswith("keyring")}
+
+
+async def test_backup_service_keeps_its_key_and_still_gets_those_of_backends(harness):
+    await backing_up(harness)
+    harness.writes.clear()
+    harness.failing.add(BACKUP_CHECK)
+    await harness.store_key(cephx_key(11), "saver")
+    await harness.edit(CINDER, "cinder", backup={"ceph": {"user": "successor", "monitors": ["other"]}})
+    await harness.drive()
+    assert (await harness.condition(CINDER, "cinder", "BackupReady"))[:2] == ("False", "CephKeyHeldBack")
+    assert harness.reasons().count("CephKeyHeldBack") == 1
+    assert ("update", "Deployment", "cinder-backup") not in harness.writes
+    await harness.store_key(cephx_key(1))
+    await harness.drive()
+    assert await backup_keys(harness) == {"saver": cephx_key(10), "cinder": cephx_key(1)}
+    harness.failing.clear()
+    await harness.store_key(cephx_key(12), "saver")
+    await harness.drive()
+    assert await backup_keys(harness) == {"successor": cephx_key(12), "cinder": cephx_key(1)}
+    assert (await harness.condition(CINDER, "cinder", "Ready"))[0] == "True"
+    assert await harness.names(JOB, BACKUP_CHECK) == []
+    assert len(await harness.names(SECRET, "cinder-backup")) == 1
+
+
+async def about_to_rotate_backup_key(harness):
+    await backing_up(harness)
+    await harness.store_key(cephx_key(11), "saver")
+
+
+@pytest.mark.acceptance
+async def test_crash_during_backup_key_rotation_converges(tmp_path):
+    assert await every_crash_point(copies(tmp_path, about_to_rotate_backup_key), Harness.drive, Harness.state) >= 6

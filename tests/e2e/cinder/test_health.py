@@ -128,3 +128,15 @@ async def test_refused_broker_login_is_reported_until_it_is_accepted(api):
         await restart_broker(original)
     await api.up(NAME)
     assert await api.volume_pods(NAME) == pods
+
+
+async def test_backup_key_is_held_back_only_while_the_running_one_works(deployment, api):
+    await api.until(CINDER, "cinder", holds("BackupReady"))
+    rollouts = await api.rollouts("cinder-backup")
+    await api.store_key("backup", WRONG)
+    held = await api.until(CINDER, "cinder", lambda obj: "Ceph rejects" in condition(obj, "BackupReady")[2], PROMPTLY)
+    assert condition(held, "BackupReady")[1] == "CephKeyHeldBack"
+    assert await api.rollouts("cinder-backup") == rollouts
+    await api.store_key("backup", deployment.ceph.rotate_key("backup"))
+    await api.until(CINDER, "cinder", holds("BackupReady"))
+    assert await api.rollouts("cinder-backup") > rollouts

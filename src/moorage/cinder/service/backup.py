@@ -27,8 +27,8 @@ from .credentials import Secrets
 from .storage_access import MountedFiles, storage_access
 
 _CONFIG_DIR: Final = "/etc/cinder/backup.conf.d"
-_CONFIG_FILE: Final = "backup.conf"
-_CEPH_PREFIX: Final = "ceph-"
+CONFIG_FILE: Final = "backup.conf"
+CEPH_PREFIX: Final = "ceph-"
 _REPORT_SOON: Final = {
     "backup_driver_stats_polling_interval": "10",
     "periodic_fuzzy_delay": "0",
@@ -53,16 +53,21 @@ class BackupFiles:
 
 
 def backup_files(
-    cinder: Cinder, target: BackupTarget, backends: Iterable[AttachedBackend], mounted: MountedFiles, secrets: Secrets
+    cinder: Cinder,
+    target: BackupTarget,
+    backends: Iterable[AttachedBackend],
+    mounted: MountedFiles,
+    secrets: Secrets,
+    keyring: str | None = None,
 ) -> BackupFiles | SecretFault | Stalled:
-    """Render the files, or return why the running service must stay as it is."""
+    """Render the files, or return why the running service must stay as it is. `keyring` replaces the declared key."""
     if faults := unreadable(option_types(cinder), "DEFAULT", target.extra, {}):
         listed = (
             f"spec.extraOptions[{key}]: Cinder cannot read this value; write {why}" for key, why in faults.items()
         )
         return Stalled("ConfigError", "; ".join(listed))
     try:
-        files = {_CONFIG_FILE: render_ini({"DEFAULT": {**_REPORT_SOON, **target.extra, **target.options}})}
+        files = {CONFIG_FILE: render_ini({"DEFAULT": {**_REPORT_SOON, **target.extra, **target.options}})}
     except UnsafeValue as error:
         return Stalled("ConfigError", str(error))
     own = {}
@@ -70,10 +75,10 @@ def backup_files(
         key = ceph.read_key(secrets.get(pool.key_secret_ref.name), pool.key_secret_ref.name)
         if isinstance(key, SecretFault):
             return SecretFault(f"{target.path}.keySecretRef: {key}", missing=key.missing)
-        files[_CEPH_PREFIX + ceph.config_name(pool)] = ceph.config_file(pool)
-        own[ceph.keyring_name(pool.cluster_name, pool.user)] = ceph.keyring_file(pool.user, key)
+        files[CEPH_PREFIX + ceph.config_name(pool)] = ceph.config_file(pool)
+        own[ceph.keyring_name(pool.cluster_name, pool.user)] = keyring or ceph.keyring_file(pool.user, key)
     access = storage_access(backends, mounted, own)
-    files |= {_CEPH_PREFIX + name: keyring for name, keyring in access.keyrings.items()}
+    files |= {CEPH_PREFIX + name: text for name, text in access.keyrings.items()}
     if access.exports:
         files[exports.LIST_KEY] = access.export_list
     bundle = Bundle(f"{cinder.metadata.name}-{BACKUP}", {name: text.encode() for name, text in files.items()})
@@ -86,10 +91,10 @@ def backup_deployment(
     """Build the Deployment. In one-machine mode, `host_mounts` has the directory of each export that the host mounts."""
     instance, settings = cinder.instance, pods.with_defaults(cinder.spec.backup.deployment, copies_data=True)
     secret, target, stale = files.bundle.name, files.target, cinder.spec.volume.heartbeat_stale_seconds
-    ceph_files = {key.removeprefix(_CEPH_PREFIX): key for key in files.bundle.data if key.startswith(_CEPH_PREFIX)}
+    ceph_files = {key.removeprefix(CEPH_PREFIX): key for key in files.bundle.data if key.startswith(CEPH_PREFIX)}
     keyrings = [secret_volume("ceph", ceph.CONFIG_DIR, secret, ceph_files)] if ceph_files else []
-    volumes = (secret_volume(BACKUP, _CONFIG_DIR, secret, {_CONFIG_FILE: _CONFIG_FILE}), *keyrings)
-    container = pods.rpc_container(instance, baseline, settings, "cinder-backup", [f"{_CONFIG_DIR}/{_CONFIG_FILE}"])
+    volumes = (secret_volume(BACKUP, _CONFIG_DIR, secret, {CONFIG_FILE: CONFIG_FILE}), *keyrings)
+    container = pods.rpc_container(instance, baseline, settings, "cinder-backup", [f"{_CONFIG_DIR}/{CONFIG_FILE}"])
     container["command"][:1] = pods.script("run_backup.py")
     container["env"].append(ceph.CONNECT_TIMEOUT)
     container |= service_probes(stale)
@@ -120,6 +125,11 @@ def backup_deployment(
     return pods.deployment(instance, baseline, template, BACKUP)
 
 
-def mounts_files(deployment: JsonObject | None, files: BackupFiles) -> bool:
+def backup_secret(deployment: JsonObject | None) -> str:
+    """The name of the Secret that the Deployment mounts, or ""."""
     volumes = deployment["spec"]["template"]["spec"].get("volumes") or () if deployment else ()
-    return any(volume.get("secret", {}).get("secretName") == files.bundle.name for volume in volumes)
+    return next((volume.get("secret", {}).get("secretName", "") for volume in volumes if volume["name"] == BACKUP), "")
+
+
+def mounts_files(deployment: JsonObject | None, files: BackupFiles) -> bool:
+    return backup_secret(deployment) == files.bundle.name

@@ -6,13 +6,16 @@ service and the API, in that order; then migrate the data and restart the servic
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from moorage.cinder.types.service import PROFILE
+from moorage.cinder.workload import key_check
 from moorage.cinder.workload.baseline import annotation_of
 from moorage.cinder.workload.diagnosis import DIAGNOSES
 from moorage.cinder.workload.exports import one_machine_advice
 from moorage.cinder.workload.names import BACKUP, SCHEDULER, VOLUME
+from moorage.core.conditions import find
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.remote_errors import redact
@@ -21,7 +24,7 @@ from moorage.openstack import releases, workloads
 from moorage.openstack.external.autoscaling import autoscaled
 from moorage.openstack.external.rules import feature_rule, is_autoscaled
 from moorage.openstack.jobs import JobReasons, job_state
-from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, NETWORK_POLICY, PDB, SECRET, SERVICE
+from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
 from moorage.openstack.pods import API
 from moorage.runtime.children import Ensure, Project, Prune, Remove
 from moorage.runtime.pipeline import Groups, Rule, Satisfied, next_decision
@@ -115,11 +118,30 @@ def backup(state: CinderState) -> RuleResult:
     nfs = files.target.nfs
     if nfs and state.host_mounts is not None and nfs.share not in state.host_mounts:
         return Stalled("MountRefused", one_machine_advice(nfs.share))
-    secret = files.bundle.secret(cinder.metadata.namespace, cinder.ref, cinder.instance.labels)
-    deployment = backup_deployment(cinder, state.baseline, files, state.host_mounts)
-    if plan := state.once("Backup", Project(SECRET, secret), Ensure(DEPLOYMENT, deployment)):
+    hold = _backup_key_hold(state, files)
+    used = (state.held_backup if hold else None) or files
+    secrets = [
+        item.bundle.secret(cinder.metadata.namespace, cinder.ref, cinder.instance.labels) for item in (files, used)
+    ]
+    deployment = backup_deployment(cinder, state.baseline, used, state.host_mounts)
+    if plan := state.once("Backup", *(Project(SECRET, item) for item in secrets), Ensure(DEPLOYMENT, deployment)):
         return plan
-    return _backup_fault(state) or Satisfied("BackupReady", "; ".join(files.conflicts[:5]))
+    if hold and hold.action and (plan := state.once("KeyCheck", hold.action)):
+        return plan
+    held = hold and Waiting(hold.reason, hold.message, after=_POLL)
+    return _backup_fault(state) or held or Satisfied("BackupReady", "; ".join(files.conflicts[:5]))
+
+
+def _backup_key_hold(state: CinderState, files: BackupFiles) -> key_check.Hold | None:
+    change, cinder = state.backup_key, state.cinder
+    if change is None or _runs_backup(state, files):
+        return None
+    name, labels = key_check.job_name(f"{state.name}-{BACKUP}"), cinder.instance.selector(key_check.KEY_CHECK)
+    live = state.live.get((JOB.kind, name))
+    if job_state(live) in ("running", "failed"):
+        change = replace(change, failure=state.pod_failures.get(name))
+    job = key_check.key_check_job(cinder, state.baseline, cinder.spec.backup.deployment, name, labels, change)
+    return key_check.hold(change, job, live, find(state.stored, "BackupReady"))
 
 
 def _backup_fault(state: CinderState) -> Waiting | None:
@@ -189,6 +211,12 @@ def purge(state: CinderState) -> RuleResult:
         cause = state.pod_failures.get(name, "see its log")
         return Waiting("DBPurgeJobFailed", f'Job "{name}" failed: {cause}. The next successful run clears this')
     return Satisfied("DBPurgeScheduled")
+
+
+def _remove_key_job(state: CinderState) -> Plan | None:
+    live = state.live.get((JOB.kind, key_check.job_name(f"{state.name}-{BACKUP}")))
+    actions = [] if state.backup_key else key_check.remove_job(state.cinder, live)
+    return state.once("KeyCheck", *actions) if actions else None
 
 
 def _prune(state: CinderState) -> Plan | None:
@@ -288,4 +316,4 @@ def decide(state: CinderState) -> Plan | Outcome:
     if state.refusal is not None:
         return Failed(state.refusal.reason, state.refusal.message)
     decision = next_decision(GROUPS, state, lambda _: HEALTHY_FOR)
-    return decision if isinstance(decision, Plan) else _prune(state) or decision
+    return decision if isinstance(decision, Plan) else _remove_key_job(state) or _prune(state) or decision

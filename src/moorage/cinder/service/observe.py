@@ -11,6 +11,7 @@ from moorage.cinder.backend.manifests import mounted_secret
 from moorage.cinder.types.backend import KIND as BACKEND
 from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.types.service import KIND, Cinder, parse_cinder
+from moorage.cinder.workload import key_check
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.cinder.workload.failures import list_pods, pod_failures
 from moorage.cinder.workload.health import HealthCache
@@ -44,7 +45,8 @@ from moorage.runtime.projection import rolled_out
 
 from . import manifests
 from .attached import AttachedBackend
-from .backup import backup_files
+from .backup import BackupFiles, backup_files, backup_secret
+from .backup_key import key_files, running_key
 from .backup_target import BackupTarget, backup_target
 from .credentials import Secrets, secret_names
 from .render import render_shared
@@ -86,6 +88,8 @@ async def observe(
         for suffix in suffixes
         if (child := ctx.cache.get(kind, Key(key.namespace, key.name + suffix))) is not None
     }
+    if key_job := ctx.cache.get(JOB, Key(key.namespace, key_check.job_name(f"{key.name}-{BACKUP}"))):
+        live[JOB.kind, key_job["metadata"]["name"]] = key_job
     target = backup_target(
         cinder, ctx.cache.list(BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_OF, value=str(key))
     )
@@ -116,7 +120,27 @@ async def observe(
     if target and (deployment := state.owned(DEPLOYMENT, BACKUP)):
         labels = cinder.instance.selector(BACKUP)
         state = replace(state, backup_pod=await monitors.report(ctx, key, cinder, deployment, key.name, labels))
+        state = _with_backup_key(ctx, state, deployment, mounted, secrets)
     return await _with_pods(ctx, state, secrets) if _is_unsettled(state) else state
+
+
+def _with_backup_key(
+    ctx: ReconcileContext, state: CinderState, deployment: JsonObject, mounted: MountedFiles, secrets: Secrets
+) -> CinderState:
+    """Add the change of the backup target's key, if it needs a test. The backends' keys reach the pod meanwhile."""
+    declared, name = state.backup, backup_secret(deployment)
+    if not isinstance(declared, BackupFiles) or declared.target.pool is None or name == declared.bundle.name:
+        return state
+    secret = ctx.cache.get(SECRET, Key(state.cinder.metadata.namespace, name))
+    if secret is None or not controlled_by(secret, state.uid) or not key_check.may_work(deployment, state.backup_pod):
+        return state
+    running = running_key(declared, name, secret_data(secret))
+    held = running and backup_files(state.cinder, running.target, state.backends, mounted, secrets, running.keyring)
+    if running is None or not isinstance(held, BackupFiles):
+        return state
+    new = key_files(declared.bundle.name, declared.target.pool)
+    change = key_check.KeyChange(declared.target.path, new, running.files, state.now)
+    return replace(state, backup_key=change, held_backup=held)
 
 
 def _mounted_files(ctx: ReconcileContext, cinder: Cinder, backends: Iterable[AttachedBackend]) -> MountedFiles:

@@ -9,6 +9,7 @@ from typing import Final
 from moorage.cinder.types.service import MAX_VOLUME_SERVICES
 from moorage.cinder.validation import migration_warnings
 from moorage.cinder.workload.diagnosis import DIAGNOSES
+from moorage.cinder.workload.key_check import CHECKING_KEY, KEY_HELD_BACK
 from moorage.cinder.workload.names import BACKUP
 from moorage.core.conditions import Condition, false, find, true
 from moorage.core.meta import JsonObject
@@ -62,7 +63,7 @@ REASONS: Final = {
         "ServiceRemoveInProgress", "ServiceRemoveJobFailed", "WriteRefused",
     ),
     "BackupReady": (
-        "BackupReady", "BackupNotRequired", "WaitingForBackup", "ConfigError",
+        "BackupReady", "BackupNotRequired", "WaitingForBackup", "ConfigError", CHECKING_KEY, KEY_HELD_BACK,
         *(reason for reason in DIAGNOSES if reason != "ServiceStarting"), *_REFUSED,
     ),
     "DBPurgeReady": ("DBPurgeScheduled", "DBPurgeSuspended", "DBPurgeJobFailed", *_REFUSED),
@@ -75,7 +76,7 @@ REQUIRED: Final = tuple(type_ for type_ in REASONS if type_ not in (*OPTIONAL, E
 """The conditions that Ready aggregates, causes first."""
 _WARNED: Final = (
     "ConfigError", "DBSyncFailed", "ExpandFailed", "MigrateFailed", "BootstrapFailed", "DBPurgeJobFailed",
-    EXISTING_DATABASE, *_RELEASE_FAULTS, *_REFUSED,
+    KEY_HELD_BACK, EXISTING_DATABASE, *_RELEASE_FAULTS, *_REFUSED,
 )  # fmt: skip
 """Reasons that need user action, and so emit a warning event when they appear."""
 EVENTS: Final = (
@@ -88,7 +89,7 @@ _STEPS: Final = {
     "Config": "SecretsReady", "Prune": "SecretsReady", "NetworkPolicy": "NetworkPolicyReady",
     "Bootstrap": "BootstrapReady", "Database": "DatabaseReady", "Scheduler": "SchedulerReady", "Backup": "BackupReady",
     "APIDeployment": "DeploymentReady", "Orphans": "VolumeServicesReady", "HealthCheck": "CinderAPIReady",
-    "DBPurge": "DBPurgeReady", "Migration": "BackendsReady", **features.CONDITIONS,
+    "DBPurge": "DBPurgeReady", "Migration": "BackendsReady", "KeyCheck": "BackupReady", **features.CONDITIONS,
 }  # fmt: skip
 
 

@@ -10,6 +10,7 @@ from typing import Literal, TypeAlias
 from moorage.cinder.types.service import Cinder
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.diagnosis import PodReport
+from moorage.cinder.workload.key_check import KeyChange
 from moorage.core.conditions import Condition
 from moorage.core.meta import JsonObject, ResourceType, controlled_by
 from moorage.core.outcome import Outcome, Stalled, Waiting
@@ -29,7 +30,7 @@ from .storage_access import StorageAccess
 
 Step = Literal[
     "Config", "NetworkPolicy", "Bootstrap", "Database", "Scheduler", "Backup", "APIDeployment", "Orphans", "Prune",
-    "HealthCheck", "DBPurge", "Migration", FeatureStep,
+    "HealthCheck", "DBPurge", "Migration", "KeyCheck", FeatureStep,
 ]  # fmt: skip
 """The values of the `sub_reconciler` metric label."""
 
@@ -72,6 +73,8 @@ class CinderState:
     Args:
         installed: the release of the last completed installation or upgrade.
         access: the keys and exports of all backends, if migration is on.
+        backup_key: the backup target's new Ceph key, while it needs a test before the service gets it.
+        held_backup: the files of the backup service until then.
         host_mounts: the host's directory of each NFS export, in one-machine mode.
         live: objects that have a child's name, owned or not, by (kind, name).
         volume_deployments: the Deployments of the backends.
@@ -91,6 +94,8 @@ class CinderState:
     access: StorageAccess | None = None
     backup_target: BackupTarget | None = None
     backup: BackupFiles | SecretFault | Stalled | None = None
+    backup_key: KeyChange | None = None
+    held_backup: BackupFiles | None = None
     backup_pod: PodReport = field(default_factory=PodReport)
     host_mounts: Mapping[str, str] | None = None
     stored: tuple[Condition, ...] = ()
