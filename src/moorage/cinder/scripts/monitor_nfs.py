@@ -69,7 +69,8 @@ def _mount_fault(share: str, error_file: Path) -> Fault:
         error = error_file.read_text()
     except FileNotFoundError:
         return Fault("ServiceStarting", f"{share} is being mounted")
-    unreachable = ("timed out", "connection refused", "no route", "unreachable", "resolve")
+    # A soft mount of a server that never responds ends in EIO, which mount.nfs words as "mount system call failed".
+    unreachable = ("timed out", "connection refused", "no route", "unreachable", "resolve", "system call failed")
     reason = "NFSServerUnreachable" if any(words in error.lower() for words in unreachable) else "MountRefused"
     return Fault(reason, f"{share} cannot be mounted: {error}")
 
