@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import difflib
 import unicodedata
 from collections.abc import Iterator, Sequence
 from typing import Literal
 
 from moorage.app.systems import admissions_of
 from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.spelling import correction
 from moorage.core.unfilled import unfilled
 from moorage.runtime import gitops, manifests
 from moorage.runtime.manifests import Manifest, Note
@@ -80,8 +80,7 @@ def _is_data(obj: JsonObject) -> bool:
 def _misspelt_data_kind(obj: JsonObject) -> str:
     if obj["apiVersion"] != "v1":
         return ""
-    word = unicodedata.normalize("NFKC", obj["kind"]).lower()
-    return next((kind for kind in _DATA_KINDS if difflib.get_close_matches(word, [kind.lower()], cutoff=0.8)), "")
+    return correction(unicodedata.normalize("NFKC", obj["kind"]), _DATA_KINDS)
 
 
 def _server_errors(obj: JsonObject, old: JsonObject | None) -> Sequence[FieldError]:

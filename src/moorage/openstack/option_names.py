@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
-from difflib import get_close_matches
+from collections.abc import Mapping
 from functools import cache
 from importlib.resources import files
-from typing import Final, TypeAlias
+from typing import TypeAlias
+
+from moorage.core.spelling import did_you_mean as did_you_mean
 
 Names: TypeAlias = Mapping[str, frozenset[str]]
 """Option names by section."""
-_SIMILARITY: Final = 0.8
 
 
 @cache
@@ -38,9 +38,3 @@ def hint(known: Names, section: str, key: str) -> str:
     if homes := [f"[{name}]" for name, options in known.items() if key in options]:
         return f"it belongs in {' or '.join(homes)}"
     return did_you_mean(key, known[section])
-
-
-def did_you_mean(word: str, known: Iterable[str]) -> str:
-    spellings = {name.lower(): name for name in known}
-    close = get_close_matches(word.lower(), spellings, n=1, cutoff=_SIMILARITY)
-    return f"did you mean {spellings[close[0]]}?" if close else ""

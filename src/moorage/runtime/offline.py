@@ -12,6 +12,7 @@ from typing import Literal, NamedTuple
 from moorage.core import names
 from moorage.core.jsoncopy import copied
 from moorage.core.meta import JsonObject, Key
+from moorage.core.spelling import did_you_mean
 from moorage.runtime.manifests import Note
 from moorage.schema import Admission, FieldError, Review
 from moorage.schema.structural import blocks_rules
@@ -271,8 +272,7 @@ def _misspelt_group(obj: JsonObject, admissions: Sequence[Admission]) -> str:
 
 def _unknown_kind(obj: JsonObject, admissions: Sequence[Admission]) -> str:
     known = [a.kind.kind for a in admissions]
-    close = _close(obj["kind"], known)
-    hint = f"did you mean {close[0]}?" if close else f"known kinds: {', '.join(known)}"
+    hint = did_you_mean(obj["kind"], known) or f"known kinds: {', '.join(known)}"
     return f"no kind {obj['kind']} in {obj['apiVersion']}; {hint}"
 
 
@@ -282,11 +282,5 @@ def _nearest(path: str, schema: JsonObject) -> str:
     for part in parents:
         node = node.get("properties", {}).get(re.sub(r"\[\d+\]$", "", part), {})
         node = node.get("items", node)
-    close = _close(last, list(node.get("properties") or ()))
-    return f"; did you mean {close[0]}?" if close else ""
-
-
-def _close(word: str, known: list[str]) -> list[str]:
-    import difflib
-
-    return difflib.get_close_matches(word, known, n=1)
+    hint = did_you_mean(last, node.get("properties") or ())
+    return hint and f"; {hint}"

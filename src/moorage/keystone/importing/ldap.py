@@ -5,13 +5,13 @@ A value that cannot be carried over becomes a placeholder, so that the backend c
 
 from __future__ import annotations
 
-import difflib
 import re
 from collections.abc import Callable
 from typing import Final
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
+from moorage.core.spelling import did_you_mean
 from moorage.core.unfilled import placeholder
 from moorage.keystone.backend.ldap.options import KNOWN, TRUE_WORDS, WRITABLE, unreadable
 from moorage.keystone.backend.ldap.trust import SYSTEM_CA_DIR
@@ -77,12 +77,12 @@ def _known_values(settings: Settings, result: Imported) -> dict[str, str]:
 
 
 def _why_unknown(section: str, name: str) -> str:
-    close = difflib.get_close_matches(name.lower(), KNOWN, n=1, cutoff=0.8)
+    hint = did_you_mean(name, KNOWN)
     # A stray line may be part of a password.
     shown = name if _OPTION_NAME.fullmatch(name) or name.lower() in KNOWN else "this option"
     if section != "ldap":
         return f"{shown} is in [{section}], and a backend sets only [ldap] options"
-    return f"Keystone does not know {shown} and ignores it" + (f"; did you mean {close[0]}?" if close else "")
+    return f"Keystone does not know {shown} and ignores it" + (hint and f"; {hint}")
 
 
 def _replace_unwritable(values: dict[str, str], result: Imported) -> None:

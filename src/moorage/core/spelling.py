@@ -1,0 +1,38 @@
+"""Find the name that a misspelt one stands for.
+
+Similarity is not enough: `maxReplicas` resembles `minReplicas`, and following such a suggestion changes another setting.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Final
+
+_SHORTEST: Final = 4
+"""Below this length, one letter is too much of a name."""
+
+
+def correction(word: str, known: Iterable[str]) -> str:
+    """Return the only known name that differs in case, separators and at most one typing error, or ""."""
+    plain, names = _plain(word), {name: _plain(name) for name in known}
+    found = [name for name, other in names.items() if other == plain]
+    found = found or [name for name, other in names.items() if _is_typo(plain, other)]
+    return found[0] if len(found) == 1 else ""
+
+
+def did_you_mean(word: str, known: Iterable[str]) -> str:
+    return f"did you mean {meant}?" if (meant := correction(word, known)) else ""
+
+
+def _plain(name: str) -> str:
+    return re.sub(r"[-_ ]", "", name.lower())
+
+
+def _is_typo(word: str, name: str) -> bool:
+    """Whether one letter is missing, extra, wrong or swapped with the next. Another number means another thing."""
+    if max(len(word), len(name)) < _SHORTEST or re.findall(r"\d", word) != re.findall(r"\d", name):
+        return False
+    same = next((at for at, letter in enumerate(word) if letter != name[at : at + 1]), len(word))
+    word, name = word[same:], name[same:]
+    return word[1:] in (name, name[1:]) or word == name[1:] or word[1::-1] + word[2:] == name
