@@ -75,7 +75,7 @@ conformance: .venv/.ready  ## run the tests on kube-apiserver, etcd, SPIRE, OPA 
 
 acceptance: .venv/.ready  ## run the slow outside suites and the tests on older releases (needs root; not in CI)
 	@$(APT) $(PODS) slapd memcached mariadb-server rabbitmq-server $(SWIFT) apache2-bin $(APACHE_AUTH) chromium $(JAVA)
-	@$(PY) tools/conformance.py spire
+	@$(PY) tools/conformance.py spire rabbitmq
 	@$(PY) tools/keycloak.py
 	@$(PYTEST) -m acceptance $(or $(TESTS),tests)
 

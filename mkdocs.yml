@@ -46,6 +46,8 @@ nav:
       - guides/cinder-nfs.md
       - guides/cinder-backups.md
       - guides/cinder-move.md
+      - guides/cinder-neighbours.md
+      - guides/cinder-broker.md
       - guides/cinder-rotate-key.md
       - guides/cinder-detach.md
       - guides/cinder-troubleshooting.md

@@ -4,4 +4,4 @@ description: An operator for Keystone identity backends, Cinder volume backends 
 type: application
 version: 0.2.0
 appVersion: 0.2.0
-kubeVersion: ">=1.28.0-0"
+kubeVersion: ">=1.29.0-0"

@@ -273,6 +273,21 @@ systems:
       - patch
       - delete
     - apiGroups:
+      - autoscaling.k8s.io
+      resources:
+      - verticalpodautoscalers
+      verbs:
+      - get
+      - create
+      - patch
+      - delete
+    - apiGroups:
+      - autoscaling.k8s.io
+      resources:
+      - verticalpodautoscalers
+      verbs:
+      - list
+    - apiGroups:
       - ''
       resources:
       - events
@@ -555,6 +570,21 @@ systems:
       - create
       - patch
       - delete
+    - apiGroups:
+      - autoscaling.k8s.io
+      resources:
+      - verticalpodautoscalers
+      verbs:
+      - get
+      - create
+      - patch
+      - delete
+    - apiGroups:
+      - autoscaling.k8s.io
+      resources:
+      - verticalpodautoscalers
+      verbs:
+      - list
     - apiGroups:
       - ''
       resources:

@@ -3,7 +3,7 @@
 Each is installed only in `~/.cache/moorage/<name>-<version>/bin`, where tests/real looks for it. An existing
 installation is kept, and a failed one leaves nothing behind.
 
-Usage: `python3 tools/conformance.py [NAME...]` (default: all but `reference`). Exits with 1 and a message on failure.
+Usage: `python3 tools/conformance.py [NAME...]` (default: all but `reference` and `rabbitmq`). Exits with 1 and a message on failure.
 """
 
 from __future__ import annotations
@@ -105,6 +105,7 @@ SERVERS: dict[str, CondaPackages | GoModule] = {
     "kubernetes": _kubernetes("1.34.3"),
     "helm": CondaPackages("helm", "3.19.0", ("kubernetes-helm=3.19.0",)),
     "actionlint": CondaPackages("actionlint", "1.7", ("actionlint=1.7",)),
+    "rabbitmq": CondaPackages("rabbitmq", "4.2.5", ("rabbitmq-server=4.2.5",)),
     # SPIRE's SQLite driver needs cgo. OPA has the same flags, so that both share compiled packages.
     "spire": GoModule("spire", "1.13.3", SPIRE, UNOPTIMIZED, cgo=True),
     "opa": GoModule("opa", "1.22.3", {"opa": "github.com/open-policy-agent/opa"}, UNOPTIMIZED, cgo=True),
@@ -116,7 +117,7 @@ def main(names: list[str]) -> int:
     if unknown := set(names) - set(SERVERS):
         print(f"unknown: {', '.join(sorted(unknown))}; known: {', '.join(SERVERS)}", file=sys.stderr)
         return 1
-    for name in names or [name for name in SERVERS if name != "reference"]:
+    for name in names or [name for name in SERVERS if name not in ("reference", "rabbitmq")]:
         server = SERVERS[name]
         label = f"{server.name} {server.version}"
         if server.is_installed():

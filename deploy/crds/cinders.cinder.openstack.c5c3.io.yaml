@@ -59,6 +59,13 @@ spec:
                     type: string
                     description: Digest; a Keystone's release is then not tracked.
                     pattern: ^sha256:[a-f0-9]{64}$
+                  pullPolicy:
+                    type: string
+                    enum:
+                    - Always
+                    - IfNotPresent
+                    - Never
+                    description: 'imagePullPolicy of the containers that run the image; default: as in Kubernetes.'
                 required:
                 - repository
                 x-kubernetes-validations:
@@ -246,8 +253,8 @@ spec:
                     default: /
                   secretRef:
                     type: object
-                    description: 'Secret with `username` and `password`; required with hosts. Default: the cluster''s default
-                      user.'
+                    description: 'Secret with `username` and `password`; default: the cluster''s default user. Without clusterRef
+                      and hosts, a Secret with a whole `rabbit://` URL in `transport_url`.'
                     properties:
                       name:
                         type: string
@@ -255,8 +262,19 @@ spec:
                         minLength: 1
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      key:
+                        type: string
+                        description: The data key, if not the default one.
+                        maxLength: 253
+                        pattern: ^[-._a-zA-Z0-9]*$
                     required:
                     - name
+                  queueType:
+                    type: string
+                    enum:
+                    - Quorum
+                    - Classic
+                    description: 'Default: the type in use, and Quorum for a new Cinder. A change needs an empty virtual host.'
                   tls:
                     type: object
                     description: Connect with TLS.
@@ -271,13 +289,20 @@ spec:
                             minLength: 1
                             maxLength: 253
                             pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                          key:
+                            type: string
+                            description: The data key, if not the default one.
+                            maxLength: 253
+                            pattern: ^[-._a-zA-Z0-9]*$
                         required:
                         - name
                 x-kubernetes-validations:
-                - rule: has(self.clusterRef) != has(self.hosts)
-                  message: exactly one of clusterRef or hosts must be set
+                - rule: '!has(self.clusterRef) || !has(self.hosts)'
+                  message: only one of clusterRef or hosts may be set
                 - rule: '!has(self.hosts) || has(self.secretRef)'
                   message: secretRef is required with hosts
+                - rule: has(self.clusterRef) || has(self.hosts) || has(self.secretRef)
+                  message: set clusterRef, hosts, or a secretRef with a transport URL
               cache:
                 type: object
                 description: memcached for validated tokens; without it each worker caches its own.
@@ -322,7 +347,7 @@ spec:
                   message: exactly one of clusterRef or servers must be set (none with backend dogpile.cache.memory)
               keystoneEndpoint:
                 type: string
-                description: URL under which the pods reach Keystone.
+                description: URL under which the pods reach Keystone. Required.
                 maxLength: 512
                 pattern: ^https?://
                 example: http://keystone.openstack.svc.cluster.local:5000/v3
@@ -333,7 +358,7 @@ spec:
                 pattern: ^https?://
               serviceUser:
                 type: object
-                description: Cinder's account in Keystone.
+                description: Cinder's account in Keystone. Required.
                 properties:
                   username:
                     type: string
@@ -422,6 +447,34 @@ spec:
                     pattern: ^https?://
                 required:
                 - adminPasswordSecretRef
+              glanceEndpoint:
+                type: string
+                description: 'URL under which the pods reach Glance; default: its internal endpoint in the catalog.'
+                maxLength: 512
+                pattern: ^https?://
+              keyManager:
+                type: object
+                description: Stores the keys of encrypted volumes.
+                properties:
+                  type:
+                    type: string
+                    enum:
+                    - Barbican
+                    description: Kind of key manager.
+                    default: Barbican
+                  barbican:
+                    type: object
+                    description: The Barbican service.
+                    properties:
+                      endpoint:
+                        type: string
+                        description: URL under which the pods reach Barbican.
+                        maxLength: 512
+                        pattern: ^https?://
+                    required:
+                    - endpoint
+                required:
+                - barbican
               internalTenant:
                 type: object
                 description: Owner of the image-volume cache.
@@ -490,7 +543,7 @@ spec:
                         type: string
                         description: Priority class of the pods.
                         maxLength: 253
-                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        pattern: ^$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       imagePullSecrets:
                         type: array
                         items:
@@ -562,8 +615,36 @@ spec:
                           podAntiAffinity:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
-                            description: A core/v1 PodAntiAffinity. Jobs omit it, so that they can run when every node has
-                              a replica.
+                            description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node
+                              has a replica.
+                      verticalAutoscaling:
+                        type: object
+                        description: A VerticalPodAutoscaler for the pods.
+                        properties:
+                          updateMode:
+                            type: string
+                            enum:
+                            - 'Off'
+                            - Initial
+                            - Recreate
+                            - Auto
+                            description: '`"Off"` only recommends, `Initial` sizes new pods, and `Recreate` and `Auto` also
+                              evict running ones.'
+                          minReplicas:
+                            type: integer
+                            format: int32
+                            description: No pod is evicted while fewer run; the autoscaler's default is 2.
+                            minimum: 1
+                          minAllowed:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: The lowest `cpu` and `memory` to request.
+                          maxAllowed:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: The highest `cpu` and `memory` to request.
+                        required:
+                        - updateMode
                     x-kubernetes-validations:
                     - rule: '(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) < (has(self.terminationGracePeriodSeconds)
                         ? self.terminationGracePeriodSeconds : 30)'
@@ -615,8 +696,7 @@ spec:
                 properties:
                   deployment:
                     type: object
-                    description: 'Default: 1 replica, which requests 512Mi and is limited to 1Gi. Jobs use its resources,
-                      pull secrets and node placement too.'
+                    description: 'Default: 1 replica, which requests 512Mi and is limited to 1Gi.'
                     properties:
                       replicas:
                         type: integer
@@ -663,7 +743,7 @@ spec:
                         type: string
                         description: Priority class of the pods.
                         maxLength: 253
-                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        pattern: ^$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       imagePullSecrets:
                         type: array
                         items:
@@ -735,8 +815,36 @@ spec:
                           podAntiAffinity:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
-                            description: A core/v1 PodAntiAffinity. Jobs omit it, so that they can run when every node has
-                              a replica.
+                            description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node
+                              has a replica.
+                      verticalAutoscaling:
+                        type: object
+                        description: A VerticalPodAutoscaler for the pods.
+                        properties:
+                          updateMode:
+                            type: string
+                            enum:
+                            - 'Off'
+                            - Initial
+                            - Recreate
+                            - Auto
+                            description: '`"Off"` only recommends, `Initial` sizes new pods, and `Recreate` and `Auto` also
+                              evict running ones.'
+                          minReplicas:
+                            type: integer
+                            format: int32
+                            description: No pod is evicted while fewer run; the autoscaler's default is 2.
+                            minimum: 1
+                          minAllowed:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: The lowest `cpu` and `memory` to request.
+                          maxAllowed:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: The highest `cpu` and `memory` to request.
+                        required:
+                        - updateMode
                     x-kubernetes-validations:
                     - rule: '(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) < (has(self.terminationGracePeriodSeconds)
                         ? self.terminationGracePeriodSeconds : 30)'
@@ -796,7 +904,7 @@ spec:
                         type: string
                         description: Priority class of the pods.
                         maxLength: 253
-                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        pattern: ^$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       imagePullSecrets:
                         type: array
                         items:
@@ -868,8 +976,36 @@ spec:
                           podAntiAffinity:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
-                            description: A core/v1 PodAntiAffinity. Jobs omit it, so that they can run when every node has
-                              a replica.
+                            description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node
+                              has a replica.
+                      verticalAutoscaling:
+                        type: object
+                        description: A VerticalPodAutoscaler for the pods.
+                        properties:
+                          updateMode:
+                            type: string
+                            enum:
+                            - 'Off'
+                            - Initial
+                            - Recreate
+                            - Auto
+                            description: '`"Off"` only recommends, `Initial` sizes new pods, and `Recreate` and `Auto` also
+                              evict running ones.'
+                          minReplicas:
+                            type: integer
+                            format: int32
+                            description: No pod is evicted while fewer run; the autoscaler's default is 2.
+                            minimum: 1
+                          minAllowed:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: The lowest `cpu` and `memory` to request.
+                          maxAllowed:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: The highest `cpu` and `memory` to request.
+                        required:
+                        - updateMode
                     x-kubernetes-validations:
                     - rule: '(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) < (has(self.terminationGracePeriodSeconds)
                         ? self.terminationGracePeriodSeconds : 30)'
@@ -1050,7 +1186,7 @@ spec:
                         type: string
                         description: Priority class of the pods.
                         maxLength: 253
-                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                        pattern: ^$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                       imagePullSecrets:
                         type: array
                         items:
@@ -1122,8 +1258,36 @@ spec:
                           podAntiAffinity:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
-                            description: A core/v1 PodAntiAffinity. Jobs omit it, so that they can run when every node has
-                              a replica.
+                            description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node
+                              has a replica.
+                      verticalAutoscaling:
+                        type: object
+                        description: A VerticalPodAutoscaler for the pods.
+                        properties:
+                          updateMode:
+                            type: string
+                            enum:
+                            - 'Off'
+                            - Initial
+                            - Recreate
+                            - Auto
+                            description: '`"Off"` only recommends, `Initial` sizes new pods, and `Recreate` and `Auto` also
+                              evict running ones.'
+                          minReplicas:
+                            type: integer
+                            format: int32
+                            description: No pod is evicted while fewer run; the autoscaler's default is 2.
+                            minimum: 1
+                          minAllowed:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: The lowest `cpu` and `memory` to request.
+                          maxAllowed:
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                            description: The highest `cpu` and `memory` to request.
+                        required:
+                        - updateMode
                     x-kubernetes-validations:
                     - rule: '(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) < (has(self.terminationGracePeriodSeconds)
                         ? self.terminationGracePeriodSeconds : 30)'
@@ -1136,6 +1300,84 @@ spec:
                 - rule: '!has(self.enabled) || !self.enabled || has(self.ceph)'
                   message: ceph is required when enabled
                 default: {}
+              jobs:
+                type: object
+                description: How Jobs run. Pull secrets and unset fields come from `scheduler.deployment`.
+                properties:
+                  resources:
+                    type: object
+                    description: Resources of each container.
+                    properties:
+                      requests:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: Requested quantities by resource name.
+                      limits:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: Maximum quantities by resource name.
+                  priorityClassName:
+                    type: string
+                    description: Priority class of the pods.
+                    maxLength: 253
+                    pattern: ^$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                  nodeSelector:
+                    type: object
+                    additionalProperties:
+                      type: string
+                    description: Labels that a node must have.
+                    maxProperties: 64
+                  tolerations:
+                    type: array
+                    items:
+                      type: object
+                      description: A node taint that the pods tolerate, as in a pod spec.
+                      properties:
+                        key:
+                          type: string
+                          description: Key of the taint; empty matches all, with operator Exists.
+                          maxLength: 317
+                        operator:
+                          type: string
+                          enum:
+                          - Equal
+                          - Exists
+                          description: How the value is compared; default Equal.
+                        value:
+                          type: string
+                          description: Value of the taint; empty with operator Exists.
+                          maxLength: 63
+                        effect:
+                          type: string
+                          enum:
+                          - ''
+                          - NoSchedule
+                          - PreferNoSchedule
+                          - NoExecute
+                          description: Effect of the taint; empty matches all.
+                        tolerationSeconds:
+                          type: integer
+                          format: int64
+                          description: 'Seconds that a pod stays on a node with a NoExecute taint; default: forever.'
+                    description: Node taints that the pods tolerate.
+                    maxItems: 64
+                  affinity:
+                    type: object
+                    description: Node and pod affinity.
+                    properties:
+                      nodeAffinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: A core/v1 NodeAffinity.
+                      podAffinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: A core/v1 PodAffinity.
+                      podAntiAffinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node has
+                          a replica.
               dbPurge:
                 type: object
                 description: Removal of the rows of deleted resources.
@@ -1217,13 +1459,15 @@ spec:
                     format: int32
                     description: Percent of the requested CPU.
                     minimum: 1
-                    maximum: 100
                   targetMemoryUtilization:
                     type: integer
                     format: int32
                     description: Percent of the requested memory.
                     minimum: 1
-                    maximum: 100
+                  behavior:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                    description: An autoscaling/v2 HorizontalPodAutoscalerBehavior.
                 required:
                 - maxReplicas
                 x-kubernetes-validations:
@@ -1365,12 +1609,17 @@ spec:
             - image
             - database
             - messaging
-            - keystoneEndpoint
-            - serviceUser
             x-kubernetes-validations:
             - rule: '!has(self.database.embedded) && self.database.engine == ''MySQL'''
               message: Cinder needs a MySQL or MariaDB server; set host
               fieldPath: .database
+            - rule: has(self.keystoneEndpoint)
+              message: is required, because without Keystone anyone who reaches the API could read and delete every volume;
+                set it and serviceUser
+              fieldPath: .keystoneEndpoint
+            - rule: has(self.serviceUser)
+              message: is required, because Cinder validates tokens with it
+              fieldPath: .serviceUser
             - rule: has(self.targetClusterRef) == has(oldSelf.targetClusterRef) && (!has(self.targetClusterRef) || self.targetClusterRef.name
                 == oldSelf.targetClusterRef.name)
               message: targetClusterRef is immutable

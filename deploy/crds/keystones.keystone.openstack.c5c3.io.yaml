@@ -54,6 +54,13 @@ spec:
                     type: string
                     description: Digest; a Keystone's release is then not tracked.
                     pattern: ^sha256:[a-f0-9]{64}$
+                  pullPolicy:
+                    type: string
+                    enum:
+                    - Always
+                    - IfNotPresent
+                    - Never
+                    description: 'imagePullPolicy of the containers that run the image; default: as in Kubernetes.'
                 required:
                 - repository
                 x-kubernetes-validations:
@@ -250,7 +257,7 @@ spec:
                   message: exactly one of clusterRef or servers must be set (none with backend dogpile.cache.memory)
               deployment:
                 type: object
-                description: How the API pods run. Jobs use its resources, pull secrets and node placement too.
+                description: How the API pods run.
                 properties:
                   replicas:
                     type: integer
@@ -296,7 +303,7 @@ spec:
                     type: string
                     description: Priority class of the pods.
                     maxLength: 253
-                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    pattern: ^$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                   imagePullSecrets:
                     type: array
                     items:
@@ -368,12 +375,119 @@ spec:
                       podAntiAffinity:
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
-                        description: A core/v1 PodAntiAffinity. Jobs omit it, so that they can run when every node has a replica.
+                        description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node has
+                          a replica.
+                  verticalAutoscaling:
+                    type: object
+                    description: A VerticalPodAutoscaler for the pods.
+                    properties:
+                      updateMode:
+                        type: string
+                        enum:
+                        - 'Off'
+                        - Initial
+                        - Recreate
+                        - Auto
+                        description: '`"Off"` only recommends, `Initial` sizes new pods, and `Recreate` and `Auto` also evict
+                          running ones.'
+                      minReplicas:
+                        type: integer
+                        format: int32
+                        description: No pod is evicted while fewer run; the autoscaler's default is 2.
+                        minimum: 1
+                      minAllowed:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: The lowest `cpu` and `memory` to request.
+                      maxAllowed:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: The highest `cpu` and `memory` to request.
+                    required:
+                    - updateMode
                 x-kubernetes-validations:
                 - rule: '(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) < (has(self.terminationGracePeriodSeconds)
                     ? self.terminationGracePeriodSeconds : 30)'
                   message: preStopSleepSeconds must be less than terminationGracePeriodSeconds
                   fieldPath: .preStopSleepSeconds
+              jobs:
+                type: object
+                description: How Jobs run. Pull secrets and unset fields come from `deployment`.
+                properties:
+                  resources:
+                    type: object
+                    description: Resources of each container.
+                    properties:
+                      requests:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: Requested quantities by resource name.
+                      limits:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: Maximum quantities by resource name.
+                  priorityClassName:
+                    type: string
+                    description: Priority class of the pods.
+                    maxLength: 253
+                    pattern: ^$|^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                  nodeSelector:
+                    type: object
+                    additionalProperties:
+                      type: string
+                    description: Labels that a node must have.
+                    maxProperties: 64
+                  tolerations:
+                    type: array
+                    items:
+                      type: object
+                      description: A node taint that the pods tolerate, as in a pod spec.
+                      properties:
+                        key:
+                          type: string
+                          description: Key of the taint; empty matches all, with operator Exists.
+                          maxLength: 317
+                        operator:
+                          type: string
+                          enum:
+                          - Equal
+                          - Exists
+                          description: How the value is compared; default Equal.
+                        value:
+                          type: string
+                          description: Value of the taint; empty with operator Exists.
+                          maxLength: 63
+                        effect:
+                          type: string
+                          enum:
+                          - ''
+                          - NoSchedule
+                          - PreferNoSchedule
+                          - NoExecute
+                          description: Effect of the taint; empty matches all.
+                        tolerationSeconds:
+                          type: integer
+                          format: int64
+                          description: 'Seconds that a pod stays on a node with a NoExecute taint; default: forever.'
+                    description: Node taints that the pods tolerate.
+                    maxItems: 64
+                  affinity:
+                    type: object
+                    description: Node and pod affinity.
+                    properties:
+                      nodeAffinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: A core/v1 NodeAffinity.
+                      podAffinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: A core/v1 PodAffinity.
+                      podAntiAffinity:
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                        description: A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node has
+                          a replica.
               fernet:
                 type: object
                 description: Keys that encrypt tokens.
@@ -496,6 +610,13 @@ spec:
                         type: string
                         description: Digest; a Keystone's release is then not tracked.
                         pattern: ^sha256:[a-f0-9]{64}$
+                      pullPolicy:
+                        type: string
+                        enum:
+                        - Always
+                        - IfNotPresent
+                        - Never
+                        description: 'imagePullPolicy of the containers that run the image; default: as in Kubernetes.'
                     required:
                     - repository
                     x-kubernetes-validations:
@@ -608,13 +729,15 @@ spec:
                     format: int32
                     description: Percent of the requested CPU.
                     minimum: 1
-                    maximum: 100
                   targetMemoryUtilization:
                     type: integer
                     format: int32
                     description: Percent of the requested memory.
                     minimum: 1
-                    maximum: 100
+                  behavior:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                    description: An autoscaling/v2 HorizontalPodAutoscalerBehavior.
                 required:
                 - maxReplicas
                 x-kubernetes-validations:

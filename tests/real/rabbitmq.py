@@ -1,4 +1,4 @@
-"""A private RabbitMQ node from Debian's package, on loopback."""
+"""A private RabbitMQ node from Debian's package or conda-forge's, on loopback."""
 
 from __future__ import annotations
 
@@ -14,6 +14,9 @@ from tests.real.ports import free_port
 from tests.real.process import Command, running
 
 BIN = Path("/usr/lib/rabbitmq/bin")
+VERSION_4 = Path(os.environ.get("MOORAGE_CACHE", Path.home() / ".cache" / "moorage")) / "rabbitmq-4.2.5" / "bin"
+AS_4_3 = "deprecated_features.permit.transient_nonexcl_queues = false\n"
+"""The default of RabbitMQ 4.3, which conda-forge does not have."""
 PASSWORD = "rabbit@password"
 
 
@@ -21,25 +24,26 @@ PASSWORD = "rabbit@password"
 class RabbitMq:
     port: int
     environment: dict[str, str]
+    programs: Path = BIN
 
     @property
     def transport_url(self) -> str:
         return f"rabbit://openstack:{quote(PASSWORD, safe='')}@127.0.0.1:{self.port}/"
 
     def control(self, *arguments: str) -> None:
-        subprocess.run([BIN / "rabbitmqctl", *arguments], env=self.environment, check=True, timeout=60)
+        subprocess.run([self.programs / "rabbitmqctl", *arguments], env=self.environment, check=True, timeout=60)
 
 
 @contextmanager
-def rabbitmq(folder: Path) -> Iterator[RabbitMq]:
+def rabbitmq(folder: Path, programs: Path = BIN, settings: str = "") -> Iterator[RabbitMq]:
     port, epmd_port = free_port(), free_port()
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "rabbitmq.conf").write_text(
         f"listeners.tcp.1 = 127.0.0.1:{port}\nlog.console = true\nlog.file = false\n"
-        f"default_user = openstack\ndefault_pass = {PASSWORD}\n"
+        f"default_user = openstack\ndefault_pass = {PASSWORD}\n{settings}"
     )
     environment = {
-        "PATH": os.environ["PATH"],
+        "PATH": f"{programs}:{os.environ['PATH']}",
         "HOME": str(folder),
         "LANG": "C.UTF-8",
         "ERL_EPMD_ADDRESS": "127.0.0.1",
@@ -56,6 +60,6 @@ def rabbitmq(folder: Path) -> Iterator[RabbitMq]:
     # An epmd that Erlang starts itself would outlive the node.
     with (
         running(Command("epmd", ["epmd"], folder, environment), port=epmd_port),
-        running(Command("rabbitmq", [str(BIN / "rabbitmq-server")], folder, environment), port=port, limit=180),
+        running(Command("rabbitmq", [str(programs / "rabbitmq-server")], folder, environment), port=port, limit=180),
     ):
-        yield RabbitMq(port, environment)
+        yield RabbitMq(port, environment, programs)

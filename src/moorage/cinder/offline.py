@@ -19,6 +19,7 @@ from .backend.render import Unrenderable, render_files
 from .indices import parent_key
 from .service import manifests
 from .service.attached import AttachedBackend
+from .service.autoscaling import vertical_autoscalers
 from .service.backup import BackupFiles, backup_deployment, backup_files
 from .service.backup_target import BackupTarget, backup_target
 from .service.credentials import Secrets, secret_names
@@ -72,6 +73,8 @@ def render(objects: Sequence[JsonObject], others: Iterable[JsonObject]) -> Rende
             if baseline is not None and (bundle := files.get(backend.key)):
                 output.children.append(backend_manifests.projection_secret(cinder, backend, bundle))
                 output.children.append(backend_manifests.volume_deployment(cinder, backend, baseline, bundle.name))
+        deployments = (child for child in output.children if child["kind"] == "Deployment")
+        output.children += filter(None, (need.manifest for need in vertical_autoscalers(cinder, deployments).needs))
     return output.result()
 
 
@@ -112,7 +115,11 @@ def _render_cinder(
     output.children += [action.manifest for action in shared.children(cinder)]
     output.children += filter(None, _workloads(cinder, shared.baseline))
     output.children += filter(
-        None, [network_policy(cinder, backends, target), migration_secret(cinder, storage_access(backends, mounted))]
+        None,
+        [
+            network_policy(cinder, backends, target, shared.baseline.brokers),
+            migration_secret(cinder, storage_access(backends, mounted)),
+        ],
     )
     backup = backup_files(cinder, target, backends, mounted, secrets) if target else None
     if isinstance(backup, BackupFiles):

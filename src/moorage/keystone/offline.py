@@ -38,6 +38,7 @@ from moorage.keystone.types.external import Spec as ExternalSpec
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.keystone.types.service import Keystone
 from moorage.openstack.external.rules import common_features
+from moorage.openstack.external.vertical_autoscaling import vertical_feature
 from moorage.openstack.offline import References, Rendered, Skipped, identified, namespaced_key
 from moorage.openstack.oslo import ConfigFault
 from moorage.render.bundle import Bundle
@@ -150,7 +151,12 @@ def _children(inputs: Inputs, found: DesiredState) -> Iterator[JsonObject]:
         yield projected.manifest
     if found.federation.sp is not None:
         yield manifests.sp_metadata(keystone, found.federation.sp)
-    for feature in (*common_features(keystone.instance, keystone.spec).values(), key_backup_feature(keystone, {})):
+    vertical = vertical_feature(keystone.instance, {keystone.metadata.name: keystone.spec.deployment})
+    for feature in (
+        *common_features(keystone.instance, keystone.spec).values(),
+        vertical,
+        key_backup_feature(keystone, {}),
+    ):
         yield from (need.manifest for need in feature.needs if need.manifest)
     yield manifests.db_sync(keystone, found.mounts.config)
     serving = Serving((pods.PORT,), sidecar.forwards_saml) if sidecar else Serving()

@@ -9,10 +9,11 @@ from .types import Cache, Database
 
 
 def resolve_database(database: Database, namespace: str, mariadb: JsonObject | None = None) -> Database:
-    """Fill in the address of a `clusterRef`. With replication, only the primary's Service accepts writes."""
+    """Fill in the address of a `clusterRef`. A replica refuses writes, and Galera nodes conflict over them."""
     if database.cluster_ref is None:
         return database
-    suffix = "-primary" if value_at(mariadb, "spec", "replication", "enabled") else ""
+    has_primary = any(value_at(mariadb, "spec", mode, "enabled") for mode in ("replication", "galera"))
+    suffix = "-primary" if has_primary else ""
     port = database.port or value_at(mariadb, "spec", "port")
     return database.model_copy(update={"host": f"{database.cluster_ref.name}{suffix}.{namespace}.svc", "port": port})
 

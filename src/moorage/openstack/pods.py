@@ -14,7 +14,7 @@ from . import uwsgi
 from .database import CHECK_COMMAND, TLS_CHECK_COMMAND, connection_env
 from .database_tls import tls_directory, tls_volume_source
 from .profile import ServiceInstance, ServiceProfile
-from .types import Deployment, Uwsgi
+from .types import Deployment, Image, Jobs, Uwsgi
 
 API: Final = "api"
 """Component label of the API pods."""
@@ -106,8 +106,6 @@ def deployment_template(
         "terminationGracePeriodSeconds": settings.grace,
         "topologySpreadConstraints": _default_spread(instance) if spread is None else list(spread),
     }
-    if settings.priority_class_name:
-        pod["priorityClassName"] = settings.priority_class_name
     digest = content_hash({"connection": connection.encode()})
     metadata = {
         "labels": {**instance.labels, **instance.selector(component)},
@@ -124,18 +122,35 @@ def manage_template(
     env: Sequence[JsonObject] = (),
 ) -> JsonObject:
     """Build the template of a Job that runs the service's management command."""
-    profile = instance.profile
+    profile, settings = instance.profile, _job_settings(instance.jobs, settings)
     container = {
         "name": profile.manage_command,
         "command": [profile.manage_command, f"--config-dir={profile.config_dir}", *map(literal, argv)],
         "env": [connection_env(instance), *env],
         "resources": resources(settings),
     }
-    if settings.affinity is not None:  # it is meant to spread replicas, and could leave no node for a Job
-        affinity = settings.affinity.model_copy(update={"pod_anti_affinity": None})
-        settings = settings.model_copy(update={"affinity": affinity})
     pod = {**_pod_spec(instance, settings, container, volumes), "restartPolicy": "Never"}
-    return {"metadata": {"labels": instance.labels}, "spec": pod}
+    return with_pull_policy({"metadata": {"labels": instance.labels}, "spec": pod}, instance.image)
+
+
+def with_pull_policy(template: JsonObject, image: Image | None) -> JsonObject:
+    """Return the template with the image's pull policy, if it has one, on each container that runs it."""
+    if image is None or image.pull_policy is None:
+        return template
+    pod, policy = template["spec"], {"imagePullPolicy": image.pull_policy}
+    containers = {
+        group: [{**item, **policy} if item["image"] == image.reference else item for item in pod[group]]
+        for group in ("initContainers", "containers")
+        if group in pod
+    }
+    return {**template, "spec": {**pod, **containers}}
+
+
+def _job_settings(jobs: Jobs | None, inherited: Deployment) -> Deployment:
+    """Anti-affinity is not inherited: it is meant to spread replicas, and could leave no node for a Job."""
+    affinity = inherited.affinity and inherited.affinity.model_copy(update={"pod_anti_affinity": None})
+    declared = {name: value for name, value in jobs or () if value is not None}
+    return inherited.model_copy(update={"affinity": affinity, **declared})
 
 
 def resources(settings: Deployment) -> JsonObject:
@@ -187,6 +202,7 @@ def _placement(instance: ServiceInstance, settings: Deployment) -> JsonObject:
         "nodeSelector": settings.node_selector,
         "tolerations": [item.to_wire() for item in settings.tolerations or ()],
         "affinity": affinity,
+        "priorityClassName": settings.priority_class_name,
     }
     return {name: value for name, value in fields.items() if value}
 

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from moorage.core.meta import JsonObject, Ref, ResourceType, owner_reference
 
 from .kinds import SECRET
-from .types import Database, Image
+from .types import Database, Image, Jobs
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,6 +68,7 @@ class ServiceInstance:
     owner: Ref
     image: Image
     database: Database
+    jobs: Jobs | None = None
 
     @property
     def name(self) -> str:

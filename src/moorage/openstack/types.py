@@ -46,6 +46,9 @@ class Image(Model):
     digest: str | None = field(
         None, doc="Digest; a Keystone's release is then not tracked.", pattern=r"^sha256:[a-f0-9]{64}$"
     )
+    pull_policy: Literal["Always", "IfNotPresent", "Never"] | None = field(
+        None, doc="imagePullPolicy of the containers that run the image; default: as in Kubernetes."
+    )
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule("has(self.tag) != has(self.digest)", "exactly one of tag or digest must be set"),
     )
@@ -187,8 +190,33 @@ class Affinity(Model):
     node_affinity: dict[str, Any] | None = field(None, doc="A core/v1 NodeAffinity.")
     pod_affinity: dict[str, Any] | None = field(None, doc="A core/v1 PodAffinity.")
     pod_anti_affinity: dict[str, Any] | None = field(
-        None, doc="A core/v1 PodAntiAffinity. Jobs omit it, so that they can run when every node has a replica."
+        None, doc="A core/v1 PodAntiAffinity. Jobs do not inherit it, so they can run when every node has a replica."
     )
+
+
+class VerticalAutoscaling(Model):
+    """A VerticalPodAutoscaler that sets the requests of a Deployment's containers, and leaves their limits."""
+
+    update_mode: Literal["Off", "Initial", "Recreate", "Auto"] = field(
+        doc='`"Off"` only recommends, `Initial` sizes new pods, and `Recreate` and `Auto` also evict running ones.'
+    )
+    min_replicas: int | None = field(
+        None, doc="No pod is evicted while fewer run; the autoscaler's default is 2.", minimum=1, format="int32"
+    )
+    min_allowed: dict[str, Any] | None = field(None, doc="The lowest `cpu` and `memory` to request.")
+    max_allowed: dict[str, Any] | None = field(None, doc="The highest `cpu` and `memory` to request.")
+
+
+class Jobs(Model):
+    """Settings of the pods of all Jobs and CronJobs. An empty value turns off the inherited one."""
+
+    resources: Resources | None = field(None, doc="Resources of each container.")
+    priority_class_name: str | None = field(
+        None, doc="Priority class of the pods.", max_length=253, pattern=f"^$|{DNS_SUBDOMAIN}"
+    )
+    node_selector: dict[str, str] | None = field(None, doc="Labels that a node must have.", max_properties=64)
+    tolerations: tuple[Toleration, ...] | None = field(None, doc="Node taints that the pods tolerate.", max_items=64)
+    affinity: Affinity | None = field(None, doc="Node and pod affinity.")
 
 
 class Deployment(Model):
@@ -224,7 +252,7 @@ class Deployment(Model):
         None, doc="Default: over zones and hosts, maxSkew 1, ScheduleAnyway. An empty list means none.", max_items=16
     )
     priority_class_name: str | None = field(
-        None, doc="Priority class of the pods.", max_length=253, pattern=DNS_SUBDOMAIN
+        None, doc="Priority class of the pods.", max_length=253, pattern=f"^$|{DNS_SUBDOMAIN}"
     )
     image_pull_secrets: tuple[NameRef, ...] | None = field(
         None, doc="Secrets with registry credentials for all images of the pods.", max_items=16
@@ -232,6 +260,7 @@ class Deployment(Model):
     node_selector: dict[str, str] | None = field(None, doc="Labels that a node must have.", max_properties=64)
     tolerations: tuple[Toleration, ...] | None = field(None, doc="Node taints that the pods tolerate.", max_items=64)
     affinity: Affinity | None = field(None, doc="Node and pod affinity.")
+    vertical_autoscaling: VerticalAutoscaling | None = field(None, doc="A VerticalPodAutoscaler for the pods.")
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule(
             "(has(self.preStopSleepSeconds) ? self.preStopSleepSeconds : 5) <"
@@ -370,11 +399,12 @@ class Autoscaling(Model):
     )
     max_replicas: int = field(doc="Maximum number of pods.", minimum=1, format="int32")
     target_cpu_utilization: int | None = field(
-        None, doc="Percent of the requested CPU.", alias="targetCPUUtilization", minimum=1, maximum=100, format="int32"
+        None, doc="Percent of the requested CPU.", alias="targetCPUUtilization", minimum=1, format="int32"
     )
     target_memory_utilization: int | None = field(
-        None, doc="Percent of the requested memory.", minimum=1, maximum=100, format="int32"
+        None, doc="Percent of the requested memory.", minimum=1, format="int32"
     )
+    behavior: dict[str, Any] | None = field(None, doc="An autoscaling/v2 HorizontalPodAutoscalerBehavior.")
     rules: ClassVar[tuple[Rule, ...]] = (
         Rule("has(self.targetCPUUtilization) || has(self.targetMemoryUtilization)", "at least one target must be set"),
         Rule(

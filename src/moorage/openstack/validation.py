@@ -28,6 +28,7 @@ from .types import (
     Database,
     Deployment,
     Gateway,
+    Jobs,
     Middleware,
     Plugin,
     PolicyOverrides,
@@ -103,7 +104,36 @@ def check_spread(path: str, settings: Deployment, selector: dict[str, str]) -> I
             )
 
 
-def check_placement(path: str, settings: Deployment) -> Iterator[FieldError]:
+def check_jobs(jobs: Jobs | None) -> Iterator[FieldError]:
+    if jobs is not None:
+        yield from check_resources("spec.jobs", jobs.resources)
+        yield from check_placement("spec.jobs", jobs)
+
+
+def check_vertical_autoscaling(
+    path: str, settings: Deployment, horizontal: Autoscaling | None = None
+) -> Iterator[FieldError]:
+    """Check the bounds. `horizontal` is the autoscaler of the same Deployment."""
+    if (scaling := settings.vertical_autoscaling) is None:
+        return
+    path = f"{path}.verticalAutoscaling"
+    if horizontal is not None:
+        yield forbidden(path, "changes the requests against which spec.autoscaling measures; remove one of the two")
+    lowest: dict[str, Decimal] = {}
+    for bound, values in (("minAllowed", scaling.min_allowed), ("maxAllowed", scaling.max_allowed)):
+        for name, value in sorted((values or {}).items()):
+            if name not in ("cpu", "memory"):
+                yield not_supported(f"{path}.{bound}", name, ("cpu", "memory"))
+            try:
+                quantity = parse_quantity(value)
+            except ValueError as error:
+                yield invalid(f"{path}.{bound}[{name}]", value, str(error))
+                continue
+            if quantity < lowest.setdefault(name, quantity):
+                yield invalid(f"{path}.{bound}[{name}]", value, f"must be at least the minAllowed of {name}")
+
+
+def check_placement(path: str, settings: Deployment | Jobs) -> Iterator[FieldError]:
     for key, value in sorted((settings.node_selector or {}).items()):
         for why in qualified_name(key):
             yield invalid(f"{path}.nodeSelector", key, why)

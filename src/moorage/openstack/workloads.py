@@ -12,7 +12,7 @@ from moorage.core.meta import JsonObject
 from moorage.runtime.pod_failures import with_rollout_causes
 
 from .kinds import DEPLOYMENT, NETWORK_POLICY, PDB, SERVICE
-from .pods import API, PORT_NAME
+from .pods import API, PORT_NAME, with_pull_policy
 from .profile import ServiceInstance
 from .types import Cache, Database, Gateway, NetworkPolicy
 
@@ -35,7 +35,7 @@ def deployment(
         "revisionHistoryLimit": 3,
         "selector": {"matchLabels": instance.selector(component)},
         "strategy": strategy or _STRATEGY,
-        "template": template,
+        "template": with_pull_policy(template, instance.image),
     }
     return {**instance.child(DEPLOYMENT, _suffix(component)), "spec": spec}
 

@@ -22,6 +22,7 @@ class Marks(NamedTuple):
     rules: tuple[Rule, ...] = ()
     default_in_schema: bool = True
     example: Any = None
+    required_in_schema: bool = True
 
 
 _BOUND_NAMES: Final = {
@@ -52,6 +53,7 @@ def field(
     rules: tuple[Rule, ...] = (),
     default_in_schema: bool = True,
     example: Any = None,
+    required_in_schema: bool = True,
 ) -> Any:
     """Declare a model field.
 
@@ -63,6 +65,7 @@ def field(
         format: an OpenAPI format, such as `int32` or `date-time`.
         rules: CEL rules for this field.
         example: a valid value, shown in the CRD and by `explain`.
+        required_in_schema: False if a CEL rule requires the field instead, so that the refusal can give a reason.
 
     The other arguments are the OpenAPI constraints of the same name.
     """
@@ -73,7 +76,7 @@ def field(
         "list_type": list_type, "list_map_keys": list(list_map_keys) or None,
     }  # fmt: skip
     bounds = tuple((_BOUND_NAMES[name], value) for name, value in given.items() if value is not None)
-    marks = Marks(bounds, tuple(rules), default_in_schema, example)
+    marks = Marks(bounds, tuple(rules), default_in_schema, example, required_in_schema)
     info: FieldInfo = Field(default, alias=alias, description=doc) if alias else Field(default, description=doc)
     info.metadata.append(marks)
     return info

@@ -345,3 +345,16 @@ def test_the_version_is_read_from_either_style_of_tag(tag, expected):
     assert (
         findings(image={"repository": "keystone", "tag": tag}, extraConfig={"token": {"expiraton": "1"}})[0] == expected
     )
+
+
+async def test_jobs_and_vertical_autoscaling_apply(client):
+    await apis.install(client, [kinds.VPA])
+    spec = {"jobs": {"priorityClassName": "low"}, "deployment": {"verticalAutoscaling": {"updateMode": "Off"}}}
+    async with keystone_harness(client, "sized", spec=spec) as env:
+        await env.drive()
+        assert (await env.conditions())["VPAReady"] == ("True", "VPAReady")
+        assert (await child(env, kinds.VPA))["spec"]["targetRef"]["name"] == "keystone"
+        assert (await child(env, JOB, "keystone-db-sync"))["spec"]["template"]["spec"]["priorityClassName"] == "low"
+        assert await writes(env) == 0
+        await edit(env, deployment=None)
+        assert (await client.list(kinds.VPA, "sized")).items == ()

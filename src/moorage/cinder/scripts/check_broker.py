@@ -1,6 +1,7 @@
-"""Exit with the cause unless a login to the broker succeeds. The services only log it, and exit with 0 or retry.
+"""Exit with the cause unless the broker accepts Cinder's login and queues. The services only log it, and retry or exit.
 
-Usage: check_broker.py [CA_FILE], with OS_DEFAULT__TRANSPORT_URL in the environment. A CA file turns on TLS.
+Usage: check_broker.py CONFIG_FILE [CA_FILE], with OS_DEFAULT__TRANSPORT_URL in the environment. A CA file turns on TLS.
+The check leaves nothing on the broker.
 """
 
 from __future__ import annotations
@@ -9,24 +10,98 @@ import os
 import ssl
 import sys
 import time
-from urllib.parse import unquote, urlsplit
+import uuid
+from typing import Any
+from urllib.parse import unquote
 
 import amqp
+from oslo_config import cfg
 
 ATTEMPTS = 20
+TOPIC = "cinder-scheduler"
+GUIDE = 'see "Switch to quorum queues" in the guide "Connect Cinder to RabbitMQ"'
 
 
-def main(ca_file: str = "") -> str | None:
-    url = urlsplit(os.environ["OS_DEFAULT__TRANSPORT_URL"])
-    vhost, problem = unquote(url.path[1:]), ""
+def read_config(path: str) -> Any:
+    conf = cfg.ConfigOpts()
+    conf.register_opt(cfg.StrOpt("control_exchange", default="openstack"))
+    for name in ("rabbit_quorum_queue", "rabbit_transient_quorum_queue", "amqp_durable_queues", "amqp_auto_delete"):
+        conf.register_opt(cfg.BoolOpt(name, default=False), "oslo_messaging_rabbit")
+    conf(["--config-file", path])
+    return conf
+
+
+def queue_kind(quorum: bool, durable: bool = False) -> dict[str, Any]:
+    arguments = {"x-queue-type": "quorum"} if quorum else {}
+    return {"durable": quorum or durable, "auto_delete": False, "arguments": arguments}
+
+
+def refusal(connection: Any, kind: dict[str, Any]) -> str | None:
+    """Declare and delete a queue. It expires if this process is killed in between."""
+    name, channel = f"{TOPIC}_fanout_{uuid.uuid4().hex}", connection.channel()
+    try:
+        channel.queue_declare(name, **{**kind, "arguments": {**kind["arguments"], "x-expires": 60_000}})
+    except amqp.AccessRefused:
+        return "does not let this user declare queues; grant it configure, write and read on the virtual host"
+    except amqp.AMQPError as error:
+        if "transient_nonexcl_queues" in str(error):
+            return f"refuses classic queues, as RabbitMQ 4.3 does; set spec.messaging.queueType to Quorum, and {GUIDE}"
+        raise
+    channel.queue_delete(name)
+    return None
+
+
+def conflict(connection: Any, conf: Any, kind: dict[str, Any]) -> str | None:
+    """Declare the exchange and the scheduler's queue again if they exist, which fails if their type differs."""
+    options, exchange = conf.oslo_messaging_rabbit, conf.control_exchange
+    shared = {"durable": kind["durable"], "auto_delete": options.amqp_auto_delete}
+    declarations = (
+        (f'exchange "{exchange}"', "exchange_declare", (exchange, "topic"), shared),
+        (f'queue "{TOPIC}"', "queue_declare", (TOPIC,), {**kind, **shared}),
+    )
+    # For durable classic queues, oslo.messaging falls back to transient ones by itself.
+    falls_back = options.amqp_durable_queues and not options.rabbit_quorum_queue
+    fatal = ["'x-queue-type'"] if falls_back else ["'x-queue-type'", "'durable'"]
+    for what, method, names, properties in declarations:
+        declare = getattr(connection.channel(), method)
+        try:
+            declare(*names, passive=True)
+            declare(*names, **properties)
+        except amqp.NotFound:
+            continue
+        except amqp.PreconditionFailed as error:
+            if any(f"inequivalent arg {name}" in str(error) for name in fatal):
+                other = "Classic" if options.rabbit_quorum_queue else "Quorum"
+                return (
+                    f"already has {what} for another type of queue; use an empty virtual host, or set"
+                    f" spec.messaging.queueType to {other}; {GUIDE}"
+                )
+    return None
+
+
+def queue_fault(connection: Any, conf: Any) -> str | None:
+    options = conf.oslo_messaging_rabbit
+    topics = queue_kind(options.rabbit_quorum_queue, options.amqp_durable_queues)
+    replies = queue_kind(options.rabbit_transient_quorum_queue)
+    return (
+        refusal(connection, topics)
+        or (refusal(connection, replies) if replies != topics else None)
+        or conflict(connection, conf, topics)
+    )
+
+
+def main(config_file: str, ca_file: str = "") -> str | None:
+    brokers, _slash, path = os.environ["OS_DEFAULT__TRANSPORT_URL"].removeprefix("rabbit://").partition("/")
+    conf, vhost, problem = read_config(config_file), unquote(path), ""
     tls = {"ca_certs": ca_file, "cert_reqs": ssl.CERT_REQUIRED} if ca_file else False
     for _ in range(ATTEMPTS):
-        for broker in url.netloc.split(","):
+        for broker in brokers.split(","):
             login, _at, address = broker.rpartition("@")
             user, _colon, password = map(unquote, login.partition(":"))
             try:
-                with amqp.Connection(address, user, password, virtual_host=vhost, ssl=tls, connect_timeout=5):
-                    return None
+                with amqp.Connection(address, user, password, virtual_host=vhost, ssl=tls, connect_timeout=5) as opened:
+                    fault = queue_fault(opened, conf)
+                    return fault and f"broker {address} {fault}"
             except amqp.AccessRefused:
                 return f'broker {address} refuses the login of "{user}"; check the Secret in spec.messaging.secretRef'
             except amqp.NotAllowed:

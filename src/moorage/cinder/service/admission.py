@@ -16,10 +16,10 @@ from moorage.openstack import validation
 from moorage.openstack.releases import release_of_tag, upgrade_fault
 from moorage.openstack.types import Deployment
 from moorage.runtime.parsing import text_at
-from moorage.schema.fielderror import FieldError, invalid
+from moorage.schema.fielderror import FieldError, forbidden, invalid
 from moorage.schema.review import Admission, Finding, Review, Verdict, to_verdict
 
-from . import extra_config, invariants
+from . import extra_config, invariants, queues
 from .edits import edit_warnings
 
 MAX_NAME: Final = 43
@@ -75,10 +75,21 @@ def _check_connections(cinder: Cinder) -> Iterator[Finding]:
     yield from validation.ignored_settings(
         "spec.api.uwsgi", spec.api.uwsgi, {"spec.database.secretRef": spec.database.secret_ref}
     )
-    yield from check_addresses("spec.messaging.hosts", spec.messaging.hosts or ())
     yield from validation.check_cache(spec.cache)
     if spec.backup.ceph is not None:
         yield from check_ceph_pool("spec.backup.ceph", spec.backup.ceph)
+
+
+def _check_messaging(cinder: Cinder) -> Iterator[Finding]:
+    messaging = cinder.spec.messaging
+    yield from check_addresses("spec.messaging.hosts", messaging.hosts or ())
+    if messaging.hosts or messaging.cluster_ref:
+        if messaging.secret_ref and messaging.secret_ref.key:
+            yield forbidden("spec.messaging.secretRef.key", "names a transport URL; remove it, or hosts and clusterRef")
+    elif messaging.vhost != "/":
+        yield forbidden("spec.messaging.vhost", "is part of the transport URL in secretRef; set it there")
+    for key in queues.classic_options(cinder.spec) if messaging.queue_type == "Quorum" else ():
+        yield forbidden(f"spec.extraConfig[{queues.SECTION}][{key}]", "contradicts spec.messaging.queueType; remove it")
 
 
 def _check_urls(cinder: Cinder) -> Iterator[Finding]:
@@ -88,10 +99,14 @@ def _check_urls(cinder: Cinder) -> Iterator[Finding]:
         "spec.keystoneEndpoint": spec.keystone_endpoint,
         "spec.keystonePublicEndpoint": spec.keystone_public_endpoint,
         "spec.bootstrap.publicEndpoint": public,
+        "spec.glanceEndpoint": spec.glance_endpoint,
+        "spec.keyManager.barbican.endpoint": spec.key_manager.barbican.endpoint if spec.key_manager else None,
     }
     for path, url in urls.items():
         if url is not None and (why := url_fault(url)):
             yield invalid(path, without_user(url), why)
+    if "," in (spec.glance_endpoint or ""):
+        yield forbidden("spec.glanceEndpoint", "must be one URL; percent-encode the comma")
     if public is not None and "/v3/" not in f"{public}/":
         yield "spec.bootstrap.publicEndpoint: clients expect the API version in the catalog entry; end it with /v3"
 
@@ -121,12 +136,16 @@ def _check_workloads(cinder: Cinder) -> Iterator[Finding]:
     yield from validation.check_harakiri("spec.api.uwsgi", spec.api.uwsgi, spec.api.deployment or Deployment())
     yield from validation.memory_warnings("spec.api", PROFILE, spec.api.uwsgi, with_defaults(spec.api.deployment))
     yield from validation.check_resources("spec.volume", spec.volume.sidecar_resources, "sidecarResources")
-    for component in ("api", "scheduler", *_SINGLE_PROCESS):
-        path, settings = f"spec.{component}.deployment", getattr(spec, component).deployment
+    yield from validation.check_jobs(spec.jobs)
+    for component, settings in spec.deployments.items():
+        path = f"spec.{component}.deployment"
         if settings is None:
             continue
         yield from validation.check_resources(path, settings.resources)
         yield from validation.check_placement(path, settings)
+        yield from validation.check_vertical_autoscaling(
+            path, settings, spec.autoscaling if component == "api" else None
+        )
         yield from validation.check_spread(path, settings, PROFILE.selector(cinder.metadata.name, component))
         if component in _SINGLE_PROCESS:
             yield from _check_single_process(path, settings)
@@ -145,6 +164,6 @@ def _check_single_process(path: str, settings: Deployment) -> Iterator[FieldErro
 
 
 RULES: Final[tuple[Callable[[Cinder], Iterator[Finding]], ...]] = (
-    _check_image, _check_connections, _check_urls, _check_text, _check_workloads,
+    _check_image, _check_connections, _check_messaging, _check_urls, _check_text, _check_workloads,
 )  # fmt: skip
 ADMISSION: Final = Admission(KIND, default, validate)

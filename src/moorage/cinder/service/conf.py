@@ -7,12 +7,14 @@ from importlib.resources import files
 from typing import Final
 
 from moorage.cinder.catalog import option_types
-from moorage.cinder.types.service import PROFILE, Cinder, CinderSpec, Messaging
+from moorage.cinder.types.service import PROFILE, Cinder, CinderSpec, Messaging, QueueType
 from moorage.cinder.workload.pods import BROKER_CA_DIR
 from moorage.core.meta import JsonObject
 from moorage.openstack import oslo
-from moorage.openstack.options import allowed, ignored_options, read_ini, unreadable_message
+from moorage.openstack.options import allowed, ignored_options, normalized, read_ini, unreadable_message
 from moorage.render.ini import UnsafeValue, render_ini
+
+from . import queues
 
 Sections = dict[str, dict[str, str]]
 _SCRIPTS: Final = (
@@ -38,13 +40,17 @@ def script_files() -> dict[str, bytes]:
     return {name: files("moorage.cinder.scripts").joinpath(name).read_bytes() for name in _SCRIPTS}
 
 
-def config_files(cinder: Cinder, policy: JsonObject | None, running: str = "") -> dict[str, bytes]:
+def config_files(
+    cinder: Cinder, policy: JsonObject | None, running: str = "", queue_type: QueueType = "Quorum"
+) -> dict[str, bytes]:
     """Render the files of the configuration ConfigMap. `running` is the deployed cinder.conf. Raises ConfigFault."""
     spec = cinder.spec
     if why := unreadable_message(option_types(cinder), spec.extra_config or {}, read_ini(running)):
         raise oslo.ConfigFault(f"spec.extraConfig: {why}")
     rules = oslo.policy_rules(spec.policy_overrides, policy)
     sections = _owned_sections(cinder)
+    for section, options in _defaults(spec, queue_type).items():
+        sections[section] = {**options, **sections.get(section, {})}
     for section, options in (spec.extra_config or {}).items():
         sections[section] = {**sections.get(section, {}), **allowed(options)}
     try:
@@ -105,11 +111,36 @@ def _owned_sections(cinder: Cinder) -> Sections:
     if tenant := spec.internal_tenant:
         sections["DEFAULT"]["cinder_internal_tenant_project_id"] = tenant.project_id
         sections["DEFAULT"]["cinder_internal_tenant_user_id"] = tenant.user_id
+    if spec.glance_endpoint:
+        sections["DEFAULT"]["glance_api_servers"] = spec.glance_endpoint
+    if spec.key_manager:
+        sections["key_manager"] = {"backend": "barbican"}
+        sections["barbican"] = {
+            "barbican_endpoint": spec.key_manager.barbican.endpoint,
+            "auth_endpoint": spec.keystone_endpoint,
+        }
     if ca_file := broker_ca_file(spec.messaging):
         sections["oslo_messaging_rabbit"] = {"ssl": "true", "ssl_ca_file": ca_file}
     if spec.policy_overrides is not None:
         sections["oslo_policy"] = {"policy_file": PROFILE.config_dir + oslo.POLICY_FILE}
     return sections
+
+
+def _defaults(spec: CinderSpec, queue_type: QueueType) -> Sections:
+    """The options that extraConfig may replace without a warning. A section with its own login is left alone."""
+    extra = normalized(spec.extra_config or {})
+    # Cinder tests the section's own auth_type before it follows auth_section.
+    login = {"auth_type": "password", "auth_section": "service_user"}
+    if spec.region:
+        login["region_name"] = spec.region
+    sections = {queues.SECTION: queues.options(queue_type)}
+    for name, options in (("nova", {**login, "interface": "internal"}), ("glance", login)):
+        if not extra.get(name, {}).keys() & {"auth_type", "auth_plugin", "auth_section"}:
+            sections[name] = options
+    return {
+        name: {key: value for key, value in options.items() if key not in extra.get(name, ())}
+        for name, options in sections.items()
+    }
 
 
 def _login(spec: CinderSpec) -> dict[str, str]:

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from urllib.parse import quote
 
-from moorage.cinder.types.service import Cinder, CinderSpec, Messaging
+from moorage.cinder.types.service import Cinder, CinderSpec, Messaging, QueueType
 from moorage.cinder.workload.pods import AUTHTOKEN_SECRET, TRANSPORT_SECRET
 from moorage.core.digest import content_hash
 from moorage.core.meta import JsonObject
@@ -15,6 +14,9 @@ from moorage.core.secret import SecretText
 from moorage.core.secret_data import SecretFault, secret_bytes, secret_text
 from moorage.openstack.database import connection_secret, resolve_connection
 from moorage.openstack.database_tls import tls_files
+
+from . import queues
+from .transport import read_transport
 
 Secrets = Mapping[str, JsonObject | None]
 """Secrets of the Cinder's namespace by name."""
@@ -29,6 +31,7 @@ class Credentials:
     transport: SecretText
     password: SecretText
     broker_ca: bytes = b""
+    brokers: tuple[str, ...] = ()
 
     @property
     def digests(self) -> dict[str, str]:
@@ -38,14 +41,16 @@ class Credentials:
             "authtoken": content_hash({"password": self.password.reveal().encode()}),
         }
 
-    def secrets(self, cinder: Cinder, *, connect: bool) -> tuple[JsonObject, ...]:
+    def secrets(self, cinder: Cinder, *, connect: bool, queue_type: QueueType | None = None) -> tuple[JsonObject, ...]:
         """Build the Secrets for the pods. They get the database only with `connect`."""
         instance, password = cinder.instance, self.password.reveal()
         # oslo.config expands `$name` in environment variables too. The URLs are percent-encoded.
         passwords = {"password": password, "escaped-password": password.replace("$", r"\$")}
         return (
             *([connection_secret(instance, self.connection.reveal())] if connect else ()),
-            instance.secret(TRANSPORT_SECRET, {"transport_url": self.transport.reveal()}),
+            instance.secret(
+                TRANSPORT_SECRET, {"transport_url": self.transport.reveal(), queues.SECRET_KEY: queue_type or ""}
+            ),
             instance.secret(AUTHTOKEN_SECRET, passwords),
         )
 
@@ -70,7 +75,9 @@ def resolve(cinder: Cinder, secrets: Secrets) -> Credentials | Waiting:
     if isinstance(connection, SecretFault):
         return Waiting("WaitingForDBCredentials", str(connection), after=POLL)
     try:
-        transport, broker_ca = _transport_url(spec.messaging, secrets), _broker_ca(spec.messaging, secrets)
+        login = spec.messaging.secret_ref
+        transport = read_transport(spec.messaging, secrets.get(login.name) if login else None)
+        broker_ca = _broker_ca(spec.messaging, secrets)
     except SecretFault as fault:
         return Waiting("WaitingForMessagingCredentials", str(fault), after=POLL)
     ref = spec.service_user.secret_ref
@@ -78,26 +85,15 @@ def resolve(cinder: Cinder, secrets: Secrets) -> Credentials | Waiting:
         password = secret_text(secrets.get(ref.name), ref.name, ref.key)
     except SecretFault as fault:
         return Waiting("WaitingForServiceUserCredentials", str(fault), after=POLL)
-    return Credentials(connection, SecretText(transport), SecretText(password), broker_ca)
-
-
-def broker_addresses(messaging: Messaging) -> tuple[str, ...]:
-    """List the brokers as `host:port`."""
-    default = 5671 if messaging.tls else 5672
-    return tuple(host if ":" in host.rpartition("]")[2] else f"{host}:{default}" for host in messaging.hosts or ())
-
-
-def _transport_url(messaging: Messaging, secrets: Secrets) -> str:
-    name = messaging.secret_ref.name if messaging.secret_ref else ""
-    login = ":".join(quote(secret_text(secrets.get(name), name, key), safe="") for key in ("username", "password"))
-    hosts = ",".join(f"{login}@{address}" for address in broker_addresses(messaging))
-    return f"rabbit://{hosts}/{quote(messaging.vhost, safe='')}"
+    brokers = tuple(broker.address for broker in transport.brokers)
+    return Credentials(connection, SecretText(transport.url), SecretText(password), broker_ca, brokers)
 
 
 def _broker_ca(messaging: Messaging, secrets: Secrets) -> bytes:
     ref = messaging.tls.ca_bundle_secret_ref if messaging.tls else None
     if ref is None:
         return b""
-    if bundle := secret_bytes(secrets.get(ref.name) or {}, "ca.crt"):
+    key = ref.key or "ca.crt"
+    if bundle := secret_bytes(secrets.get(ref.name) or {}, key):
         return bundle
-    raise SecretFault(f'Secret "{ref.name}" does not exist or has no "ca.crt"', missing=True)
+    raise SecretFault(f'Secret "{ref.name}" does not exist or has no "{key}"', missing=True)

@@ -11,7 +11,7 @@ from typing import Final
 
 from moorage.cinder.types.service import PROFILE
 from moorage.cinder.workload import key_check
-from moorage.cinder.workload.baseline import annotation_of
+from moorage.cinder.workload.baseline import annotation_of, baseline_of
 from moorage.cinder.workload.diagnosis import DIAGNOSES
 from moorage.cinder.workload.exports import one_machine_advice
 from moorage.cinder.workload.names import BACKUP, SCHEDULER, VOLUME
@@ -59,7 +59,13 @@ def config(state: CinderState) -> RuleResult:
 def network(state: CinderState) -> RuleResult:
     if "NetworkPolicy" in state.done and state.cinder.spec.network_policy is not None:
         return Satisfied("NetworkPolicyReady")  # building the policy again would read every backend
-    if desired := network_policy(state.cinder, state.backends, state.backup_target):
+    # Without its Secret, the brokers of a transport URL are known only from the running pods.
+    baseline = (
+        state.baseline if isinstance(state.rendered, SharedObjects) else baseline_of(_deployment(state, SCHEDULER))
+    )
+    if desired := network_policy(
+        state.cinder, state.backends, state.backup_target, baseline.brokers if baseline else ()
+    ):
         return Plan("NetworkPolicy", (Ensure(NETWORK_POLICY, desired),))
     live = state.owned(NETWORK_POLICY)
     return (live and state.once("NetworkPolicy", Remove(NETWORK_POLICY, live))) or Satisfied("NetworkPolicyNotRequired")
@@ -306,6 +312,7 @@ GROUPS: Final[Groups[CinderState, Plan]] = (
         Rule("DBPurgeReady", purge, blocking=False),
         feature_rule("HTTPRoute", Plan),
         feature_rule("HPA", Plan),
+        feature_rule("VPA", Plan),
     ),
 )
 

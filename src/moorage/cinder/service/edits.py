@@ -12,7 +12,7 @@ from moorage.cinder.backend.edits import pool_edits
 from moorage.cinder.types.service import KIND, Cinder, CinderSpec
 from moorage.core.edits import Edit
 from moorage.core.meta import JsonObject
-from moorage.core.urls import url_fault
+from moorage.core.urls import url_fault, without_user
 from moorage.openstack.edits import database_edits, option_edits
 from moorage.openstack.options import normalized
 
@@ -53,6 +53,11 @@ def _edits(old: CinderSpec, new: CinderSpec, name: str) -> Iterator[Edit]:
     if before and after and before != after:
         effect = "unless this is the same Keystone, existing volumes belong to projects that it does not have"
         yield Edit("spec.keystoneEndpoint", before, after, effect)
+    if old.key_manager and old.key_manager != new.key_manager:
+        effect = "unless Cinder still reaches the same Barbican, encrypted volumes become unreadable"
+        endpoint = new.key_manager.barbican.endpoint if new.key_manager else ""
+        before, after = without_user(old.key_manager.barbican.endpoint), without_user(endpoint)
+        yield Edit("spec.keyManager.barbican.endpoint", before, after, effect)
     if old.internal_tenant and new.internal_tenant and old.internal_tenant.project_id != new.internal_tenant.project_id:
         effect = "cached image volumes stay in the previous project; delete them there"
         yield Edit(

@@ -41,9 +41,8 @@ def scheduler(cinder: Cinder, baseline: Baseline) -> JsonObject:
     instance, settings = cinder.instance, pods.with_defaults(cinder.spec.scheduler.deployment)
     container = pods.rpc_container(instance, baseline, settings, "cinder-scheduler")
     template = pods.service_template(instance, baseline, settings, SCHEDULER, container)
-    pods.add_check(
-        template, "broker", pods.script("check_broker.py", *filter(None, [broker_ca_file(cinder.spec.messaging)]))
-    )
+    files = filter(None, [pods.CONFIG_FILE, broker_ca_file(cinder.spec.messaging)])
+    pods.add_check(template, "broker", pods.script("check_broker.py", *files))
     return pods.deployment(instance, baseline, template, SCHEDULER, settings.replicas or 1, settings.strategy)
 
 

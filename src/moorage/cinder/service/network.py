@@ -15,7 +15,7 @@ from moorage.openstack import workloads
 
 from .attached import AttachedBackend
 from .backup_target import BackupTarget
-from .credentials import broker_addresses
+from .transport import broker_addresses
 
 _CEPH_MONITOR_PORTS: Final = (3300, 6789)
 _CEPH_DAEMON_PORTS: Final = range(6800, 7569)
@@ -26,15 +26,21 @@ _NFS3_PORTS: Final = (111, 20048)
 
 
 def network_policy(
-    cinder: Cinder, backends: Sequence[AttachedBackend], backup: BackupTarget | None = None
+    cinder: Cinder, backends: Sequence[AttachedBackend], backup: BackupTarget | None = None, brokers: Sequence[str] = ()
 ) -> JsonObject | None:
-    """Build the policy if one is declared. Deleted backends still count, because their pods may be flushing data."""
+    """Build the policy if one is declared. Deleted backends still count, because their pods may be flushing data.
+
+    Args:
+        brokers: the addresses in a transport URL, which the spec does not show.
+    """
     spec = cinder.spec
     if spec.network_policy is None:
         return None
     ports = workloads.common_egress_ports(spec.database, spec.cache) | {_GLANCE_PORT, _NOVA_PORT}
-    ports |= _ports([*broker_addresses(spec.messaging), urlsplit(spec.keystone_endpoint).netloc])
-    ports |= {80} if spec.keystone_endpoint.startswith("http://") else set()
+    ports |= _ports([*broker_addresses(spec.messaging), *brokers])
+    barbican = spec.key_manager.barbican.endpoint if spec.key_manager else None
+    for url in filter(None, (spec.keystone_endpoint, spec.glance_endpoint, barbican)):
+        ports |= _ports([urlsplit(url).netloc]) | ({80} if url.startswith("http://") else set())
     for options in {backend.text("nfs", "mountOptions") for backend in backends if backend.text("type") == "NFS"}:
         ports |= _nfs_ports(options)
     if backup and backup.nfs:

@@ -24,6 +24,7 @@ from moorage.cinder.workload.names import (
     bounded,
     volume_deployment,
 )
+from moorage.cinder.workload.pods import TRANSPORT_SECRET
 from moorage.core import conditions
 from moorage.core.digest import json_digest
 from moorage.core.meta import JsonObject, Key, controlled_by, is_terminating
@@ -43,8 +44,9 @@ from moorage.runtime.parsing import text_at
 from moorage.runtime.pod_failures import SERVING, job_name
 from moorage.runtime.projection import rolled_out
 
-from . import manifests
+from . import manifests, queues
 from .attached import AttachedBackend
+from .autoscaling import vertical_autoscalers
 from .backup import BackupFiles, backup_files, backup_secret
 from .backup_key import key_files, running_key
 from .backup_target import BackupTarget, backup_target
@@ -78,6 +80,14 @@ async def observe(
     cinder, reported = parse_cinder(obj), conditions.from_wire((obj.get("status") or {}).get("conditions"))
     features = common_features(cinder.instance, cinder.spec)
     features["Messaging"] = messaging_feature(cinder.spec.messaging.cluster_ref)
+    # The API comes first, because it runs only what the scheduler has proven.
+    names = (key.name, f"{key.name}-{SCHEDULER}", f"{key.name}-{BACKUP}")
+    volume_deployments = ctx.cache.list(DEPLOYMENT, index=indices.BACKEND_CHILDREN, value=cinder.metadata.uid)
+    deployments = [
+        *filter(None, (ctx.cache.get(DEPLOYMENT, key._replace(name=name)) for name in names)),
+        *volume_deployments,
+    ]
+    features["VPA"] = vertical_autoscalers(cinder, deployments)
     external = await observe_features(ctx, key.namespace, features.values(), reported)
     cinder = cinder.resolved(referenced(external, features, "DatabaseCluster"))
     stored = ctx.cache.list(BACKEND.resource, index=indices.BACKENDS_OF, value=str(key))
@@ -97,10 +107,13 @@ async def observe(
     mounted = _mounted_files(ctx, cinder, backends) if target or migrates else {}
     secrets, installed = _secrets(ctx, cinder, target), _installed_release(cinder, live)
     release, running = installed or cinder.spec.open_stack_release, _running_config(ctx, key, live)
+    transport = ctx.cache.get(SECRET, key._replace(name=f"{key.name}-{TRANSPORT_SECRET}"))
     state = CinderState(
         cinder=cinder,
         now=ctx.now(),
-        rendered=render_shared(cinder, secrets, _policy(ctx, cinder), release, running),
+        rendered=render_shared(
+            cinder, secrets, _policy(ctx, cinder), release, running, queues.in_use(deployments, transport)
+        ),
         installed=installed,
         backends=backends,
         access=storage_access(backends, mounted) if migrates else None,
@@ -111,7 +124,7 @@ async def observe(
         live={**live, **external.live},
         features=features,
         unavailable=external.unavailable,
-        volume_deployments=ctx.cache.list(DEPLOYMENT, index=indices.BACKEND_CHILDREN, value=cinder.metadata.uid),
+        volume_deployments=volume_deployments,
         orphans=tuple(_orphans(ctx, cinder, backends)),
         last_purge=_last_purge(ctx, live.get((CRON_JOB.kind, f"{key.name}-{manifests.DB_PURGE}"))),
         health=health.get(key),

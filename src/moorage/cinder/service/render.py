@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
-from moorage.cinder.types.service import Cinder
+from moorage.cinder.types.service import Cinder, QueueType
 from moorage.cinder.workload.baseline import Baseline
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
@@ -13,8 +13,9 @@ from moorage.openstack.oslo import ConfigFault
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Ensure, Project
 
+from . import queues
 from .conf import config_files, script_files
-from .credentials import Credentials, Secrets, broker_addresses, resolve
+from .credentials import Credentials, Secrets, resolve
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,22 +29,29 @@ class SharedObjects:
 
     def children(self, cinder: Cinder, *, connect: bool = True) -> tuple[Ensure | Project, ...]:
         place = (cinder.metadata.namespace, cinder.ref, cinder.instance.labels)
+        secrets = self.credentials.secrets(cinder, connect=connect, queue_type=self.baseline.queue_type)
         return (
-            *(Ensure(SECRET, secret) for secret in self.credentials.secrets(cinder, connect=connect)),
+            *(Ensure(SECRET, secret) for secret in secrets),
             *(Project(CONFIG_MAP, bundle.config_map(*place)) for bundle in (self.config, self.scripts)),
         )
 
 
 def render_shared(
-    cinder: Cinder, secrets: Secrets, policy: JsonObject | None, release: str, running: str = ""
+    cinder: Cinder,
+    secrets: Secrets,
+    policy: JsonObject | None,
+    release: str,
+    running: str = "",
+    queues_in_use: QueueType | None = None,
 ) -> SharedObjects | Waiting | Stalled:
     """Render the shared objects, or return what is missing. `release` is installed, and `running` is its cinder.conf."""
     spec, name = cinder.spec, cinder.metadata.name
     credentials = resolve(cinder, secrets)
     if isinstance(credentials, Waiting):
         return credentials
+    queue_type = queues.choose(spec, queues_in_use)
     try:
-        config = Bundle(f"{name}-config", config_files(cinder, policy, running))
+        config = Bundle(f"{name}-config", config_files(cinder, policy, running, queue_type))
     except ConfigFault as fault:
         return Stalled("ConfigError", str(fault))
     scripts = Bundle(f"{name}-scripts", script_files())
@@ -54,8 +62,10 @@ def render_shared(
         config=config.name,
         scripts=scripts.name,
         digests=credentials.digests,
-        brokers=broker_addresses(spec.messaging),
+        brokers=credentials.brokers,
         broker_ca=broker_ca.name if broker_ca else None,
+        broker_ca_key=broker_ca.key if broker_ca else None,
+        queue_type=queue_type,
         database_tls=spec.database.active_tls,
     )
     return SharedObjects(credentials, config, scripts, baseline)

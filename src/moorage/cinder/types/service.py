@@ -15,6 +15,7 @@ from moorage.openstack.types import (
     Deployment,
     Gateway,
     Image,
+    Jobs,
     Logging,
     NameRef,
     NetworkPolicy,
@@ -46,14 +47,9 @@ MAX_VOLUME_SERVICES: Final = 1000
 """Limit on `status.volumeServices`, which keeps the status small enough to store."""
 
 Phase = Literal["Pending", "Projected", "Skipped", "Detaching", "RemovingService"]
-BrokerHost = Annotated[
-    str,
-    field(
-        doc="A broker's address.",
-        max_length=259,
-        pattern=r"^([A-Za-z0-9][A-Za-z0-9.-]*|\[[0-9A-Fa-f:]+\])(:[0-9]{1,5})?$",
-    ),
-]
+QueueType = Literal["Quorum", "Classic"]
+BROKER_HOST: Final = r"^([A-Za-z0-9][A-Za-z0-9.-]*|\[[0-9A-Fa-f:]+\])(:[0-9]{1,5})?$"
+BrokerHost = Annotated[str, field(doc="A broker's address.", max_length=259, pattern=BROKER_HOST)]
 _KEYSTONE_ID: Final = r"^([0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})$"
 _SAME_CLUSTER: Final = (
     "has(self.targetClusterRef) == has(oldSelf.targetClusterRef)"
@@ -68,10 +64,18 @@ _SINGLE_PROCESS: Final = (
 )
 
 
+class KeyRef(NameRef):
+    """A Secret in the same namespace."""
+
+    key: str | None = field(
+        None, doc="The data key, if not the default one.", max_length=253, pattern=r"^[-._a-zA-Z0-9]*$"
+    )
+
+
 class MessagingTLS(Model):
     """TLS to the broker."""
 
-    ca_bundle_secret_ref: NameRef | None = field(None, doc="Secret with `ca.crt`; default: the image's trusted CAs.")
+    ca_bundle_secret_ref: KeyRef | None = field(None, doc="Secret with `ca.crt`; default: the image's trusted CAs.")
 
 
 class Messaging(Model):
@@ -86,20 +90,29 @@ class Messaging(Model):
         example=["rabbitmq.openstack.svc"],
     )
     vhost: str = field("/", doc="The virtual host.", min_length=1, max_length=255)
-    secret_ref: NameRef | None = field(
-        None, doc="Secret with `username` and `password`; required with hosts. Default: the cluster's default user."
+    secret_ref: KeyRef | None = field(
+        None,
+        doc="Secret with `username` and `password`; default: the cluster's default user. Without clusterRef and hosts,"
+        " a Secret with a whole `rabbit://` URL in `transport_url`.",
+    )
+    queue_type: QueueType | None = field(
+        None, doc="Default: the type in use, and Quorum for a new Cinder. A change needs an empty virtual host."
     )
     tls: MessagingTLS | None = field(None, doc="Connect with TLS.")
     rules: ClassVar[tuple[Rule, ...]] = (
-        Rule("has(self.clusterRef) != has(self.hosts)", "exactly one of clusterRef or hosts must be set"),
+        Rule("!has(self.clusterRef) || !has(self.hosts)", "only one of clusterRef or hosts may be set"),
         Rule("!has(self.hosts) || has(self.secretRef)", "secretRef is required with hosts"),
+        Rule(
+            "has(self.clusterRef) || has(self.hosts) || has(self.secretRef)",
+            "set clusterRef, hosts, or a secretRef with a transport URL",
+        ),
     )
 
     def resolved(self, namespace: str) -> Messaging:
         if self.cluster_ref is None:
             return self
         name = self.cluster_ref.name
-        secret = self.secret_ref or NameRef(name=f"{name}-default-user")
+        secret = self.secret_ref or KeyRef(name=f"{name}-default-user")
         return self.model_copy(update={"hosts": (f"{name}.{namespace}.svc",), "secret_ref": secret})
 
 
@@ -110,7 +123,7 @@ class PasswordRef(NameRef):
 
 
 class ServiceUser(Model):
-    """The Keystone account with which Cinder validates tokens."""
+    """The Keystone account with which Cinder validates tokens, and calls Nova and Glance."""
 
     username: str = field("cinder", doc="Name of the user.", min_length=1, max_length=255)
     project_name: str = field("service", doc="Name of the user's project.", min_length=1, max_length=64)
@@ -134,6 +147,19 @@ class Bootstrap(Model):
     )
 
 
+class Barbican(Model):
+    """The Barbican service."""
+
+    endpoint: str = field(doc="URL under which the pods reach Barbican.", max_length=512, pattern="^https?://")
+
+
+class KeyManager(Model):
+    """The service that stores the keys of encrypted volumes."""
+
+    type: Literal["Barbican"] = field("Barbican", doc="Kind of key manager.")
+    barbican: Barbican = field(doc="The Barbican service.")
+
+
 class InternalTenant(Model):
     """The project and user that own the volumes of the image-volume cache."""
 
@@ -151,10 +177,7 @@ class Api(Model):
 class Scheduler(Model):
     """The scheduler pods."""
 
-    deployment: Deployment | None = field(
-        None,
-        doc="Default: 1 replica, which requests 512Mi and is limited to 1Gi. Jobs use its resources, pull secrets and node placement too.",
-    )
+    deployment: Deployment | None = field(None, doc="Default: 1 replica, which requests 512Mi and is limited to 1Gi.")
 
 
 class Volume(Model):
@@ -221,7 +244,8 @@ class CinderSpec(Model):
     messaging: Messaging = field(doc="The RabbitMQ broker.")
     cache: Cache | None = field(None, doc="memcached for validated tokens; without it each worker caches its own.")
     keystone_endpoint: str = field(
-        doc="URL under which the pods reach Keystone.",
+        doc="URL under which the pods reach Keystone. Required.",
+        required_in_schema=False,
         max_length=512,
         pattern="^https?://",
         example="http://keystone.openstack.svc.cluster.local:5000/v3",
@@ -232,14 +256,22 @@ class CinderSpec(Model):
         max_length=512,
         pattern="^https?://",
     )
-    service_user: ServiceUser = field(doc="Cinder's account in Keystone.")
+    service_user: ServiceUser = field(doc="Cinder's account in Keystone. Required.", required_in_schema=False)
     region: str | None = field(None, doc="Region of the catalog entries.", min_length=1, max_length=255)
     bootstrap: Bootstrap | None = field(None, doc="Registers the service user and the catalog entry in Keystone.")
+    glance_endpoint: str | None = field(
+        None,
+        doc="URL under which the pods reach Glance; default: its internal endpoint in the catalog.",
+        max_length=512,
+        pattern="^https?://",
+    )
+    key_manager: KeyManager | None = field(None, doc="Stores the keys of encrypted volumes.")
     internal_tenant: InternalTenant | None = field(None, doc="Owner of the image-volume cache.")
     api: Api = field(Api(), doc="The API pods.")
     scheduler: Scheduler = field(Scheduler(), doc="The scheduler pods.")
     volume: Volume = field(Volume(), doc="The cinder-volume pods.")
     backup: Backup = field(Backup(), doc="The backup service.")
+    jobs: Jobs | None = field(None, doc="How Jobs run. Pull secrets and unset fields come from `scheduler.deployment`.")
     db_purge: DbPurge = field(DbPurge(), doc="Removal of the rows of deleted resources.")
     gateway: Gateway | None = field(None, doc="An HTTPRoute for the API. Its host name is the default public endpoint.")
     autoscaling: Autoscaling | None = field(None, doc="A HorizontalPodAutoscaler for the API pods.")
@@ -259,8 +291,22 @@ class CinderSpec(Model):
             "Cinder needs a MySQL or MariaDB server; set host",
             field_path=".database",
         ),
+        Rule(
+            "has(self.keystoneEndpoint)",
+            "is required, because without Keystone anyone who reaches the API could read and delete every volume;"
+            " set it and serviceUser",
+            field_path=".keystoneEndpoint",
+        ),
+        Rule(
+            "has(self.serviceUser)", "is required, because Cinder validates tokens with it", field_path=".serviceUser"
+        ),
         Rule(_SAME_CLUSTER, "targetClusterRef is immutable"),
     )
+
+    @property
+    def deployments(self) -> dict[str, Deployment | None]:
+        """The deployment blocks by component."""
+        return {name: getattr(self, name).deployment for name in ("api", "scheduler", "volume", "backup")}
 
     @property
     def replicas(self) -> int:
@@ -326,7 +372,7 @@ class Cinder(Resource):
 
     @property
     def instance(self) -> ServiceInstance:
-        return ServiceInstance(PROFILE, self.ref, self.spec.image, self.spec.database)
+        return ServiceInstance(PROFILE, self.ref, self.spec.image, self.spec.database, self.spec.jobs)
 
     def resolved(self, mariadb: JsonObject | None = None) -> Cinder:
         """Return a copy in which each `clusterRef` has its address."""

@@ -12,7 +12,7 @@ from typing import Final
 
 from pydantic import ValidationError
 
-from moorage.cinder.types.service import GROUP
+from moorage.cinder.types.service import GROUP, QueueType
 from moorage.core.meta import JsonObject
 from moorage.openstack.types import DatabaseTLS, Image
 from moorage.schema.model import Model
@@ -29,6 +29,8 @@ class Baseline(Model):
         digests: hashes of the Secrets that pods read at start, by pod annotation prefix.
         brokers: `host:port` addresses.
         broker_ca: the Secret with the broker's CA bundle.
+        broker_ca_key: its data key, if not `ca.crt`.
+        queue_type: absent from the baselines of operators that knew only classic queues.
     """
 
     image: Image
@@ -38,6 +40,8 @@ class Baseline(Model):
     digests: dict[str, str]
     brokers: tuple[str, ...]
     broker_ca: str | None = None
+    broker_ca_key: str | None = None
+    queue_type: QueueType | None = None
     database_tls: DatabaseTLS | None = None
 
     @property

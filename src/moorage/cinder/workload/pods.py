@@ -35,7 +35,7 @@ _DRAIN_SECONDS: Final = 60
 
 def instance_of(cinder: Cinder, baseline: Baseline) -> ServiceInstance:
     database = cinder.spec.database.model_copy(update={"tls": baseline.database_tls})
-    return ServiceInstance(PROFILE, cinder.ref, baseline.image, database)
+    return ServiceInstance(PROFILE, cinder.ref, baseline.image, database, cinder.spec.jobs)
 
 
 def with_defaults(declared: Deployment | None, *, copies_data: bool = False) -> Deployment:
@@ -51,7 +51,8 @@ def volumes(baseline: Baseline) -> list[Volume]:
     scripts = Volume("scripts", SCRIPTS_DIR, {"configMap": {"name": baseline.scripts, "defaultMode": 0o555}})
     found = [pods.config_volume(PROFILE, baseline.config), scripts, _STATE, TMP]
     if baseline.broker_ca:
-        found.append(pods.secret_volume("broker-ca", BROKER_CA_DIR, baseline.broker_ca, {"ca.crt": "ca.crt"}))
+        files = {"ca.crt": baseline.broker_ca_key or "ca.crt"}
+        found.append(pods.secret_volume("broker-ca", BROKER_CA_DIR, baseline.broker_ca, files))
     return found
 
 

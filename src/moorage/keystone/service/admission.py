@@ -84,6 +84,8 @@ def workload(keystone: Keystone) -> Iterator[FieldError]:
     if spec.federation is not None:
         yield from validation.check_resources("spec.federation", spec.federation.proxy_resources, "proxyResources")
     yield from validation.check_placement(path, spec.pods)
+    yield from validation.check_vertical_autoscaling(path, spec.pods, spec.autoscaling)
+    yield from validation.check_jobs(spec.jobs)
     yield from validation.check_storage(spec.database)
     yield from validation.check_strategy(path, spec.pods.strategy)
     yield from validation.check_spread(path, spec.pods, PROFILE.selector(keystone.metadata.name))

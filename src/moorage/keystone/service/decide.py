@@ -307,6 +307,7 @@ GROUPS: Final[Groups[KeystoneState, Plan]] = (
         Rule("BootstrapReady", bootstrapped, blocking=False),
         feature_rule("HTTPRoute", Plan),
         feature_rule("HPA", Plan),
+        feature_rule("VPA", Plan),
     ),
     (Rule("DeploymentReady", saml_workload, blocking=False),),
     (Rule("SecretsReady", pruned),),

@@ -32,6 +32,7 @@ from moorage.openstack.adoption.job import findings
 from moorage.openstack.external.feature import Feature
 from moorage.openstack.external.observe import observe_features
 from moorage.openstack.external.rules import FeatureStep, common_features, referenced
+from moorage.openstack.external.vertical_autoscaling import vertical_feature
 from moorage.openstack.health import TIMEOUT, check_api
 from moorage.openstack.jobs import duration, job_state, unfinished_jobs
 from moorage.openstack.kinds import (
@@ -141,6 +142,7 @@ def _features(ctx: ReconcileContext, keystone: Keystone) -> dict[FeatureStep, Fe
     staged = _secret(ctx, namespace, keystone.metadata.name + NEXT_PASSWORD)
     return {
         **common_features(keystone.instance, keystone.spec),
+        "VPA": vertical_feature(keystone.instance, {keystone.metadata.name: keystone.spec.deployment}),
         "KeyBackup": key_backup_feature(keystone, {}),
         "PasswordPush": password_push_feature(keystone, admin, staged),
     }

@@ -16,6 +16,7 @@ from moorage.openstack.types import (
     Deployment,
     Gateway,
     Image,
+    Jobs,
     Logging,
     Middleware,
     NameRef,
@@ -142,9 +143,8 @@ class KeystoneSpec(Model):
     image: Image = field(doc="Image of Keystone.")
     database: Database = field(doc="Where Keystone keeps its data.")
     cache: Cache | None = field(None, doc="The shared cache; without it nothing is cached between requests.")
-    deployment: Deployment | None = field(
-        None, doc="How the API pods run. Jobs use its resources, pull secrets and node placement too."
-    )
+    deployment: Deployment | None = field(None, doc="How the API pods run.")
+    jobs: Jobs | None = field(None, doc="How Jobs run. Pull secrets and unset fields come from `deployment`.")
     fernet: KeyRepository = field(KeyRepository(), doc="Keys that encrypt tokens.")
     credential_keys: KeyRepository = field(KeyRepository(), doc="Keys that encrypt stored credentials.")
     bootstrap: Bootstrap = field(doc="The first administrator, region and endpoints.")
@@ -235,7 +235,7 @@ class Keystone(Resource):
 
     @property
     def instance(self) -> ServiceInstance:
-        return ServiceInstance(PROFILE, self.ref, self.spec.image, self.spec.database)
+        return ServiceInstance(PROFILE, self.ref, self.spec.image, self.spec.database, self.spec.jobs)
 
     @property
     def major_version(self) -> int | None:

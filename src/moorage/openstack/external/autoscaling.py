@@ -22,7 +22,7 @@ def autoscaler_feature(instance: ServiceInstance, settings: Autoscaling | None, 
     if settings is None:
         return Feature("HPAReady", "spec.autoscaling", unwanted=((HPA, instance.name),))
     targets = {"cpu": settings.target_cpu_utilization, "memory": settings.target_memory_utilization}
-    spec = {
+    spec: JsonObject = {
         "scaleTargetRef": {"apiVersion": DEPLOYMENT.api_version, "kind": DEPLOYMENT.kind, "name": instance.name},
         "minReplicas": settings.min_replicas or replicas,
         "maxReplicas": settings.max_replicas,
@@ -35,6 +35,8 @@ def autoscaler_feature(instance: ServiceInstance, settings: Autoscaling | None, 
             if value is not None
         ],
     }
+    if settings.behavior:
+        spec["behavior"] = settings.behavior
     need = Need(HPA, instance.name, "HPANotScaling", {**instance.child(HPA), "spec": spec}, _cannot_scale)
     return Feature("HPAReady", "spec.autoscaling", (need,), Satisfied("HPAReady"))
 

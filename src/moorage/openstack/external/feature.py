@@ -50,6 +50,7 @@ class Feature:
         ready: the result once every need is met.
         unwanted: children to delete if they exist.
         not_installed: the reason if an API is missing.
+        listed: a kind and a label selector. Matching children that are not needed are deleted.
     """
 
     condition: str
@@ -58,6 +59,7 @@ class Feature:
     ready: Satisfied = NOT_APPLICABLE
     unwanted: tuple[tuple[ResourceType, str], ...] = ()
     not_installed: str = NOT_INSTALLED
+    listed: tuple[ResourceType, str] | None = None
 
 
 class Observed(NamedTuple):
@@ -77,13 +79,20 @@ def next_step(
     if waiting := _first_problem(feature, observed, children=False):
         return waiting
     writes: list[Ensure | Remove] = [Ensure(need.resource, need.manifest) for need in feature.needs if need.manifest]
-    for resource, name in feature.unwanted:
+    for resource, name in (*feature.unwanted, *_surplus(feature, observed)):
         live = observed.live.get((resource.kind, name))
         if live is not None and controlled_by(live, owner_uid) and not is_terminating(live):
             writes.append(Remove(resource, live))
     if writes and not applied:
         return tuple(writes)
     return _first_problem(feature, observed, children=True) or feature.ready
+
+
+def _surplus(feature: Feature, observed: Observed) -> list[tuple[ResourceType, str]]:
+    if feature.listed is None:
+        return []
+    resource, needed = feature.listed[0], {need.name for need in feature.needs}
+    return [(resource, name) for kind, name in observed.live if kind == resource.kind and name not in needed]
 
 
 def _first_problem(feature: Feature, observed: Observed, *, children: bool) -> Waiting | None:

@@ -22,10 +22,12 @@ PUSH_SECRET: Final = ResourceType(_ESO, "v1alpha1", "PushSecret", "pushsecrets")
 CERTIFICATE: Final = ResourceType("cert-manager.io", "v1", "Certificate", "certificates")
 HTTP_ROUTE: Final = ResourceType("gateway.networking.k8s.io", "v1", "HTTPRoute", "httproutes")
 HPA: Final = ResourceType("autoscaling", "v2", "HorizontalPodAutoscaler", "horizontalpodautoscalers")
+VPA: Final = ResourceType("autoscaling.k8s.io", "v1", "VerticalPodAutoscaler", "verticalpodautoscalers")
 
 REFERENCED: Final = (MARIADB, MEMCACHED, RABBITMQ, SECRET_STORE, CLUSTER_SECRET_STORE)
-CREATED: Final = (DATABASE, USER, GRANT, PUSH_SECRET, CERTIFICATE, HTTP_ROUTE, HPA)
+CREATED: Final = (DATABASE, USER, GRANT, PUSH_SECRET, CERTIFICATE, HTTP_ROUTE, HPA, VPA)
 ACCESS: Final = (
     *(Access(kind.group, (kind.plural,), ("get",)) for kind in REFERENCED),
     *(Access(kind.group, (kind.plural,), ("get", "create", "patch", "delete")) for kind in CREATED),
+    Access(VPA.group, (VPA.plural,), ("list",)),
 )

@@ -21,12 +21,12 @@ from .secret_store import store_feature
 
 FeatureStep = Literal[
     "DatabaseCluster", "DatabaseCertificate", "DatabaseTLS", "Cache", "Messaging", "SecretStore", "KeyBackup",
-    "PasswordPush", "HTTPRoute", "HPA",
+    "PasswordPush", "HTTPRoute", "HPA", "VPA",
 ]  # fmt: skip
 CONDITIONS: Final[Mapping[str, str]] = {
     "DatabaseCluster": "DatabaseReady", "DatabaseCertificate": "DatabaseTLSReady", "DatabaseTLS": "DatabaseTLSReady",
     "Cache": "CacheReady", "Messaging": "MessagingReady", "SecretStore": "SecretsReady", "KeyBackup": "KeyBackupReady",
-    "PasswordPush": "PasswordRotationReady", "HTTPRoute": "HTTPRouteReady", "HPA": "HPAReady",
+    "PasswordPush": "PasswordRotationReady", "HTTPRoute": "HTTPRouteReady", "HPA": "HPAReady", "VPA": "VPAReady",
 }  # fmt: skip
 WRITE_REASONS: Final = (NOT_INSTALLED, "ForeignObject", "WriteRefused")
 REASONS: Final = {
@@ -36,6 +36,7 @@ REASONS: Final = {
     "CacheReady": ("CacheAvailable", "ClusterNotReady", NOT_INSTALLED),
     "HTTPRouteReady": ("HTTPRouteAccepted", "HTTPRouteNotAccepted", "GatewayAPINotInstalled", *WRITE_REASONS[1:]),
     "HPAReady": ("HPAReady", "HPANotScaling", *WRITE_REASONS),
+    "VPAReady": ("VPAReady", "VPAUnsupported", "VPANotInstalled", *WRITE_REASONS[1:]),
 }  # fmt: skip
 """The conditions that exist only while their feature is declared."""
 DATABASE_REASONS: Final = ("ClusterNotReady", "WaitingForDatabase", NOT_INSTALLED)

@@ -29,7 +29,7 @@ def schema_of(model: type[Model]) -> JsonObject:
     required: list[str] = []
     for name, info in model.model_fields.items():
         properties[model.alias_of(name)] = _field_schema(info)
-        if info.is_required():
+        if info.is_required() and _marks(info).required_in_schema:
             required.append(model.alias_of(name))
     return _object(model, properties, required)
 

@@ -14,7 +14,7 @@ from moorage.keystone.service.federation import draining
 from moorage.keystone.types.service import PROFILE, Keystone
 from moorage.openstack import uwsgi
 from moorage.openstack.listening import listening
-from moorage.openstack.pods import PORT_NAME, SECURITY_CONTEXT
+from moorage.openstack.pods import PORT_NAME, SECURITY_CONTEXT, with_pull_policy
 
 from .projection import MELLON_VOLUME, Mount
 from .proxy import SOCKET
@@ -59,10 +59,11 @@ def federated(keystone: Keystone, plain: JsonObject, sidecar: Sidecar, *, compon
     serves_saml = sidecar.saml and (component == SAML or not sidecar.forwards_saml)
     containers = [_on_socket(keystone, api), *others, _proxy(keystone, sidecar, serves_saml=serves_saml)]
     labels = {**plain["metadata"]["labels"], "app.kubernetes.io/component": component}
-    return {
+    template = {
         "metadata": {**plain["metadata"], "labels": labels},
         "spec": {**pod, "containers": containers, "volumes": [*pod["volumes"], *_volumes(sidecar)]},
     }
+    return with_pull_policy(template, keystone.spec.federation.proxy_image if keystone.spec.federation else None)
 
 
 def _on_socket(keystone: Keystone, api: JsonObject) -> JsonObject:

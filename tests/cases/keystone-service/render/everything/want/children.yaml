@@ -111,6 +111,7 @@ spec:
         fsGroup: 42424
         seccompProfile:
           type: RuntimeDefault
+      priorityClassName: high
       volumes:
       - name: config
         configMap:
@@ -278,7 +279,6 @@ spec:
           matchLabels:
             app.kubernetes.io/name: keystone
             app.kubernetes.io/instance: keystone
-      priorityClassName: high
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -350,7 +350,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: 585a19290bae53bd
-    moorage.internal/template-hash: 4af85af6bc56b0dd
+    moorage.internal/template-hash: c411131bf9e9d4ab
 spec:
   backoffLimit: 4
   template:
@@ -369,6 +369,7 @@ spec:
         fsGroup: 42424
         seccompProfile:
           type: RuntimeDefault
+      priorityClassName: high
       volumes:
       - name: config
         configMap:
@@ -467,7 +468,7 @@ metadata:
     blockOwnerDeletion: true
   annotations:
     cobaltcore.c5c3.io/pod-spec-hash: d0db873e25a597ce
-    moorage.internal/template-hash: 715afcc37a4f2886
+    moorage.internal/template-hash: a725865bf9ee79be
 spec:
   backoffLimit: 4
   template:
@@ -486,6 +487,7 @@ spec:
         fsGroup: 42424
         seccompProfile:
           type: RuntimeDefault
+      priorityClassName: high
       volumes:
       - name: config
         configMap:
@@ -617,6 +619,7 @@ spec:
             fsGroup: 42424
             seccompProfile:
               type: RuntimeDefault
+          priorityClassName: high
           volumes:
           - name: config
             configMap:
