@@ -115,6 +115,12 @@ def test_a_bad_connection_is_refused(spec, path):
     assert list(errors(**spec)) == [path]
 
 
+def test_another_key_manager_is_warned_about():
+    old, new = (manifest(keyManager={"barbican": {"endpoint": f"http://{host}.test"}}) for host in "ab")
+    [warning] = lint([("", 0, new)], [old], SYSTEM.admissions).findings
+    assert warning.message.startswith("spec.keyManager.barbican.endpoint: ")
+
+
 def test_running_without_keystone_is_refused_with_the_reason():
     assert "anyone who reaches the API" in errors(keystoneEndpoint=None, serviceUser=None)["spec.keystoneEndpoint"]
 
