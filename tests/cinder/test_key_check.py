@@ -78,6 +78,13 @@ async def test_rejected_key_leaves_the_service_alone(harness):
     assert (await harness.condition(CINDER, "cinder", "Ready"))[0] == "True"
 
 
+async def test_job_runs_on_the_nodes_of_the_service(harness):
+    volume, jobs = {"deployment": {"nodeSelector": {"role": "storage"}}}, {"nodeSelector": {"role": "batch"}}
+    await harness.edit(CINDER, "cinder", volume=volume, jobs=jobs)
+    await store_rejected_key(harness)
+    assert (await harness.get(JOB, CHECK))["spec"]["template"]["spec"]["nodeSelector"] == {"role": "storage"}
+
+
 async def test_failed_test_is_repeated_without_clearing_the_condition(harness):
     async def repeated():
         await harness.drive()

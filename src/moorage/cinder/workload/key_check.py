@@ -7,7 +7,7 @@ if the new one does not work and the running one is not rejected either.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
 
@@ -99,6 +99,9 @@ def key_check_job(
         for role, files in (("new", change.new), ("running", change.running))
     ]
     instance = pods.instance_of(cinder, baseline)
+    if instance.jobs is not None:  # the nodes for Jobs may have no route to Ceph
+        unplaced = instance.jobs.model_copy(update=dict.fromkeys(("node_selector", "tolerations", "affinity")))
+        instance = replace(instance, jobs=unplaced)
     template = manage_template(instance, pods.with_defaults(settings), [*pods.volumes(baseline), *keys], ())
     del template["spec"]["initContainers"]  # the database is not needed
     command = pods.script("check_key.py", change.path, *(volume.path for volume in keys))
