@@ -21,6 +21,7 @@ APT := tools/debian-packages
 PODS := bubblewrap mmdebstrap
 CEPH := ceph-common ceph-mgr ceph-mon ceph-osd
 SWIFT := swift swift-proxy swift-account swift-container swift-object python3-keystonemiddleware
+NFS_VM := qemu-system-x86 busybox-static cpio kmod
 DATABASES := mariadb-server postgresql
 APACHE_AUTH := libapache2-mod-auth-openidc libapache2-mod-auth-mellon
 JAVA = $(if $(shell command -v java),,default-jre-headless) $(if $(shell command -v mvn),,maven)
@@ -74,7 +75,7 @@ conformance: .venv/.ready  ## run the tests on kube-apiserver, etcd, SPIRE, OPA 
 	@$(PYTEST) -m "conformance and not record and not soak and not acceptance" $(or $(TESTS),tests/conformance tests/delegation tests/e2e/federation tests/e2e/kubernetes tests/e2e/pocketid tests/keystone tests/pocketid tests/real tests/schema)
 
 acceptance: .venv/.ready  ## run the slow outside suites and the tests on older releases (needs root; not in CI)
-	@$(APT) $(PODS) slapd memcached mariadb-server rabbitmq-server $(SWIFT) apache2-bin $(APACHE_AUTH) chromium $(JAVA)
+	@$(APT) $(PODS) slapd memcached mariadb-server rabbitmq-server $(SWIFT) apache2-bin $(APACHE_AUTH) chromium $(JAVA) $(CEPH) $(NFS_VM)
 	@$(PY) tools/conformance.py spire rabbitmq
 	@$(PY) tools/keycloak.py
 	@$(PYTEST) -m acceptance $(or $(TESTS),tests)

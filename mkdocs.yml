@@ -107,6 +107,7 @@ nav:
       - architecture.md
       - adr/README.md
       - benchmarks.md
+      - tempest.md
       - security.md
       - changelog.md
       - contributing.md
