@@ -1053,7 +1053,7 @@ spec:
                 default: {}
               backup:
                 type: object
-                description: The backup service.
+                description: The backup service. A CinderBackupBackend can declare its target instead.
                 properties:
                   enabled:
                     type: boolean

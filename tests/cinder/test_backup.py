@@ -84,6 +84,13 @@ async def test_a_ceph_target_waits_for_its_key_and_needs_no_privileges(harness):
     assert "privileged" not in str((await backup_pod(harness))[0])
 
 
+async def test_a_target_on_the_export_of_a_backend_gets_a_warning(harness):
+    await harness.attach("nfs-a")
+    await add_target(harness, "vault", nfs={"server": "NFS.example.com", "path": "/volumes/"})
+    await harness.drive()
+    assert "SharedBackendStorage" in harness.reasons("CinderBackupBackend")
+
+
 async def test_a_target_without_a_cinder_waits_for_it(harness):
     await add_target(harness, "early", cinderRef={"name": "later"})
     await harness.drive()

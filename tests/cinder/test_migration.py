@@ -3,9 +3,10 @@
 import json
 
 import pytest
-from tests.cinder.harness import BACKEND, CINDER, EXAMPLES, cephx_key, deployed
+from tests.cinder.harness import BACKEND, CINDER, EXAMPLES, cephx_key, deployed, example
 
 from moorage.app.lint import lint_files
+from moorage.cinder.combinations import migration_warnings
 from moorage.core.secret_data import secret_data
 from moorage.openstack.kinds import DEPLOYMENT, SECRET
 
@@ -39,6 +40,11 @@ async def test_no_pod_gets_another_backends_storage_by_default(harness):
     assert await harness.names(SECRET, "cinder-migration") == []
     assert "cinder-migration" not in str(await pod(harness, "fast"))
     assert "MigrationDisabled" in harness.reasons()
+
+
+@pytest.mark.parametrize(("listed", "warned"), [(["RBD"], True), (["NFS"], False), ([], False)])
+def test_a_list_without_the_backends_types_gets_a_warning(listed, warned):
+    assert bool(list(migration_warnings(listed, example("cinder-backends/nfs.yaml") * 2))) == warned
 
 
 async def test_only_the_listed_types_are_shared(harness):

@@ -7,13 +7,12 @@ from collections.abc import Iterator, Sequence
 from typing import Literal
 
 from moorage.app.systems import admissions_of
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key
 from moorage.core.spelling import correction
 from moorage.core.unfilled import unfilled
 from moorage.runtime import gitops, manifests
 from moorage.runtime.manifests import Manifest, Note
 from moorage.runtime.offline import Finding, LintResult, kinds_in, lint, path_of
-from moorage.runtime.parsing import value_at
 from moorage.schema import FieldError
 
 _DATA_KINDS = ("Secret", "ConfigMap")
@@ -30,7 +29,7 @@ def lint_files(paths: Sequence[str], old: Sequence[str]) -> LintResult:
 def lint_manifests(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResult:
     result = _admit(given, stored)
     late = [finding for finding in _release_warnings(result, given) if finding not in result.findings]
-    late += (*_kind_warnings(given), *_migration_warnings(result, given), *_secret_warnings(result, given))
+    late += (*_kind_warnings(given), *_cinder_warnings(result, given), *_secret_warnings(result, given))
     return result._replace(findings=(*result.findings, *late))
 
 
@@ -132,20 +131,15 @@ def _kind_warnings(given: Sequence[Manifest]) -> Iterator[Finding]:
             yield _finding(item, "warning", path, "Warning", f"{path}: the reference is to a Keystone; {MISSING_KIND}")
 
 
-def _migration_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:
-    """Warn once for each Cinder whose volumes cannot move between its backends."""
-    types: dict[Key, list[str]] = {}
-    for obj in result.admitted:
-        if obj["kind"] == "CinderBackend":
-            types.setdefault(key_of(obj)._replace(name=obj["spec"]["cinderRef"]["name"]), []).append(
-                obj["spec"]["type"]
-            )
-    for item in given:
-        if item.kind == "Cinder" and item.key in types:
-            from moorage.cinder.validation import migration_warnings
+def _cinder_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:
+    if not any(obj["kind"] == "CinderBackend" for obj in result.admitted):
+        return
+    from moorage.cinder.combinations import find_warnings
 
-            for text in migration_warnings(value_at(item.object, "spec", "volume", "migrateTo"), types[item.key]):
-                yield _finding(item, "warning", path_of(text), "Warning", text)
+    places = {(item.kind, item.key): item for item in given}
+    for kind, key, text in find_warnings(result.admitted):
+        if item := places.get((kind, key)):
+            yield _finding(item, "warning", path_of(text), "Warning", text)
 
 
 def _secret_warnings(result: LintResult, given: Sequence[Manifest]) -> Iterator[Finding]:

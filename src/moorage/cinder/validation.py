@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from ipaddress import IPv4Network
 from typing import Final
 
@@ -24,15 +24,6 @@ _PORT: Final = re.compile(r":([0-9]+)\Z")
 def cinder_of(obj: JsonObject) -> tuple[ResourceType, str] | None:
     name = text_at(obj, "spec", "cinderRef", "name")
     return (service.KIND.resource, name) if name else None
-
-
-def migration_warnings(migrate_to: object, backend_types: Collection[str]) -> Iterator[str]:
-    """Warn if there are backends to move volumes between, unless the user has made a choice."""
-    if migrate_to is None and len(backend_types) > 1:
-        yield (
-            "spec.volume.migrateTo: is not set, so migrating or retyping a volume to another backend fails; set it to"
-            f" [{', '.join(sorted(set(backend_types)))}], or to [] if volumes never move"
-        )
 
 
 def check_storage(type_: BackendType, nfs: Nfs | None, rbd: CephPool | None) -> Iterator[Finding]:

@@ -8,6 +8,7 @@ from tests.e2e.cinder.volume_data import Volumes
 from tests.e2e.cloud import condition, holds
 
 from moorage.cinder.types.backup_backend import KIND
+from moorage.kube import resources
 
 pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(1800)]
 BACKUP_BACKEND = KIND.resource
@@ -111,3 +112,16 @@ async def test_a_backup_target_that_stops_working_is_named_and_recovers(volumes,
     assert "client.backup" in condition(down, "Ready")[2]
     await api.store_key("backup", key)
     await api.until(BACKUP_BACKEND, "pool", holds("Ready"))
+
+
+async def test_a_backup_without_a_target_fails_at_once_and_frees_its_volume(volumes, api):
+    openstack = volumes.deployment.openstack
+    volumes.create("unprotected", "nfs-a")
+    await api.until(CINDER, "cinder", holds("BackupReady"))
+    await api.client.patch(CINDER, api.key("cinder"), {"spec": {"backup": {"enabled": False}}})
+    for stored in (await api.client.list(BACKUP_BACKEND, api.namespace)).items:
+        await api.client.delete(BACKUP_BACKEND, api.key(stored["metadata"]["name"]))
+    await api.gone(resources.DEPLOYMENTS, "cinder-backup")
+    openstack("volume", "backup", "create", "--name", "late", "unprotected")
+    openstack.wait("volume", "backup", "show", "late", status="error", limit=30)
+    openstack.wait("volume", "show", "unprotected", limit=30)

@@ -64,7 +64,7 @@ class Volumes:
 
     def move(self, name, backend):
         """Retype the volume, and return the backend on which it ends up."""
-        self.deployment.openstack("volume", "set", "--type", backend, "--retype-policy", "on-demand", name)
+        self.deployment.openstack("volume", "set", "--type", backend, "--migration-policy", "on-demand", name)
         self.deployment.openstack.wait("volume", "show", name, limit=300)
         return self._location(name)[0]
 

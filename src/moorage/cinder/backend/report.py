@@ -12,7 +12,7 @@ from moorage.cinder.catalog import unknown_backend_options
 from moorage.cinder.types.service import Phase
 from moorage.cinder.workload import names
 from moorage.cinder.workload.diagnosis import DIAGNOSES
-from moorage.cinder.workload.exports import one_machine_advice
+from moorage.cinder.workload.exports import one_machine_advice, one_machine_write_advice
 from moorage.cinder.workload.key_check import CHECKING_KEY, KEY_HELD_BACK
 from moorage.core.conditions import Condition, aggregate, false, find, true
 from moorage.core.edits import CHANGE_HELD_BACK
@@ -116,8 +116,7 @@ def _one_machine_fault(state: BackendState, reason: str) -> Condition | None:
     if state.host_mount is None:
         return false(SERVICE_UP, "MountRefused", one_machine_advice(nfs.share))
     if reason == "ExportNotWritable":
-        fix = "export it with rw,all_squash,anonuid=42424,anongid=42424, and give that user its root directory"
-        return false(SERVICE_UP, reason, f"{state.host_mount} is not writable for the pod's host user; {fix}")
+        return false(SERVICE_UP, reason, one_machine_write_advice(state.host_mount))
     return None
 
 

@@ -21,7 +21,8 @@ REASONS: Final = {
     _SERVICE: ("ServiceUp", "NotProjected", "BackupServiceDown"),
     "Ready": ("AllReady", "NotAllReady"),
 }  # fmt: skip
-EVENTS: Final = ()
+EVENTS: Final = ("SharedBackendStorage",)
+"""Emitted by the Cinder controller."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,7 @@ from moorage.cinder.types.service import PROFILE
 from moorage.cinder.workload import key_check
 from moorage.cinder.workload.baseline import annotation_of, baseline_of
 from moorage.cinder.workload.diagnosis import DIAGNOSES
-from moorage.cinder.workload.exports import one_machine_advice
+from moorage.cinder.workload.exports import one_machine_advice, one_machine_write_advice
 from moorage.cinder.workload.names import BACKUP, SCHEDULER, VOLUME
 from moorage.core.conditions import find
 from moorage.core.meta import JsonObject, is_terminating
@@ -152,6 +152,9 @@ def _backup_key_hold(state: CinderState, files: BackupFiles) -> key_check.Hold |
 
 def _backup_fault(state: CinderState) -> Waiting | None:
     diagnosis, failure = state.backup_pod.diagnosis, state.backup_pod.failure
+    nfs = state.backup_target.nfs if state.backup_target else None
+    if nfs and state.host_mounts and diagnosis is not None and diagnosis.reason == "ExportNotWritable":
+        return Waiting(diagnosis.reason, one_machine_write_advice(state.host_mounts[nfs.share]), after=_POLL)
     # A container's own error says more than a missing heartbeat.
     silent = ("ServiceStarting", "HeartbeatStale") if failure else ("ServiceStarting",)
     if diagnosis is not None and diagnosis.reason in DIAGNOSES and diagnosis.reason not in silent:

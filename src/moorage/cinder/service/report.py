@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final
 
+from moorage.cinder.combinations import backup_export_warnings, migration_warnings
 from moorage.cinder.types.service import MAX_VOLUME_SERVICES
-from moorage.cinder.validation import migration_warnings
 from moorage.cinder.workload.diagnosis import DIAGNOSES
 from moorage.cinder.workload.key_check import CHECKING_KEY, KEY_HELD_BACK
 from moorage.cinder.workload.names import BACKUP
@@ -176,8 +176,11 @@ def _events(state: CinderState, status: JsonObject) -> Iterator[Event]:
     if state.access is not None and volume.migrates_to_rbd:
         conflicts = state.access.conflict_messages("cannot come from NFS or another Ceph cluster")
         yield from (Event("Warning", "CephFileConflict", text) for text in conflicts[:MAX_LISTED])
-    types = [backend.text("type") for backend in state.backends if not backend.deleting]
-    yield from (Event("Warning", "MigrationDisabled", text) for text in migration_warnings(volume.migrate_to, types))
+    attached = [backend.stored for backend in state.backends if not backend.deleting]
+    yield from (Event("Warning", "MigrationDisabled", text) for text in migration_warnings(volume.migrate_to, attached))
+    if (target := state.backup_target) and target.nfs and target.backend:
+        shared = backup_export_warnings(target.nfs.server, target.nfs.path, attached)
+        yield from (Event("Warning", "SharedBackendStorage", text, target.backend.ref) for text in shared)
     users: dict[str, list[str]] = {}
     for backend in state.backends:
         if backend.projected:

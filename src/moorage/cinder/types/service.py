@@ -221,7 +221,10 @@ class Backup(Model):
         None, doc="Always 1 replica with the Recreate strategy. Default grace period: 60 s.", rules=_SINGLE_PROCESS
     )
     rules: ClassVar[tuple[Rule, ...]] = (
-        Rule("!has(self.enabled) || !self.enabled || has(self.ceph)", "ceph is required when enabled"),
+        Rule(
+            "!has(self.enabled) || !self.enabled || has(self.ceph)",
+            "ceph is required when enabled",
+        ),
     )
 
 
@@ -270,7 +273,7 @@ class CinderSpec(Model):
     api: Api = field(Api(), doc="The API pods.")
     scheduler: Scheduler = field(Scheduler(), doc="The scheduler pods.")
     volume: Volume = field(Volume(), doc="The cinder-volume pods.")
-    backup: Backup = field(Backup(), doc="The backup service.")
+    backup: Backup = field(Backup(), doc="The backup service. A CinderBackupBackend can declare its target instead.")
     jobs: Jobs | None = field(None, doc="How Jobs run. Pull secrets and unset fields come from `scheduler.deployment`.")
     db_purge: DbPurge = field(DbPurge(), doc="Removal of the rows of deleted resources.")
     gateway: Gateway | None = field(None, doc="An HTTPRoute for the API. Its host name is the default public endpoint.")

@@ -65,3 +65,8 @@ def one_machine_advice(share: str) -> str:
     return (
         f"pods cannot mount in one-machine mode; mount it on the host and start `moorage up --nfs-mount {share}=FOLDER`"
     )
+
+
+def one_machine_write_advice(directory: str) -> str:
+    fix = "export it with rw,all_squash,anonuid=42424,anongid=42424, and give that user its root directory"
+    return f"{directory} is not writable for the pod's host user; {fix}"
