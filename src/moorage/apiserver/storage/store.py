@@ -355,9 +355,10 @@ class Store:
             self._queue.put(None)
             self._thread.join()
             self._thread = None
-        if self._reader is not None:
-            self._reader.close()
-            self._reader = None
+        with self._reading:  # the thread of a cancelled read runs on, and SQLite crashes if it loses its connection
+            if self._reader is not None:
+                self._reader.close()
+                self._reader = None
         if self._lock >= 0:
             os.close(self._lock)
             self._lock = -1
