@@ -81,8 +81,7 @@ class Tempest:
         lines = [f"{address} {name}\n" for name, address in {"localhost": "127.0.0.1", **hosts}.items()]
         (self.folder / "hosts").write_text("".join(lines))
         (self.folder / "nsswitch.conf").write_text("hosts: files\n")
-        paths = {"DEFAULT": {"log_file": "tempest.log"}, "oslo_concurrency": {"lock_path": self.folder / "locks"}}
-        _write_ini(self.folder / "tempest.conf", SETTINGS | paths)
+        self._write_settings({})
         [packages] = self.venv.glob("lib/python*/site-packages")
         # The tests of a class share resources, so they stay in one worker.
         discovery = {"test_path": packages / "tempest" / "api", "top_dir": packages, "group_regex": r"([^\.]*\.)*"}
@@ -95,11 +94,18 @@ class Tempest:
         assert found, listing  # an empty selection would run all of Tempest
         return found
 
-    def run(self, tests: Iterable[str]) -> Results:
+    def run(self, api: str, tests: Iterable[str]) -> Results:
+        # An identity test looks for each available service in the catalog.
+        available = {**SETTINGS["service_available"], "glance": api == "volume"}
+        self._write_settings({"service_available": available})
         selection = self.folder / "selection"
         selection.write_text("".join(rf"^tempest\.api\.{re.escape(test)}\b" + "\n" for test in tests))
         done = self._stestr("run", f"--concurrency={WORKERS}", f"--include-list={selection}")
         return Results(done.returncode == 0, set(_PASSED.findall(done.stdout)), done.stdout)
+
+    def _write_settings(self, overrides: dict) -> None:
+        paths = {"DEFAULT": {"log_file": "tempest.log"}, "oslo_concurrency": {"lock_path": self.folder / "locks"}}
+        _write_ini(self.folder / "tempest.conf", SETTINGS | paths | overrides)
 
     def _stestr(self, *words: str) -> subprocess.CompletedProcess[str]:
         argv = ["unshare", "--mount", "sh", "-c", _WITH_PRIVATE_NAMES, "-", "stestr", *words]

@@ -16,7 +16,7 @@ def tempest(tmp_path_factory):
 def test_api(tempest, api):
     known = tempest.tests(api)
     assert {test for test in EXCLUDED if test.startswith(api)} <= known
-    results = tempest.run(known - EXCLUDED)
+    results = tempest.run(api, known - EXCLUDED)
     print(results.output)
     assert results.passed == known - EXCLUDED
     assert results.succeeded
