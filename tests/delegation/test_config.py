@@ -3,6 +3,7 @@
 from uuid import UUID
 
 import pytest
+from oslo_config import cfg
 from tests.delegation.harness import configure
 
 from moorage.core.errors import InputError
@@ -48,6 +49,31 @@ def test_a_syntax_error_gives_the_line_but_not_its_content(tmp_path, text):
     with pytest.raises(InputError, match=r"bad\.conf:2") as error:
         load_config(tmp_path / "bad.conf")
     assert "hunter2" not in str(error.value)
+
+
+def load_username(directory, text):
+    configure(directory, KEYSTONE)
+    path = directory / "delegation.conf"
+    path.write_text(path.read_text().replace("username = delegation", f"username = {text}"))
+    return load_config(path).keystone.username
+
+
+@pytest.mark.parametrize(
+    "text", ['"a"', "'a'", '" a "', '"a #b ;c"', "\"'a'\"", '"a"b"', "\"a'", 'a"b"', "a#b", r'"a\n"', '"a"\n  "b"']
+)
+def test_quotes_mean_what_they_do_in_oslo_config(tmp_path, text):
+    username, sections = load_username(tmp_path, text), {}
+    cfg.ConfigParser(str(tmp_path / "delegation.conf"), sections).parse()
+    assert [username] == sections["keystone"]["username"]
+
+
+@pytest.mark.parametrize(("text", "value"), [("a # b", "a"), ("a\t; b", "a"), ('"a # b" # "c"', "a # b")])
+def test_a_comment_may_follow_a_value(tmp_path, text, value):
+    assert load_username(tmp_path, text) == value
+
+
+def test_empty_quotes_mean_unset(tmp_path):
+    assert configure(tmp_path, KEYSTONE, keystone={"project_name": '""'}).keystone.project_name is None
 
 
 def test_a_file_saved_on_windows_reads_the_same(tmp_path):

@@ -29,6 +29,7 @@ from .spiffe.ids import TRUST_DOMAIN, parse_pattern
 
 MAX_TOKEN_LIFETIME: Final = 3600
 MAX_CLOCK_SKEW: Final = 60
+_QUOTED_OPTION: Final = re.compile(r"""(?P<option>\s*\w+\s*[=:]\s*(["']).*?\2)(\s+[#;].*)?""")
 _TRUST_SERVICE: Final = re.compile(rf"({SERVICE_TYPE_PATTERN}):([0-9a-f-]{{36}}):([!-~]{{1,255}})")
 
 
@@ -342,9 +343,9 @@ class Config(Section):
 
 def load_config(path: Path) -> Config:
     """Read a configuration file. Paths in it are relative to the file, and an empty value means unset."""
-    parser = configparser.ConfigParser(interpolation=None, default_section="", inline_comment_prefixes=("#", ";"))
+    parser = configparser.ConfigParser(interpolation=None, default_section="")
     try:
-        parser.read_string(path.read_text(encoding="utf-8-sig"))
+        parser.read_file(map(_strip_comment, path.read_text(encoding="utf-8-sig").split("\n")))
     except OSError as error:
         raise InputError(str(path), str(error.strerror), "Create one with `moorage delegation init`") from None
     except UnicodeDecodeError:
@@ -355,12 +356,23 @@ def load_config(path: Path) -> Config:
         raise InputError(f"{path}:{line}", "expected [section] or option = value, each only once") from None
     sections: dict[str, dict[str, str]] = {name: {} for name in Config.model_fields}
     for name in parser.sections():
-        if options := {option: value for option, value in parser[name].items() if value}:
+        if options := {option: value for option, text in parser[name].items() if (value := _unquote(text))}:
             sections[name] = options
     try:
         return Config.model_validate(sections, context=path.absolute().parent)
     except ValidationError as error:
         raise InputError(str(path), describe(error)) from None
+
+
+def _strip_comment(line: str) -> str:
+    """A comment starts with `#` or `;` after a space, unless it is inside a quoted value."""
+    quoted = _QUOTED_OPTION.fullmatch(line.rstrip())
+    return quoted["option"] if quoted else re.sub(r"(^|\s)[#;].*", "", line)
+
+
+def _unquote(value: str) -> str:
+    """Like oslo.config, remove one pair of matching quotes from the first line. There are no escapes."""
+    return re.sub(r"""\A(["'])(.*)\1$""", r"\2", value, flags=re.MULTILINE)
 
 
 def read_secret(path: Path, option: str) -> SecretText:
