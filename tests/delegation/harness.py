@@ -144,7 +144,7 @@ class Service:
 
     async def events(self, name=None):
         await self.ctx.audit.close()  # waits for queued events; the next event opens a new file
-        events = read_events([self.ctx.config.delegation.audit_directory], self.ctx.master_key.audit_key)
+        events = read_events([self.ctx.config.delegation.audit_directory], self.ctx.master_key.audit_keys)
         return [event for event in events if name in (None, event["name"])]
 
 

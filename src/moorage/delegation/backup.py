@@ -86,7 +86,7 @@ def _read_audit(
     # The given directories may hold only archived files, while the newest are still in this node's own.
     own = [config.delegation.audit_directory] if directories and config.delegation.audit_directory.is_dir() else []
     coverage, start = Coverage(), archive.created_at
-    history = read_history(read_available([*directories, *own], master_key.audit_key, coverage), start)
+    history = read_history(read_available([*directories, *own], master_key.audit_keys, coverage), start)
     losses = [f"{directory} holds no audit log" for directory in directories if not coverage.has_log(directory)]
     if not (history.reaches_backup or coverage.reaches(start)):
         losses.append(f"no audit log reaches back to {start:%Y-%m-%dT%H:%M:%SZ}")

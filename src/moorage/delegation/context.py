@@ -64,7 +64,7 @@ async def open_context(config: Config) -> AsyncIterator[Context]:
         stack.push_async_callback(store.close)
         await master_key.bind(store)
         (restored,) = await store.get("meta/restored_at")
-        audit = AuditLog(config.delegation.audit_directory, master_key.audit_key)
+        audit = AuditLog(config.delegation.audit_directory, lambda: master_key.audit_key)
         stack.push_async_callback(audit.close)
         bundles = TrustBundles(config.spiffe)
         stack.push_async_callback(bundles.close)

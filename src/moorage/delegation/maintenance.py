@@ -21,6 +21,7 @@ _INTERVAL: Final = 45
 async def maintain(ctx: Context) -> None:
     """Run every step once. A failed step does not stop the others."""
     for step in (
+        _follow_master_key,
         _refresh_implied_roles,
         register_node,
         _delete_expired_keys,
@@ -40,6 +41,10 @@ async def maintain_periodically(ctx: Context) -> None:
     while True:
         await asyncio.sleep(_INTERVAL)
         await maintain(ctx)
+
+
+async def _follow_master_key(ctx: Context) -> None:
+    await ctx.master_key.follow(ctx.store)
 
 
 async def _refresh_implied_roles(ctx: Context) -> None:

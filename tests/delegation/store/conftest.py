@@ -25,6 +25,7 @@ def new_options(tmp_path):
     """Return options for an unused store: etcd if endpoints are given, otherwise SQLite."""
     key = tmp_path / "store-master.key"
     key.write_bytes(base64.b64encode(os.urandom(32)))
+    key.chmod(0o600)
 
     def build(*endpoints, **overrides):
         name = uuid.uuid4().hex

@@ -45,7 +45,7 @@ def audit(config_path: Path, directories: tuple[Path, ...], limit: int, output: 
         return next(filter(None, map(details(event).get("actor", {}).get, ("spiffe_id", "client_id", "user_id"))), None)
 
     config = load_config(config_path)
-    key = MasterKey(config.storage.master_key_file).audit_key
+    key = MasterKey(config.storage.master_key_file).audit_keys
     required = set(filter(None, ids.values()))
     events = read_events(directories or [config.delegation.audit_directory], key)
     matching = list(deque((event for event in events if required <= involved_ids(event)), maxlen=limit or None))

@@ -6,7 +6,6 @@ from aiohttp import web
 from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
 
 from moorage.delegation.context import Context
-from moorage.delegation.master_key import FINGERPRINT_KEY
 from moorage.delegation.metrics import REGISTRY
 
 from .responses import json_response
@@ -19,7 +18,7 @@ async def liveness(_ctx: Context, _request: web.Request) -> web.Response:
 
 async def readiness(ctx: Context, _request: web.Request) -> web.Response:
     """Succeed while the store and the trust bundle are usable. A Keystone outage must not take the JWKS offline."""
-    await ctx.store.get(FINGERPRINT_KEY)
+    await ctx.master_key.follow(ctx.store)
     ctx.bundles.check()
     return json_response({"status": "ok"})
 

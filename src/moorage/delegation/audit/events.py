@@ -30,11 +30,12 @@ _CADF_ACTIONS: Final = {
     "signing_key.rotate": "renew",
     "signing_key.stage_emergency": "update",
     "signing_key.confirm_emergency": "revoke",
+    "master_key.rotate": "renew",
     "ec2_credential.create": "create",
     "ec2_credential.delete": "delete",
     "ec2_credential.redeem": "authenticate",
 }
-_CRITICAL_TARGETS: Final = frozenset({"oauth2_client", "client_assertion", "signing_key"})
+_CRITICAL_TARGETS: Final = frozenset({"oauth2_client", "client_assertion", "signing_key", "master_key"})
 
 
 @dataclass(frozen=True, slots=True)

@@ -44,7 +44,7 @@ def signature(record: JsonObject, key: bytes) -> str:
 
 
 class AuditLog:
-    def __init__(self, directory: Path, key: bytes) -> None:
+    def __init__(self, directory: Path, key: bytes | Callable[[], bytes]) -> None:
         with suppress(OSError):
             create_directory(directory, 0o700)
         if not (directory.is_dir() and os.access(directory, os.W_OK)):
@@ -132,7 +132,7 @@ class AuditLog:
         for record in records:
             self._sequence += 1
             record.update(format=FORMAT, segment=self._segment, seq=self._sequence)
-            record["signature"] = signature(record, self._key)
+            record["signature"] = signature(record, self._key() if callable(self._key) else self._key)
             if self._sequence == 1 or record["outcome"] == "pending":
                 time = datetime.fromisoformat(record["eventTime"])
                 positions.append(index.Position(self._segment, self._sequence, time))

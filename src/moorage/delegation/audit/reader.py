@@ -6,12 +6,12 @@ import heapq
 import hmac
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
 from datetime import datetime
 from itertools import chain
 from pathlib import Path
-from typing import Final
+from typing import Final, TypeAlias
 
 import orjson
 
@@ -23,12 +23,15 @@ from .coverage import Coverage
 from .files import find_files, read_lines
 from .log import FORMAT, signature
 
+Keys: TypeAlias = bytes | Sequence[bytes]
+"""One audit key, or several if the master key was rotated."""
+
 _EVENT_MARK: Final = b"schemas.dmtf.org/cloud/audit"
 _BINARY: Final = re.compile(rb"[\x00-\x08\x0e-\x1a]|^-----BEGIN (PGP MESSAGE|AGE)")
 _STORE_STARTS: Final = (b"SQLite format 3", b'{"moorage_delegation_backup"')
 
 
-def read_events(directories: Iterable[Path], key: bytes) -> Iterator[JsonObject]:
+def read_events(directories: Iterable[Path], key: Keys) -> Iterator[JsonObject]:
     """Yield the events of one or more nodes in time order. Raise RefusedError if one is altered or leaves a gap."""
     coverage = Coverage()
     yield from read_available(directories, key, coverage)
@@ -36,7 +39,7 @@ def read_events(directories: Iterable[Path], key: bytes) -> Iterator[JsonObject]
         raise RefusedError(where, "the events before this one are missing", "Add the rotated file that holds them")
 
 
-def read_available(directories: Iterable[Path], key: bytes, coverage: Coverage) -> Iterator[JsonObject]:
+def read_available(directories: Iterable[Path], key: Keys, coverage: Coverage) -> Iterator[JsonObject]:
     """Yield each event once. Raise RefusedError at an altered or unreadable one, and leave gaps to `coverage`."""
     visited: set[Path] = set()
     days = defaultdict(list)
@@ -60,7 +63,7 @@ def involved_ids(event: JsonObject) -> set[str]:
     return set(filter(None, (*ids, *content.get("actor", {}).values())))
 
 
-def _inspect(path: Path, key: bytes, coverage: Coverage) -> str | None:
+def _inspect(path: Path, key: Keys, coverage: Coverage) -> str | None:
     """Return the first segment of an audit file, or None for any other file that cannot hide events."""
     with closing(read_lines(path)) as lines:
         first = next(lines, b"")
@@ -88,7 +91,7 @@ def _inspect(path: Path, key: bytes, coverage: Coverage) -> str | None:
     return None
 
 
-def _read_file(path: Path, segment: str, key: bytes, coverage: Coverage) -> Iterator[JsonObject]:
+def _read_file(path: Path, segment: str, key: Keys, coverage: Coverage) -> Iterator[JsonObject]:
     latest: dict[str, tuple[int, str]] = {}
     line = b""
     for number, line in enumerate(read_lines(path), 1):
@@ -111,13 +114,14 @@ def _read_file(path: Path, segment: str, key: bytes, coverage: Coverage) -> Iter
         coverage.cut_off[path] = segment, latest[segment][0] + 1 if latest else 1
 
 
-def _verify(line: bytes, where: str, key: bytes) -> JsonObject:
+def _verify(line: bytes, where: str, key: Keys) -> JsonObject:
     try:
         event: JsonObject = orjson.loads(line)
         if event["format"] > FORMAT:
             raise InputError(where, "the event was written by a newer release", "Upgrade Moorage")
         claimed = event.pop("signature")
-        if hmac.compare_digest(claimed, signature(event, key)):
+        keys = [key] if isinstance(key, bytes) else key
+        if any(hmac.compare_digest(claimed, signature(event, each)) for each in keys):
             return event | {"signature": claimed}
     except (ValueError, KeyError, TypeError):
         pass
