@@ -290,6 +290,29 @@ groups:
         annotations:
           summary: The delegation service could not write audit events.
           description: Check the free space and permissions of the audit directory.
+      - alert: MoorageDelegationDiskAlmostFull
+        expr: moorage_delegation_disk_free_bytes / moorage_delegation_disk_size_bytes < 0.15
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The volume of the delegation service's {{ $labels.volume }} has less than 15% free.
+          description: >-
+            The node stops issuing tokens shortly before it is full. Enlarge the volume, or set or lower
+            audit_retention_days.
+      - alert: MoorageDelegationAuditCopiesLost
+        expr: increase(moorage_delegation_audit_copies_lost_total[15m]) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: The delegation service could not copy audit events to standard output.
+          description: Check the log collector. The events are still in the audit directory.
+      - alert: MoorageDelegationManyRefusals
+        expr: increase(moorage_delegation_refusals_not_audited_total[15m]) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: A caller was refused so many changes that not all of them were audited.
+          description: Find the caller with `moorage delegation audit --since 1h`.
       - alert: MoorageDelegationAssertionReplayed
         expr: increase(moorage_delegation_assertion_replays_total[15m]) > 0
         for: 0m

@@ -10,6 +10,10 @@
 {{- if and (not (hasKey ($config.delegation | default dict) "cascade_app_cred")) (include "moorage.delegation.cascade" .) }}
 {{- $_ := set $fixed.delegation "cascade_app_cred" true }}
 {{- end }}
+{{- $retention := include "moorage.delegation.retention" . }}
+{{- if and $retention (not (hasKey ($config.delegation | default dict) "audit_retention_days")) }}
+{{- $_ := set $fixed.delegation "audit_retention_days" $retention }}
+{{- end }}
 {{- range $section, $options := mergeOverwrite $config $fixed }}
 [{{ $section }}]
 {{- range $name, $value := $options }}
@@ -21,13 +25,29 @@
 
 {{- /*
 Not empty if cascade_app_cred defaults to true: for a new service, and for one that has it on. Turning it on for any
-other could disable grants. Without a cluster to ask, as in `helm template`, a new service cannot be told from an old one.
+other could disable grants.
 */}}
 {{- define "moorage.delegation.cascade" -}}
 {{- $current := lookup "v1" "ConfigMap" .Release.Namespace "moorage-delegation" }}
 {{- if $current }}
 {{- regexFind "(?m)^cascade_app_cred = true$" (dig "data" "delegation.conf" "" $current) }}
-{{- else if lookup "v1" "ConfigMap" .Release.Namespace "" }}
+{{- else }}
+{{- include "moorage.delegation.new" . }}
+{{- end }}
+{{- end }}
+
+{{- /* The default of audit_retention_days. An existing service keeps its value, so that an upgrade deletes no events. */}}
+{{- define "moorage.delegation.retention" -}}
+{{- $current := lookup "v1" "ConfigMap" .Release.Namespace "moorage-delegation" }}
+{{- if $current }}
+{{- regexFind "(?m)^audit_retention_days = [0-9]+$" (dig "data" "delegation.conf" "" $current) | regexFind "[0-9]+" }}
+{{- else if include "moorage.delegation.new" . }}90
+{{- end }}
+{{- end }}
+
+{{- /* Not empty if no earlier service left data. Without a cluster to ask, as in `helm template`, that is unknown. */}}
+{{- define "moorage.delegation.new" -}}
+{{- if lookup "v1" "ConfigMap" .Release.Namespace "" }}
 {{- if not (lookup "v1" "PersistentVolumeClaim" .Release.Namespace "data-moorage-delegation-0") }}new{{ end }}
 {{- end }}
 {{- end }}

@@ -16,6 +16,18 @@ spec:
     - {port: metrics, path: /metrics}
 {{- end }}
 {{- if .Values.monitoring.alertRules }}
+{{- $selected := include "moorage.selected" . | fromYaml }}
+{{- $installed := dict
+  "moorage-operator" $selected.kinds
+  "moorage-keystone" (has "keystone" $selected.names)
+  "moorage-identity-backends" (has "keystone" $selected.names)
+  "moorage-cinder" (has "cinder" $selected.names)
+  "moorage-pocketid" (has "pocketid" $selected.names)
+  "moorage-delegation" .Values.delegationService.enabled }}
+{{- $groups := list }}
+{{- range (.Files.Get "monitoring/alerts.yaml" | fromYaml).groups }}
+{{- if get $installed .name }}{{ $groups = append $groups . }}{{ end }}
+{{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
@@ -26,5 +38,5 @@ metadata:
     {{- include "moorage.labels" . | nindent 4 }}
     {{- with .Values.monitoring.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
-{{ .Files.Get "monitoring/alerts.yaml" | indent 2 }}
+  groups: {{- toYaml $groups | nindent 4 }}
 {{- end }}

@@ -333,3 +333,13 @@ def test_one_system_in_one_namespace_becomes_ready_with_the_charts_roles(api, tm
         process.wait_until(lambda: '"leading"' in process.log.read_text())
 
     assert "forbidden" not in process.log.read_text()
+
+
+def test_only_the_alerts_of_installed_parts_are_rendered() -> None:
+    def groups(*settings: str) -> Any:
+        documents = rendered("monitoring.alertRules=true", *settings)
+        return next(item["spec"]["groups"] for item in documents if item["kind"] == "PrometheusRule")
+
+    assert groups(*DELEGATION) == yaml.safe_load((CHART / "monitoring/alerts.yaml").read_text())["groups"]
+    assert [group["name"] for group in groups(*DELEGATION, *NO_OPERATOR)] == ["moorage-delegation"]
+    assert [group["name"] for group in groups("kinds={Cinder}")] == ["moorage-operator", "moorage-cinder"]

@@ -1,4 +1,4 @@
-"""The chart's default for `cascade_app_cred`, which depends on what the cluster already holds."""
+"""The chart's defaults for `cascade_app_cred` and `audit_retention_days`, which depend on what the cluster already holds."""
 
 import subprocess
 
@@ -16,6 +16,7 @@ pytestmark = pytest.mark.conformance
 HELM = BIN.parents[1] / "helm-3.19.0" / "bin" / "helm"
 NAMESPACE = "moorage-system"
 ON, OFF = "cascade_app_cred = true", "cascade_app_cred = false"
+RETENTION = "audit_retention_days"
 CONFIG = {
     "oauth2": {"public_endpoint": "http://127.0.0.1:8443", "internal_endpoint": "https://127.0.0.1:8444"},
     "keystone": {"auth_url": "http://127.0.0.1:5000/v3"},
@@ -45,7 +46,7 @@ async def create(api):
 def render(api):
     """Return the line of delegation.conf that sets the option, or None."""
 
-    def render(dry_run="server", **options):
+    def render(dry_run="server", option="cascade_app_cred", **options):
         service = {
             "enabled": True,
             "createStore": True,
@@ -54,7 +55,7 @@ def render(api):
         argv = [built(HELM), "template", "moorage", ROOT / "deploy", f"--namespace={NAMESPACE}", "--values=-"]
         argv += [f"--kubeconfig={api.kubeconfig}", f"--dry-run={dry_run}", "--kube-version=1.34.0"]
         output = subprocess.check_output(argv, input=yaml.safe_dump({"delegationService": service}), text=True)
-        return next((line.strip() for line in output.splitlines() if "cascade_app_cred" in line), None)
+        return next((line.strip() for line in output.splitlines() if option in line), None)
 
     return render
 
@@ -76,4 +77,16 @@ async def test_an_upgrade_keeps_it(create, render, line, expected):
 async def test_a_reinstallation_on_a_kept_claim_leaves_it_unset(create, render):
     spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
     await create(PVCS, "data-moorage-delegation-0", spec=spec)
-    assert render() is None
+    assert render() is render(option=RETENTION) is None
+
+
+def test_only_a_new_service_gets_a_retention(render):
+    assert render(option=RETENTION) == f"{RETENTION} = 90"
+    assert render(option=RETENTION, audit_retention_days=0) == f"{RETENTION} = 0"
+    assert render("client", RETENTION) is None
+
+
+@pytest.mark.parametrize("line", [None, f"{RETENTION} = 0", f"{RETENTION} = 365"])
+async def test_an_upgrade_keeps_the_retention(create, render, line):
+    await create(CONFIG_MAPS, "moorage-delegation", data={"delegation.conf": f"[delegation]\n{line or ''}\n"})
+    assert render(option=RETENTION) == line

@@ -57,7 +57,8 @@ async def restore_backup(
         raise RefusedError(
             "--audit-directory",
             f"later revocations would be lost: {join_limited(losses, _MAX_LISTED, '; ')}",
-            "Give the audit directory of every node with its rotated files, or pass --accept-lost-revocations",
+            "Use a newer backup, give the audit directory of every node with its rotated files, or pass"
+            " --accept-lost-revocations",
         )
     async with AsyncExitStack() as stack:
         audit = AuditLog(config.delegation.audit_directory, master_key.audit_key)

@@ -158,6 +158,11 @@ class DelegationOptions(Section):
     """Directory of this node's audit log."""
     audit_mode: Literal["durable", "best_effort"] = "durable"
     """`best_effort` issues tokens without waiting for the audit log. Changes always wait for it."""
+    audit_retention_days: Annotated[int, Field(ge=0, le=36500)] = 0
+    """Compress the audit files of past days, and delete them after this many days. Older backups can then no longer be
+    restored safely. 0 leaves all files as they are. New installations set 90."""
+    audit_stdout: bool = False
+    """Also write each audit event to standard output, for a log collector."""
     purge_disabled_after_days: Annotated[int, Field(ge=1, le=36500)] = 30
     """Time after which a disabled grant is deleted."""
     resolver_spiffe_ids: Annotated[tuple[Pattern, ...], _COMMA_SEPARATED] = ()

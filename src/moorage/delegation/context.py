@@ -24,6 +24,7 @@ from .spiffe.bundles import TrustBundles
 from .store.base import Store
 from .store.opening import open_store
 from .tokens.keys import KeyRepository
+from .writability import Writability
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +36,7 @@ class Context:
     grants: GrantRepository
     keys: KeyRepository
     audit: AuditLog
+    writability: Writability
     policy: Policy
     bundles: TrustBundles
     keystone: Keystone
@@ -64,7 +66,9 @@ async def open_context(config: Config) -> AsyncIterator[Context]:
         stack.push_async_callback(store.close)
         await master_key.bind(store)
         (restored,) = await store.get("meta/restored_at")
-        audit = AuditLog(config.delegation.audit_directory, lambda: master_key.audit_key)
+        audit = AuditLog(
+            config.delegation.audit_directory, lambda: master_key.audit_key, stdout=config.delegation.audit_stdout
+        )
         stack.push_async_callback(audit.close)
         bundles = TrustBundles(config.spiffe)
         stack.push_async_callback(bundles.close)
@@ -77,6 +81,7 @@ async def open_context(config: Config) -> AsyncIterator[Context]:
             grants=GrantRepository(store),
             keys=KeyRepository(store, master_key),
             audit=audit,
+            writability=Writability(config, store, audit),
             policy=policy,
             bundles=bundles,
             keystone=Keystone(identity, config.keystone.timeout),

@@ -8,9 +8,12 @@ from typing import Final
 
 from .api.application import report_failure
 from .audit.nodes import register_node
+from .audit.retention import apply_retention
 from .context import Context
 from .ec2.credentials import purge_orphans
+from .errors import Unavailable
 from .grants.lifecycle import disable_client_grants, disable_expired, purge_disabled
+from .models import utcnow
 from .store.base import delete_expired
 from .tokens.rotation import rotate_old_keys
 
@@ -30,10 +33,12 @@ async def maintain(ctx: Context) -> None:
         purge_disabled,
         purge_orphans,
         rotate_old_keys,
+        _apply_audit_retention,
     ):
         try:
             await step(ctx)
         except Exception as error:  # noqa: BLE001  it is retried in the next round
+            ctx.writability.note(error)
             report_failure(error, step.__name__.lstrip("_"))
 
 
@@ -58,3 +63,12 @@ async def _delete_expired_keys(ctx: Context) -> None:
 async def _finish_client_deletions(ctx: Context) -> None:
     for client_id in await ctx.grants.pending_client_cleanups():
         await disable_client_grants(ctx, client_id)
+
+
+async def _apply_audit_retention(ctx: Context) -> None:
+    options = ctx.config.delegation
+    if options.audit_retention_days:
+        try:
+            await asyncio.to_thread(apply_retention, options.audit_directory, options.audit_retention_days, utcnow())
+        except OSError as error:
+            raise Unavailable("the audit log", f"retention failed: {error}") from None

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from prometheus_client import CollectorRegistry, Counter, Histogram, ProcessCollector
+from prometheus_client import CollectorRegistry, Counter, Gauge, Histogram, ProcessCollector
 
 REGISTRY: Final = CollectorRegistry()
 ProcessCollector(registry=REGISTRY)
@@ -27,6 +27,25 @@ DEPENDENCY_FAILURES: Final = Counter(
 )
 AUDIT_EVENTS_LOST: Final = Counter(
     "moorage_delegation_audit_events_lost_total", "Audit events that could not be written.", registry=REGISTRY
+)
+AUDIT_COPIES_LOST: Final = Counter(
+    "moorage_delegation_audit_copies_lost_total",
+    "Audit events that are on disk but could not be copied to standard output.",
+    registry=REGISTRY,
+)
+REFUSALS_NOT_AUDITED: Final = Counter(
+    "moorage_delegation_refusals_not_audited_total",
+    "Refused changes that were left out of the audit log because their caller had too many.",
+    registry=REGISTRY,
+)
+DISK_FREE: Final = Gauge(
+    "moorage_delegation_disk_free_bytes",
+    "Free space on the volume of the `audit log` or the SQLite `store`.",
+    ["volume"],
+    registry=REGISTRY,
+)
+DISK_SIZE: Final = Gauge(
+    "moorage_delegation_disk_size_bytes", "Size of the same volumes.", ["volume"], registry=REGISTRY
 )
 GRANTS_DISABLED: Final = Counter(
     "moorage_delegation_grants_disabled_total", "Grants disabled, by reason.", ["reason"], registry=REGISTRY

@@ -89,6 +89,7 @@ async def serve(ctx: Context) -> AsyncIterator[list[asyncio.Task[None]]]:
 async def check(config: Config, passed: Callable[[str], None]) -> None:
     """Test every dependency without listening, and raise at the first failure."""
     async with open_context(config) as ctx:
+        await ctx.writability.check(probe=True)
         passed("store, master key, audit directory and trust bundle")
         _load_tls(ctx)
         passed("server certificates")

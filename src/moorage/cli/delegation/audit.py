@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import re
 from collections import deque
+from datetime import UTC, datetime, timedelta
 from operator import itemgetter
 from pathlib import Path
+from typing import Final
 
 import click
 
@@ -12,6 +15,22 @@ from moorage.cli.options import output_option
 from moorage.core.meta import JsonObject
 
 from .options import config_option, print_records
+
+_UNITS: Final = {"m": "minutes", "h": "hours", "d": "days"}
+
+
+def _parse_time(_ctx: click.Context, _parameter: click.Parameter, text: str | None) -> datetime | None:
+    if text is None:
+        return None
+    try:
+        if age := re.fullmatch(r"(\d+)([mhd])", text):
+            return datetime.now(UTC) - timedelta(**{_UNITS[age[2]]: int(age[1])})
+        time = datetime.fromisoformat(text)
+        if 1970 <= time.year < 9999:
+            return time if time.tzinfo else time.replace(tzinfo=UTC)
+    except (ValueError, OverflowError):
+        pass
+    raise click.BadParameter("must be a time such as 2026-03-04 or 2026-03-04T09:00, or an age such as 30m, 12h or 7d")
 
 
 @click.command()
@@ -26,28 +45,46 @@ from .options import config_option, print_records
 @click.option("--grant", help="Only events of the grant with this ID.")
 @click.option("--user", help="Only events by or on behalf of the user with this ID.")
 @click.option("--client", help="Only events of the service with this client ID.")
+@click.option(
+    "--since",
+    metavar="TIME",
+    callback=_parse_time,
+    help="Only events from this time on: a date or time in UTC, or an age such as 30m, 12h or 7d.",
+)
+@click.option("--until", metavar="TIME", callback=_parse_time, help="Only events before this time.")
 @click.option("--limit", type=click.IntRange(min=0), default=100, help="Show the last N events; 0 shows all.")
 @output_option
-def audit(config_path: Path, directories: tuple[Path, ...], limit: int, output: str, **ids: str | None) -> None:
+def audit(
+    config_path: Path,
+    directories: tuple[Path, ...],
+    since: datetime | None,
+    until: datetime | None,
+    limit: int,
+    output: str,
+    **ids: str | None,
+) -> None:
     """Verify the audit log and show its events.
 
     Rotated and compressed files and subdirectories are included. Exits with status 1 if a file cannot be read, or an
-    event was altered or removed from the start or middle of a file.
+    event was altered or removed from the start or middle of a file. With --since or --until, the files of other days
+    are neither read nor verified.
 
     \b
     Example:  moorage delegation audit --grant GRANT_ID --config delegation.conf
     """
-    from moorage.delegation.audit.reader import details, involved_ids, read_events
+    from moorage.delegation.audit.reader import Period, details, involved_ids, read_events
     from moorage.delegation.config import load_config
     from moorage.delegation.master_key import MasterKey
 
     def actor(event: JsonObject) -> object:
         return next(filter(None, map(details(event).get("actor", {}).get, ("spiffe_id", "client_id", "user_id"))), None)
 
+    if since and until and until <= since:
+        raise click.BadParameter("must be later than --since", param_hint="--until")
     config = load_config(config_path)
     key = MasterKey(config.storage.master_key_file).audit_keys
     required = set(filter(None, ids.values()))
-    events = read_events(directories or [config.delegation.audit_directory], key)
+    events = read_events(directories or [config.delegation.audit_directory], key, Period(since, until))
     matching = list(deque((event for event in events if required <= involved_ids(event)), maxlen=limit or None))
     if required and not matching:
         click.echo("No events match. The filters take IDs, not names.", err=True)

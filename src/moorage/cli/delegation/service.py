@@ -73,7 +73,7 @@ def _config_options(flags: dict[str, Any], *, dev: bool) -> dict[str, dict[str, 
             "trust_domain": flags["trust_domain"] or "dev.example",
             "workload_api_socket": flags["workload_api_socket"],
         },
-        "delegation": {"cascade_app_cred": "true"},
+        "delegation": {"cascade_app_cred": "true", "audit_retention_days": 90},
     }
 
 
@@ -110,6 +110,12 @@ def check(config_path: Path) -> None:
         click.echo(
             "warning: delegation.cascade_app_cred: is off, so a grant outlives the application credential that created"
             " it. Set it to true, which also disables the grants of credentials that are already deleted",
+            err=True,
+        )
+    if "audit_retention_days" not in config.delegation.model_fields_set:
+        click.echo(
+            "warning: delegation.audit_retention_days: is not set, so the audit log grows until its disk is full. Set it"
+            " to more than the age of your oldest backup, or to 0 if you delete old files yourself",
             err=True,
         )
     run(server.check(config, lambda name: click.echo(f"ok: {name}")))

@@ -21,7 +21,8 @@ from moorage.delegation.errors import ApiError, Unavailable
 from moorage.delegation.ratelimit import Limit, RateLimiter, client_network
 
 from . import openapi
-from .requests import LISTENER, Listener
+from .refusals import audit_refusal
+from .requests import LISTENER, Listener, authenticated
 from .responses import error_response, json_response
 from .routes import API, MONITORING, PASS_THROUGH, PATH_PARAMETERS, Route
 
@@ -71,6 +72,7 @@ async def _handle(ctx: Context, route: Route, request: web.Request) -> web.Respo
     started, operation, result = time.perf_counter(), route.handler.__name__, "ok"
     identifier = f"req-{uuid.uuid4()}"
     request_id.set(identifier)
+    authenticated.set(None)
     try:
         _limit_address(ctx, request)
         for name, value in request.match_info.items():
@@ -79,6 +81,8 @@ async def _handle(ctx: Context, route: Route, request: web.Request) -> web.Respo
         response = await route.handler(ctx, request)
     except Exception as exception:  # noqa: BLE001  every failure becomes a JSON error
         error = report_failure(exception, operation)
+        ctx.writability.note(error)
+        audit_refusal(ctx, request, operation, error)
         response, result = error_response(error, oauth=route.auth == "client"), error.code
         if error.code == "invalid_client":
             response.force_close()  # a new connection presents the client's current certificate

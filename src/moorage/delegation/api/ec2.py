@@ -15,11 +15,11 @@ from moorage.delegation.errors import forbidden, invalid_request
 from moorage.delegation.models import Id, Record
 from moorage.delegation.tokens.claims import Claims
 from moorage.delegation.tokens.signing import InvalidToken, is_delegated_token
-from moorage.delegation.tokens.validation import unauthorized, validate
+from moorage.delegation.tokens.validation import caller_from_claims, unauthorized, validate
 
 from .facade import token_body
 from .passthrough import forward, pass_through
-from .requests import bearer_token, read_json, user
+from .requests import bearer_token, identified, read_json, user
 from .responses import json_response
 
 
@@ -96,6 +96,7 @@ async def _grant_token(ctx: Context, request: web.Request) -> Claims:
         claims = await validate(ctx, bearer_token(request), service_types=())
     except InvalidToken:
         raise unauthorized() from None
+    identified(caller_from_claims(claims))
     if claims.sub != request.match_info["user_id"]:
         raise forbidden("user_id: must be the grantor")
     return claims

@@ -17,12 +17,14 @@ async def liveness(_ctx: Context, _request: web.Request) -> web.Response:
 
 
 async def readiness(ctx: Context, _request: web.Request) -> web.Response:
-    """Succeed while the store and the trust bundle are usable. A Keystone outage must not take the JWKS offline."""
+    """Succeed while the store, the audit log and the trust bundle are usable. A Keystone outage does not count."""
     await ctx.master_key.follow(ctx.store)
+    await ctx.writability.check()
     ctx.bundles.check()
     return json_response({"status": "ok"})
 
 
-async def metrics(_ctx: Context, _request: web.Request) -> web.Response:
+async def metrics(ctx: Context, _request: web.Request) -> web.Response:
     """Prometheus metrics."""
+    ctx.writability.update_metrics()
     return web.Response(body=generate_latest(REGISTRY), headers={"Content-Type": CONTENT_TYPE_LATEST})

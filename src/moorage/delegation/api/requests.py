@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
+from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Final, TypeVar
 
@@ -43,6 +44,14 @@ class Listener:
 
 
 LISTENER: Final = web.AppKey("listener", Listener)
+authenticated: ContextVar[Caller | None] = ContextVar("authenticated", default=None)
+"""The caller of the current request, once it is known."""
+
+
+def identified(caller: Caller) -> Caller:
+    """Remember the caller, so that a later refusal can be audited."""
+    authenticated.set(caller)
+    return caller
 
 
 async def read_body(request: web.Request, content_type: str, limit: int = MAX_JSON_BYTES) -> bytes:
@@ -98,15 +107,15 @@ def bearer_token(request: web.Request) -> str:
 
 
 async def user(ctx: Context, request: web.Request) -> Caller:
-    return await authenticate_user(ctx, bearer_token(request))
+    return identified(await authenticate_user(ctx, bearer_token(request)))
 
 
 async def user_or_service(ctx: Context, request: web.Request) -> Caller:
     """A token takes precedence, because services pass on users' requests over their own TLS connections."""
     if not bearer_token(request) and ASSERTION_HEADER in request.headers:
-        return (await service(ctx, request)).caller
+        return identified((await service(ctx, request)).caller)
     if not bearer_token(request) and (spiffe_id := peer_svid(request)):
-        return await caller_from_svid(ctx, spiffe_id)
+        return identified(await caller_from_svid(ctx, spiffe_id))
     return await user(ctx, request)
 
 

@@ -29,7 +29,7 @@ from moorage.delegation.tokens.signing import InvalidToken, IssuedToken, is_dele
 from moorage.delegation.tokens.validation import caller_from_claims, unauthorized, validate
 
 from .passthrough import pass_through
-from .requests import bearer_token, peer_svid, read_json, user
+from .requests import bearer_token, identified, peer_svid, read_json, user
 from .responses import json_response
 from .tokens import issue_to_service
 
@@ -79,12 +79,12 @@ async def _deleting_caller(ctx: Context, request: web.Request, service: TrustSer
     if (spiffe_id := peer_svid(request)) and (
         peer := await caller_from_svid(ctx, spiffe_id)
     ).client_id == service.client_id:
-        return peer, None
+        return identified(peer), None
     if not is_delegated_token(ctx, token := bearer_token(request)):
         return await user(ctx, request), None
     with suppress(InvalidToken):
         claims = await validate(ctx, token, ("delegation", "identity"))
-        return caller_from_claims(claims), claims
+        return identified(caller_from_claims(claims)), claims
     raise unauthorized()
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import UTC, date, datetime
 from pathlib import Path
 
 from .index import Position
@@ -34,6 +34,8 @@ class Coverage:
     """Segments whose changes are all in `expected`."""
     cut_off: dict[Path, tuple[str, int]] = field(default_factory=dict)
     """The segment and number of the event that would follow in each file that is empty or ends within a line."""
+    kept_from: dict[Path, date] = field(default_factory=dict)
+    """The day before which retention has deleted the files of a directory."""
     _directories: set[Path] = field(default_factory=set)
     _segments: dict[str, _Segment] = field(default_factory=lambda: defaultdict(_Segment))
 
@@ -46,6 +48,8 @@ class Coverage:
 
     def reaches(self, time: datetime) -> bool:
         """Whether an index starts before `time`. It then accounts for older files, which may have been deleted."""
+        if any(day <= time.astimezone(UTC).date() for day in self.kept_from.values()):
+            return True
         return any(at.time <= time and at.segment in self.indexed for at in self.expected)
 
     def add(self, at: Position, where: str) -> bool:
@@ -68,6 +72,9 @@ class Coverage:
 
     def losses(self, since: datetime) -> Iterator[str]:
         """Describe each missing part of the log that may hold a change made after `since`."""
+        for directory, day in self.kept_from.items():
+            if day > since.astimezone(UTC).date():
+                yield f"delegation.audit_retention_days has deleted the events before {day} from {directory}"
         for where, time in self.gaps():
             if time >= since:
                 yield f"the events before {where} are missing"

@@ -10,11 +10,16 @@ import subprocess
 import zlib
 from collections.abc import Callable, Generator, Iterator
 from contextlib import AbstractContextManager, contextmanager
+from datetime import timedelta
 from pathlib import Path
 from typing import Any, Final
 
 from moorage.core.errors import RefusedError
 
+DRAFTS: Final = ".*.part"
+"""Unfinished copies of a file that still exists."""
+MIDNIGHT_MARGIN: Final = timedelta(minutes=10)
+"""An event from just before midnight may be written to its day's file after midnight, or to the next day's file."""
 _MAX_LINE_BYTES: Final = 16 << 20
 
 
@@ -25,7 +30,7 @@ def find_files(directory: Path, visited: set[Path]) -> Iterator[Path]:
             return
         visited.add(real)
         for path in sorted(directory.iterdir()):
-            if path.name == "lost+found":  # only root can read it
+            if path.name == "lost+found" or path.match(DRAFTS):  # only root can read the former
                 continue
             if path.is_dir():
                 yield from find_files(path, visited)
@@ -76,6 +81,8 @@ _OPENERS: Final[dict[bytes, Callable[[Path], AbstractContextManager[Any]]]] = {
 
 
 def _open(path: Path) -> AbstractContextManager[Any]:
+    if not path.exists() and (compressed := path.with_name(f"{path.name}.gz")).exists():
+        path = compressed  # since the directory was listed
     with path.open("rb") as file:
         start = file.read(8)
     opener = next((opener for magic, opener in _OPENERS.items() if start.startswith(magic)), None)

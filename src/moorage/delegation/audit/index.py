@@ -2,23 +2,29 @@
 
 Its first line holds a random ID of the node. Each other line names an event that is on disk: the first of a file, or
 one that announces a change. The index is not signed, because an added line can only make a restore refuse.
+Retention replaces the lines of the files that it deletes with one line that holds the first day it kept.
 """
 
 from __future__ import annotations
 
+import fcntl
 import os
 import re
 import uuid
-from collections.abc import Iterable
-from datetime import datetime
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from datetime import date, datetime
 from pathlib import Path
 from typing import Final, NamedTuple
+
+from moorage.files import write_atomic
 
 INDEX_NAME: Final = ".index"
 """Hidden, so that the patterns of logrotate and log shippers do not match it."""
 HEADER: Final = b"moorage audit index of node "
 SEGMENT: Final = re.compile(r"\d{4}-\d\d-\d\d-[0-9a-f]{12}")
 _LINE: Final = re.compile(rf"({SEGMENT.pattern}) (\d+) ([-\d]{{10}}T[\d:.]+\+00:00)\s*")
+_KEPT_FROM: Final = re.compile(rb"kept from (\d{4}-\d\d-\d\d)\s*")
 _TAIL_BYTES: Final = 4096
 
 
@@ -39,13 +45,20 @@ def parse_positions(lines: Iterable[bytes]) -> list[Position]:
     return [Position(match[1], int(match[2]), datetime.fromisoformat(match[3])) for match in matches]
 
 
+def parse_kept_from(lines: Iterable[bytes]) -> date | None:
+    """The day before which retention has deleted files, if it has."""
+    matches = filter(None, map(_KEPT_FROM.fullmatch, lines))
+    return max((date.fromisoformat(match[1].decode()) for match in matches), default=None)
+
+
 def parse_node(header: bytes) -> str:
     return header.removeprefix(HEADER).decode(errors="replace").strip()
 
 
 def append(directory: Path, positions: Iterable[Position] = ()) -> tuple[str, Position | None]:
     """Add to the index, creating it if needed. Return the node's ID and the position that was last before."""
-    with os.fdopen(os.open(directory / INDEX_NAME, os.O_RDWR | os.O_APPEND | os.O_CREAT, 0o600), "r+b", 0) as file:
+    flags = os.O_RDWR | os.O_APPEND | os.O_CREAT
+    with _locked(directory), os.fdopen(os.open(directory / INDEX_NAME, flags, 0o600), "r+b", 0) as file:
         size = os.fstat(file.fileno()).st_size
         tail = os.pread(file.fileno(), _TAIL_BYTES, max(size - _TAIL_BYTES, 0))
         # A line starts with its newline, so that it is never joined to one that a crash cut off.
@@ -56,3 +69,38 @@ def append(directory: Path, positions: Iterable[Position] = ()) -> tuple[str, Po
             os.fdatasync(file.fileno())
         node = parse_node(os.pread(file.fileno(), len(HEADER) + 32, 0))
     return node, next(reversed(parse_positions(tail.splitlines())), None)
+
+
+def segments_before(directory: Path, day: date) -> set[str]:
+    """The indexed segments older than `day` that `prune` has not yet accounted for."""
+    try:
+        lines = (directory / INDEX_NAME).read_bytes().splitlines()
+    except FileNotFoundError:
+        return set()
+    start, end = str(parse_kept_from(lines) or ""), day.isoformat()
+    old = parse_positions(line for line in lines if line < end.encode())
+    return {at.segment for at in old if at.segment >= start}
+
+
+def prune(directory: Path, day: date) -> None:
+    """Record that the files before `day` are deleted, and drop their lines."""
+    append(directory)
+    with _locked(directory):
+        header, *lines = (directory / INDEX_NAME).read_bytes().splitlines()
+        day = max(day, parse_kept_from(lines) or day)
+        positions = parse_positions(lines)
+        # The last line always stays, because the next file links to it.
+        kept = [at for at in positions[:-1] if at.segment >= day.isoformat()] + positions[-1:]
+        text = "".join(f"\n{line}" for line in (f"kept from {day}", *kept))
+        write_atomic(directory / INDEX_NAME, header + text.encode())
+
+
+@contextmanager
+def _locked(directory: Path) -> Iterator[None]:
+    """Keep a line from being added to an index that is being replaced."""
+    descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield
+    finally:
+        os.close(descriptor)

@@ -11,6 +11,7 @@ import asyncio
 import hmac
 import os
 import socket
+import tempfile
 import uuid
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
@@ -23,7 +24,7 @@ import structlog
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
-from moorage.delegation import metrics
+from moorage.delegation import disk, metrics
 from moorage.delegation.batching import Batcher
 from moorage.delegation.errors import ApiError, Unavailable
 from moorage.delegation.models import utcnow
@@ -32,9 +33,11 @@ from moorage.files import create_directory, sync_directory
 
 from . import index
 from .events import Event, Outcome, to_cadf
+from .stdout import StdoutCopy
 
 FORMAT: Final = 1
 _MAX_QUEUED: Final = 10_000
+_PROBE_BYTES: Final = 8192
 _log = structlog.get_logger(__name__)
 
 
@@ -44,7 +47,7 @@ def signature(record: JsonObject, key: bytes) -> str:
 
 
 class AuditLog:
-    def __init__(self, directory: Path, key: bytes | Callable[[], bytes]) -> None:
+    def __init__(self, directory: Path, key: bytes | Callable[[], bytes], *, stdout: bool = False) -> None:
         with suppress(OSError):
             create_directory(directory, 0o700)
         if not (directory.is_dir() and os.access(directory, os.W_OK)):
@@ -57,6 +60,9 @@ class AuditLog:
         self._segment = ""
         self._sequence = 0
         self._size = 0
+        self._copy = StdoutCopy() if stdout else None
+        self.failure: OSError | None = None
+        """Why the last write failed, if it did."""
 
     async def node_id(self) -> str:
         """The ID that the processes which write to this directory share."""
@@ -66,14 +72,29 @@ class AuditLog:
             raise Unavailable("the audit log", str(error)) from None
         return node
 
+    async def probe(self) -> None:
+        """Make a test write that leaves nothing behind, or raise Unavailable."""
+        try:
+            await asyncio.to_thread(self._write_scratch_file)
+        except OSError as error:
+            self.failure = error
+            raise Unavailable("the audit log", f"cannot write to {self._directory}: {error.strerror}") from None
+        self.failure = None
+
     async def record(self, event: Event, outcome: Outcome = "success") -> None:
         """Return once the event is on disk, or raise Unavailable."""
-        written = self.enqueue(event, outcome)
+        written = self._submit(event, outcome)
         if written is None or not await written:
             raise Unavailable("the audit log", f"cannot write to {self._directory}")
 
     def enqueue(self, event: Event, outcome: Outcome = "success", reason: str = "") -> asyncio.Future[bool] | None:
         """Write an event in the background. A failure is counted, not raised."""
+        if outcome == "failure" and disk.space(self._directory).is_low:
+            metrics.AUDIT_EVENTS_LOST.inc()  # refusals must not use up the space that is kept for revocations
+            return None
+        return self._submit(event, outcome, reason)
+
+    def _submit(self, event: Event, outcome: Outcome, reason: str = "") -> asyncio.Future[bool] | None:
         if self._queued >= _MAX_QUEUED:
             metrics.AUDIT_EVENTS_LOST.inc()
             return None
@@ -99,7 +120,7 @@ class AuditLog:
             committed = await transact(store, announce)
         except ApiError as error:
             if pending is not None:
-                self.enqueue(pending, "unknown" if isinstance(error, Unavailable) else "failure", error.code)
+                self._submit(pending, "unknown" if isinstance(error, Unavailable) else "failure", error.code)
             raise
         if pending is not None:
             with suppress(Unavailable):  # the change cannot be undone, and the pending event is its trace
@@ -109,17 +130,21 @@ class AuditLog:
     async def close(self) -> None:
         await self._batcher.drain()
         self._close_file()
+        if self._copy:
+            await asyncio.to_thread(self._copy.drain)
 
     async def _flush(self, records: list[JsonObject]) -> list[bool]:
         try:
             await asyncio.to_thread(self._append, records)
         except OSError as error:
+            self.failure = error
             self._close_file()
             metrics.AUDIT_EVENTS_LOST.inc(len(records))
             _log.error("audit_write_failed", error=str(error), events=len(records))
             return [False] * len(records)
         finally:
             self._queued -= len(records)
+        self.failure = None
         return [True] * len(records)
 
     def _append(self, records: list[JsonObject]) -> None:
@@ -136,11 +161,21 @@ class AuditLog:
             if self._sequence == 1 or record["outcome"] == "pending":
                 time = datetime.fromisoformat(record["eventTime"])
                 positions.append(index.Position(self._segment, self._sequence, time))
-        self._size += file.write(b"".join(orjson.dumps(record, option=orjson.OPT_APPEND_NEWLINE) for record in records))
+        lines = [orjson.dumps(record, option=orjson.OPT_APPEND_NEWLINE) for record in records]
+        self._size += file.write(b"".join(lines))
         file.flush()
         os.fdatasync(file.fileno())
         if positions:
             index.append(self._directory, positions)
+        if self._copy:
+            for line in lines:
+                self._copy.write(line)
+
+    def _write_scratch_file(self) -> None:
+        with tempfile.TemporaryFile(dir=self._directory, prefix=".", suffix=".part") as file:
+            file.write(bytes(_PROBE_BYTES))
+            file.flush()
+            os.fdatasync(file.fileno())
 
     def _current_file(self) -> BinaryIO:
         today = utcnow().date().isoformat()

@@ -8,7 +8,8 @@ import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
-from datetime import datetime
+from dataclasses import dataclass
+from datetime import UTC, datetime
 from itertools import chain
 from pathlib import Path
 from typing import Final, TypeAlias
@@ -20,7 +21,7 @@ from moorage.core.meta import JsonObject
 
 from . import index
 from .coverage import Coverage
-from .files import find_files, read_lines
+from .files import MIDNIGHT_MARGIN, find_files, read_lines
 from .log import FORMAT, signature
 
 Keys: TypeAlias = bytes | Sequence[bytes]
@@ -31,20 +32,46 @@ _BINARY: Final = re.compile(rb"[\x00-\x08\x0e-\x1a]|^-----BEGIN (PGP MESSAGE|AGE
 _STORE_STARTS: Final = (b"SQLite format 3", b'{"moorage_delegation_backup"')
 
 
-def read_events(directories: Iterable[Path], key: Keys) -> Iterator[JsonObject]:
+@dataclass(frozen=True, slots=True)
+class Period:
+    """The times from `since` up to, but not including, `until`. None leaves an end open."""
+
+    since: datetime | None = None
+    until: datetime | None = None
+
+    def includes(self, event: JsonObject) -> bool:
+        time = datetime.fromisoformat(event["eventTime"])
+        return (self.since is None or self.since <= time) and (self.until is None or time < self.until)
+
+    def excludes_file(self, path: Path) -> bool:
+        """Whether a file is named after a day outside the period. A file with another name may hold any day."""
+        if not index.SEGMENT.match(path.name):
+            return False
+        day = path.name[:10]
+        too_old = self.since and day < self.since.astimezone(UTC).date().isoformat()
+        too_new = self.until and day > (self.until + MIDNIGHT_MARGIN).astimezone(UTC).date().isoformat()
+        return bool(too_old or too_new)
+
+
+_ALWAYS: Final = Period()
+
+
+def read_events(directories: Iterable[Path], key: Keys, period: Period = _ALWAYS) -> Iterator[JsonObject]:
     """Yield the events of one or more nodes in time order. Raise RefusedError if one is altered or leaves a gap."""
     coverage = Coverage()
-    yield from read_available(directories, key, coverage)
+    yield from filter(period.includes, read_available(directories, key, coverage, period))
     for where, _ in coverage.gaps():
         raise RefusedError(where, "the events before this one are missing", "Add the rotated file that holds them")
 
 
-def read_available(directories: Iterable[Path], key: Keys, coverage: Coverage) -> Iterator[JsonObject]:
+def read_available(
+    directories: Iterable[Path], key: Keys, coverage: Coverage, period: Period = _ALWAYS
+) -> Iterator[JsonObject]:
     """Yield each event once. Raise RefusedError at an altered or unreadable one, and leave gaps to `coverage`."""
     visited: set[Path] = set()
     days = defaultdict(list)
     for path in chain.from_iterable(find_files(directory, visited) for directory in directories):
-        if (segment := _inspect(path, key, coverage)) is not None:
+        if not period.excludes_file(path) and (segment := _inspect(path, key, coverage)) is not None:
             days[segment[:10]].append(_read_file(path, segment, key, coverage))
     for day in sorted(days):
         yield from heapq.merge(*days[day], key=lambda event: event["eventTime"])
@@ -68,7 +95,10 @@ def _inspect(path: Path, key: Keys, coverage: Coverage) -> str | None:
     with closing(read_lines(path)) as lines:
         first = next(lines, b"")
         if first.startswith(index.HEADER):
-            positions = index.parse_positions(lines)
+            entries = list(lines)
+            positions = index.parse_positions(entries)
+            if day := index.parse_kept_from(entries):
+                coverage.kept_from[path.parent] = max(day, coverage.kept_from.get(path.parent, day))
             coverage.nodes.add(index.parse_node(first))
             coverage.note_directory(path.parent)
             coverage.expected.update(positions)

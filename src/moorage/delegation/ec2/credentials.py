@@ -85,6 +85,7 @@ async def create_credential(ctx: Context, claims: Claims) -> tuple[str, str]:
         transaction.put(storage_key(access), credential.to_bytes())
         return Event("ec2_credential.create", caller_from_claims(claims), access, claims.audit_details())
 
+    await ctx.writability.require_room()
     await ctx.audit.transact(ctx.store, prepare)
     return access, secret
 

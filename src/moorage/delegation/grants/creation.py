@@ -52,6 +52,7 @@ async def create_grant(
         created_via=CreatedVia(auth_method=caller.auth_type.value, app_cred_id=caller.app_cred_id or None),
     )
     await ctx.policy.enforce("service_grant:create", caller, grant.attributes())
+    await ctx.writability.require_room()
     await ctx.keys.ensure(grant.domain_id)
     earlier: Grant | None = None
 

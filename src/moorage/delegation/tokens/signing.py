@@ -92,6 +92,7 @@ async def issue(
             f"scope: a token with these {len(scope.roles)} roles would have {len(text)} bytes, and web servers refuse"
             f" more than {MAX_TOKEN_BYTES}; name fewer roles in scope, or lower the service's role ceiling",
         )
+    await ctx.writability.require_room()
     event = Event(event_name, initiator, target_id, claims.audit_details())
     if options.audit_mode == "durable":
         await ctx.audit.record(event)
