@@ -23,14 +23,18 @@ pytestmark = pytest.mark.conformance
 CREATE = Transaction({"k": 0}, {"k": b"v"})
 
 
-@pytest.fixture
-def tls(tmp_path):
+def create_certificate(tmp_path):
     command = (
         "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout tls.key -out tls.crt"
         " -subj /CN=etcd -addext subjectAltName=IP:127.0.0.1"
     )
     subprocess.run(command.split(), cwd=tmp_path, check=True, capture_output=True)
     return Tls(tmp_path / "tls.crt", tmp_path / "tls.crt", tmp_path / "tls.key")
+
+
+@pytest.fixture
+def tls(tmp_path):
+    return create_certificate(tmp_path)
 
 
 async def test_both_sides_are_authenticated(tmp_path, tls, new_options):
@@ -43,6 +47,20 @@ async def test_both_sides_are_authenticated(tmp_path, tls, new_options):
         for option in ("ca_file", "cert_file"):
             with pytest.raises(InputError, match=option):
                 await open_store(new_options(server.url, **vars(tls) | {option: tls.key_file}))
+
+
+async def test_a_replaced_client_certificate_is_used(tmp_path, tls, new_options):
+    (tmp_path / "client").mkdir()
+    own = create_certificate(tmp_path / "client")
+    with etcd(tmp_path, tls=tls) as server:
+        async with closing_store(EtcdStore(new_options(server.url, **vars(own) | {"ca_file": tls.ca_file}))) as store:
+            with pytest.raises(Unavailable):
+                await store.get("k")
+            own.cert_file.write_bytes(tls.cert_file.read_bytes())
+            own.key_file.write_bytes(tls.key_file.read_bytes())
+            assert await store.commit(CREATE)
+            own.key_file.write_text("half written")
+            assert (await store.get("k"))[0].value == b"v"
 
 
 async def test_a_write_that_was_never_sent_fails_over(etcd_url, new_options):

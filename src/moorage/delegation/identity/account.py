@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
 import ssl
 import uuid
+from contextlib import suppress
+from datetime import datetime, timedelta
 from typing import Final
 
+import structlog
+
 from moorage.core.errors import InputError
+from moorage.core.secret import SecretText
 from moorage.delegation import metrics
 from moorage.delegation.config import KeystoneOptions, read_secret
 from moorage.delegation.errors import Unavailable
@@ -14,6 +20,7 @@ from moorage.delegation.models import utcnow
 from moorage.http.client import Calls
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound, Unauthorized
+from moorage.openstack.identity.tokens import Token
 
 REQUIRED_READS: Final = {
     "identity:get_user": "/users/{id}",
@@ -29,6 +36,12 @@ REQUIRED_READS: Final = {
     "identity:list_revoke_events": "/OS-REVOKE/events?since=9999-01-01",
 }
 """Keystone policy rules, each with a cheap request that it guards."""
+RETRY_REFUSED: Final = timedelta(minutes=15)
+"""Long, because Keystone can lock an account after a few failed logins of all nodes together."""
+_REVOCATION_SECONDS: Final = 1
+"""A password change also revokes the tokens that are issued later in the same second."""
+_PASSWORD_OPTION: Final = "keystone.password_file"  # noqa: S105  the name of an option
+_log = structlog.get_logger(__name__)
 
 
 def tls_context(options: KeystoneOptions) -> ssl.SSLContext | None:
@@ -38,21 +51,63 @@ def tls_context(options: KeystoneOptions) -> ssl.SSLContext | None:
         raise InputError("keystone.ca_file", "cannot be loaded", "Use a readable file of PEM certificates") from None
 
 
+class Account(Identity):
+    """A client that reads the password file before each login, so that the password can change while it runs."""
+
+    def __init__(self, options: KeystoneOptions, http: Calls) -> None:
+        self._path = options.password_file
+        # No domain scope: Keystone shows a domain reader no roles in other domains, which looks like role loss.
+        login = Login(
+            options.auth_url,
+            options.username,
+            read_secret(self._path, _PASSWORD_OPTION),
+            user_domain=options.user_domain_name,
+            project=options.project_name,
+            project_domain=options.project_domain_name,
+        )
+        # `_log_in` delays retries itself, because only it notices a new password.
+        super().__init__(http, login, Tokens(utcnow, refusal=timedelta()), _count, tls_context(options))
+        self._in_file, self._modified = login.password, 0
+        self._accepted: SecretText | None = None
+        self._refused: dict[SecretText, datetime] = {}
+
+    async def _log_in(self) -> Token:
+        """Try the file's password, then the last accepted one, since the file may change before Keystone does."""
+        self._read_file()
+        for password in filter(None, (self._in_file, self._accepted)):
+            if password in self._refused and utcnow() < self._refused[password] + RETRY_REFUSED:
+                continue
+            if self._accepted not in (None, password):
+                await asyncio.sleep(_REVOCATION_SECONDS)
+            self._password = password
+            try:
+                token = await super()._log_in()
+            except Unauthorized:
+                self._refused[password] = utcnow()
+                _log.warning("keystone_login_refused", option=_PASSWORD_OPTION, in_file=password == self._in_file)
+            else:
+                self._accepted = password
+                self._refused.clear()  # a login also resets Keystone's count of failures
+                return token
+        minutes = RETRY_REFUSED // timedelta(minutes=1)
+        problem = f"refused; it is repeated when {_PASSWORD_OPTION} changes, or after {minutes} minutes"
+        raise Unauthorized("login at Keystone", problem, 401)
+
+    def _read_file(self) -> None:
+        with suppress(InputError, OSError):  # the file may be missing or empty while it is replaced
+            modified = self._path.stat().st_mtime_ns
+            self._in_file = read_secret(self._path, _PASSWORD_OPTION)
+            if modified != self._modified:
+                self._refused.pop(self._in_file, None)
+            self._modified = modified
+
+
+def _count(method: str) -> None:
+    metrics.KEYSTONE_REQUESTS.labels(method).inc()
+
+
 def create_client(options: KeystoneOptions, http: Calls) -> Identity:
-    # Domain scope is not offered: Keystone shows a domain reader no roles in other domains, which looks like role loss.
-    login = Login(
-        options.auth_url,
-        options.username,
-        read_secret(options.password_file, "keystone.password_file"),
-        user_domain=options.user_domain_name,
-        project=options.project_name,
-        project_domain=options.project_domain_name,
-    )
-
-    def count(method: str) -> None:
-        metrics.KEYSTONE_REQUESTS.labels(method).inc()
-
-    return Identity(http, login, Tokens(utcnow), count, tls_context(options))
+    return Account(options, http)
 
 
 async def check_account(client: Identity) -> None:

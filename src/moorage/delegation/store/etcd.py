@@ -10,6 +10,7 @@ from typing import Any, Final
 
 import aiohttp
 import orjson
+import structlog
 
 from moorage.core.errors import InputError
 from moorage.delegation.config import StorageOptions
@@ -24,6 +25,7 @@ _SNAPSHOT_PAGE: Final = 2000
 _REQUIRE_LEADER: Final = {"Grpc-Metadata-hasleader": "true"}
 """A member without a leader then rejects a request on arrival, instead of holding it until the timeout."""
 _NO_LEADER: Final = "etcdserver: no leader"
+_log = structlog.get_logger(__name__)
 
 
 class _MemberError(Exception):
@@ -34,6 +36,31 @@ class _MemberError(Exception):
         self.rejected = rejected
 
 
+class _ClientTls:
+    """A TLS context that follows its files. aiohttp pools connections per context, so old ones are not reused."""
+
+    def __init__(self, options: StorageOptions) -> None:
+        self._options = options
+        self._version = self._read_version()
+        self._context = _tls_context(options)
+
+    def current(self) -> ssl.SSLContext:
+        if (version := self._read_version()) != self._version:
+            self._version = version
+            try:
+                self._context = _tls_context(self._options)
+            except InputError as error:  # the files do not match while they are replaced one after the other
+                _log.warning("keeping the previous certificate", error=str(error))
+        return self._context
+
+    def _read_version(self) -> list[int]:
+        paths = (self._options.ca_file, self._options.cert_file, self._options.key_file)
+        try:
+            return [path.stat().st_ctime_ns for path in paths if path]
+        except OSError:
+            return []
+
+
 class EtcdStore:
     """A `Store` under one key prefix. It uses one member until that member fails."""
 
@@ -41,8 +68,9 @@ class EtcdStore:
         self._endpoints = options.endpoints
         self._prefix = options.prefix
         self._current = 0
+        self._tls = _ClientTls(options)
         self._session = aiohttp.ClientSession(
-            connector=aiohttp.TCPConnector(ssl=_tls_context(options), limit=0, limit_per_host=100),
+            connector=aiohttp.TCPConnector(limit=0, limit_per_host=100),
             # A separate connect timeout shows that a write was never sent, so another member may take it.
             timeout=aiohttp.ClientTimeout(total=options.timeout, sock_connect=options.timeout / 2),
             headers={"Content-Type": "application/json", **_REQUIRE_LEADER},
@@ -133,7 +161,7 @@ class EtcdStore:
         if self._session.closed:
             raise _MemberError("the client is closed")
         try:
-            async with self._session.post(url, data=body, allow_redirects=False) as response:
+            async with self._session.post(url, data=body, ssl=self._tls.current(), allow_redirects=False) as response:
                 reply = orjson.loads(await response.read())
         except (aiohttp.ClientConnectorError, aiohttp.ConnectionTimeoutError) as error:
             raise _MemberError(str(error), rejected=True) from None

@@ -56,6 +56,7 @@ class Caller:
     ) -> None:
         self._tls = tls
         self._http, self._login, self._tokens, self._counted = http, login, tokens, counted
+        self._password = login.password
         self.calls: Counter[str] = Counter()
         """Request counts by method. Logins count as `login`."""
 
@@ -188,16 +189,16 @@ class Caller:
     def _credentials(self) -> JsonObject:
         login = self._login
         if login.is_application_credential:
-            credential = {"id": login.user, "secret": login.password.reveal()}
+            credential = {"id": login.user, "secret": self._password.reveal()}
             return {"auth": {"identity": {"methods": ["application_credential"], "application_credential": credential}}}
-        user = {"name": login.user, "domain": {"name": login.user_domain}, "password": login.password.reveal()}
+        user = {"name": login.user, "domain": {"name": login.user_domain}, "password": self._password.reveal()}
         scope: JsonObject = {"system": {"all": True}}
         if login.project is not None:
             scope = {"project": {"name": login.project, "domain": {"name": login.project_domain}}}
         return {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}, "scope": scope}}
 
     def _secrets(self, token: Token | None) -> tuple[str, ...]:
-        return (self._login.password.reveal(), token.text.reveal() if token else "")
+        return (self._password.reveal(), token.text.reveal() if token else "")
 
 
 def quoted(id: str) -> str:

@@ -63,8 +63,8 @@ class _Slot:
 class Tokens:
     """One token per login. Concurrent callers share one authentication request."""
 
-    def __init__(self, now: Callable[[], datetime]) -> None:
-        self._now = now
+    def __init__(self, now: Callable[[], datetime], refusal: timedelta = REFUSAL) -> None:
+        self._now, self._refusal = now, refusal
         self._slots: dict[Login, _Slot] = {}
 
     async def get(self, login: Login, fetch: Callable[[], Awaitable[Token]]) -> Token:
@@ -82,7 +82,7 @@ class Tokens:
             try:
                 slot.token = await fetch()
             except Unauthorized as error:
-                slot.refused = (self._now() + REFUSAL, error)
+                slot.refused = (self._now() + self._refusal, error)
                 raise
             slot.refused = None
             self._forget_others(login)
