@@ -74,6 +74,7 @@ nav:
       - delegation/glance.md
       - delegation/compatibility.md
       - delegation/storage.md
+      - delegation/rotate-and-upgrade.md
       - delegation/security.md
       - delegation/api.md
   - Operate:

@@ -22,6 +22,7 @@ from .audit.replay import OVERLAP, History, Replayed, read_history, replay
 from .clients.repository import ClientRepository
 from .config import Config
 from .master_key import MasterKey
+from .master_key_rotation import rotate
 from .store.archive import Archive, read_archive, write_archive
 from .store.base import Store, Transaction, closing_store
 from .store.opening import FORMAT, FORMAT_KEY, RESTORING, connect, location, open_store
@@ -75,6 +76,7 @@ async def restore_backup(
             await write(batch)
         replayed = await replay(store, history)
         replayed.losses = losses
+        await rotate(store, master_key, audit)  # an old backup must not bring a retired master key back into use
         await _replace_signing_keys(store, master_key, audit, archive, history)
         await write({RESTORED_AT_KEY: b"%d" % time.time(), FORMAT_KEY: b"%d" % FORMAT})
     return replayed

@@ -240,7 +240,7 @@ class KeystoneOptions(Section):
     username: str
     """Name of the service account."""
     password_file: File
-    """File that contains its password."""
+    """File that contains its password. Read again before each login."""
     user_domain_name: str = "Default"
     """Domain of the service account."""
     project_name: str | None = None
@@ -257,7 +257,8 @@ class StorageOptions(CertificateOptions):
     backend: Literal["sqlite", "etcd"] = "sqlite"
     """SQLite serves one node; etcd serves several."""
     master_key_file: File
-    """32 random bytes in base64, the same on every node. Encrypts stored keys and signs the audit log."""
+    """Keys that encrypt stored secrets and sign the audit log, the same on every node. Each line holds 32 random bytes
+    in base64, the newest last."""
     path: LocalPath = Path("delegation.db")
     """The SQLite database."""
     endpoints: Annotated[tuple[Url, ...], _COMMA_SEPARATED] = ()

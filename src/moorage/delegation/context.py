@@ -8,6 +8,7 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, field
 
 import aiohttp
+import structlog
 
 from moorage.http.client import Calls
 
@@ -65,6 +66,8 @@ async def open_context(config: Config) -> AsyncIterator[Context]:
         store = await open_store(config.storage)
         stack.push_async_callback(store.close)
         await master_key.bind(store)
+        if exposure := master_key.exposure():
+            structlog.get_logger(__name__).warning("master_key_exposed", detail=str(exposure))
         (restored,) = await store.get("meta/restored_at")
         audit = AuditLog(
             config.delegation.audit_directory, lambda: master_key.audit_key, stdout=config.delegation.audit_stdout

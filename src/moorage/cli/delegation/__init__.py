@@ -2,7 +2,7 @@
 
 import click
 
-from . import audit, backup, clients, configure, grants, keys, policy, service, trusts
+from . import audit, backup, clients, configure, grants, keys, master_key, policy, service, trusts
 
 command = click.Group(
     "delegation",
@@ -16,6 +16,7 @@ command = click.Group(
         clients.client,
         grants.grant,
         keys.key,
+        master_key.master_key,
         audit.audit,
         backup.backup,
         backup.restore,

@@ -51,6 +51,10 @@ def storage_key(access: str) -> str:
     return f"ec2/{hashlib.sha256(access.encode()).hexdigest()}"
 
 
+def secret_owner(access: str, grant_id: str) -> str:
+    return f"{storage_key(access)}/{grant_id}"
+
+
 def grant_of(claims: Claims) -> str:
     """Return the grant under which a token may manage EC2 credentials."""
     if not isinstance(claims.delegation_context, GrantContext) or claims.client_id is None:
@@ -68,19 +72,20 @@ async def access_keys(ctx: Context, grant_id: str, transaction: Transaction | No
 async def create_credential(ctx: Context, claims: Claims) -> tuple[str, str]:
     """Return a new access key and its secret."""
     grant_id, access, secret = grant_of(claims), secrets.token_hex(16), secrets.token_hex(16)
-    credential = Credential(
-        type="ec2",
-        access=access,
-        encrypted_secret=ctx.master_key.encrypt(secret.encode(), f"{storage_key(access)}/{grant_id}"),
-        service_grant_id=grant_id,
-        actor=claims.act,
-        role_ids=tuple(claims.roles),
-    )
 
     async def prepare(transaction: Transaction) -> Event:
         existing = await access_keys(ctx, grant_id, transaction)
         if len(existing) >= MAX_PER_GRANT:
             raise QuotaExceeded(MAX_PER_GRANT, "EC2 credentials per grant")
+        await ctx.master_key.follow(ctx.store, transaction)
+        credential = Credential(
+            type="ec2",
+            access=access,
+            encrypted_secret=ctx.master_key.encrypt(secret.encode(), secret_owner(access, grant_id)),
+            service_grant_id=grant_id,
+            actor=claims.act,
+            role_ids=tuple(claims.roles),
+        )
         transaction.put(_BY_GRANT + grant_id, " ".join([*existing, access]).encode())
         transaction.put(storage_key(access), credential.to_bytes())
         return Event("ec2_credential.create", caller_from_claims(claims), access, claims.audit_details())
@@ -112,7 +117,8 @@ async def redeem_credential(ctx: Context, request: JsonObject, verify: Verifier)
     credential = Credential.model_validate_json(entry.value)
     if credential.type != "ec2" or credential.access != request["access"]:
         raise refused()
-    secret = ctx.master_key.decrypt(credential.encrypted_secret, f"{entry.key}/{credential.service_grant_id}")
+    owner = secret_owner(credential.access, credential.service_grant_id)
+    secret = ctx.master_key.decrypt(credential.encrypted_secret, owner)
     if not verify(request, secret.decode(), time.time()):
         raise refused()
     try:

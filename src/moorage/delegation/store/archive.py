@@ -14,7 +14,7 @@ from typing import Final
 import orjson
 
 from moorage.core.errors import InputError
-from moorage.delegation.master_key import MasterKey
+from moorage.delegation.master_key import Key, MasterKey, key_id
 from moorage.files import write_atomic
 
 from .base import Entry, decode_key, encode_key
@@ -42,11 +42,12 @@ class Archive:
 
 async def write_archive(path: Path, entries: AsyncIterable[Entry], master_key: MasterKey) -> int:
     """Write a backup atomically, and return the number of entries."""
+    key = master_key.keys[master_key.fingerprint]
     header = {
         "moorage_delegation_backup": ARCHIVE_FORMAT,
         "store_format": FORMAT,
         "created_at": datetime.now(UTC),
-        "master_key_fingerprint": master_key.fingerprint.decode(),
+        "master_key_fingerprint": key.fingerprint.decode(),
     }
     content, count = io.BytesIO(), 0
     content.write(orjson.dumps(header) + b"\n")
@@ -55,7 +56,7 @@ async def write_archive(path: Path, entries: AsyncIterable[Entry], master_key: M
             row = [part.decode(_BYTES_AS_TEXT) for part in (encode_key(entry.key), entry.value)]
             lines.write(orjson.dumps(row) + b"\n")
             count += 1
-    content.write(_checksum(content.getvalue(), master_key))
+    content.write(_checksum(content.getvalue(), key))
     write_atomic(path, content.getvalue())
     return count
 
@@ -64,28 +65,30 @@ def read_archive(path: Path, master_key: MasterKey) -> Archive:
     """Read and verify a whole backup."""
     with path.open("rb") as file:
         header = file.readline(_MAX_HEADER_BYTES)
-        created_at = _check_header(path, header, master_key)
+        created_at, key = _check_header(path, header, master_key)
         rest = file.read()
     compressed, checksum = rest[:-_CHECKSUM_BYTES], rest[-_CHECKSUM_BYTES:]
-    if not hmac.compare_digest(checksum, _checksum(header + compressed, master_key)):
+    if not hmac.compare_digest(checksum, _checksum(header + compressed, key)):
         raise InputError(str(path), "is damaged: its checksum does not match", "Use another backup")
     return Archive(created_at, compressed)
 
 
-def _check_header(path: Path, line: bytes, master_key: MasterKey) -> datetime:
+def _check_header(path: Path, line: bytes, master_key: MasterKey) -> tuple[datetime, Key]:
     try:
         header = orjson.loads(line)
         if header["moorage_delegation_backup"] > ARCHIVE_FORMAT or header["store_format"] > FORMAT:
             raise InputError(str(path), "was written by a newer release", "Upgrade Moorage")
-        if header["master_key_fingerprint"] != master_key.fingerprint.decode():
-            raise InputError("storage.master_key_file", f"{path} was created with another key", "Use that key")
-        return datetime.fromisoformat(header["created_at"])
+        fingerprint = str(header["master_key_fingerprint"]).encode()
+        if fingerprint not in master_key.keys:
+            problem = f"{path} was created with another key ({key_id(fingerprint)})"
+            raise InputError("storage.master_key_file", problem, "Add that key as the file's first line")
+        return datetime.fromisoformat(header["created_at"]), master_key.keys[fingerprint]
     except (ValueError, KeyError, TypeError):
         raise InputError(
             str(path), "is damaged or is not a backup", "Use a file written by `moorage delegation backup`"
         ) from None
 
 
-def _checksum(content: bytes, master_key: MasterKey) -> bytes:
+def _checksum(content: bytes, key: Key) -> bytes:
     """Keyed, so that write access to the backups is not enough to add a grant."""
-    return hmac.digest(hmac.digest(master_key.audit_key, b"backup checksum", "sha256"), content, "sha256")
+    return hmac.digest(hmac.digest(key.audit_key, b"backup checksum", "sha256"), content, "sha256")

@@ -82,6 +82,10 @@ class Keyring(Record):
         )
 
 
+def private_key_owner(domain_id: str, kid: str) -> str:
+    return f"{_PREFIX}{domain_id}/{kid}"
+
+
 @lru_cache(maxsize=1024)
 def _parse(value: bytes) -> Keyring:
     return Keyring.model_validate_json(value)
@@ -101,6 +105,7 @@ class KeyRepository:
         (entry,) = await self._store.get(_PREFIX + domain_id)
         if transaction is not None:
             transaction.expect(_PREFIX + domain_id, entry)
+            await self._master_key.follow(self._store, transaction)  # the caller may generate a key
         return _parse(entry.value) if entry else None
 
     async def all(self) -> list[Keyring]:
@@ -127,13 +132,13 @@ class KeyRepository:
     def generate(self, domain_id: str) -> SigningKey:
         key = ECKey.generate_key("P-256")
         kid = hashlib.sha256(key.as_der(private=False)).hexdigest()[:32]
-        encrypted = self._master_key.encrypt(key.as_pem(private=True), f"{_PREFIX}{domain_id}/{kid}")
+        encrypted = self._master_key.encrypt(key.as_pem(private=True), private_key_owner(domain_id, kid))
         return SigningKey.model_validate(key.as_dict(private=False) | {"kid": kid, "encrypted_private_key": encrypted})
 
     def signing_key(self, keyring: Keyring) -> ECKey:
         domain_id, primary = keyring.domain_id, keyring.primary
         cached = self._decrypted.get(domain_id)
         if cached is None or cached[0] != primary.kid:
-            pem = self._master_key.decrypt(primary.encrypted_private_key, f"{_PREFIX}{domain_id}/{primary.kid}")
+            pem = self._master_key.decrypt(primary.encrypted_private_key, private_key_owner(domain_id, primary.kid))
             cached = self._decrypted[domain_id] = (primary.kid, ECKey.import_key(pem))
         return cached[1]

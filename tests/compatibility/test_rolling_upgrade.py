@@ -1,0 +1,127 @@
+"""Two delegation nodes on one etcd move from an earlier release to this one and back, one at a time."""
+
+import asyncio
+import shutil
+import subprocess
+import sys
+from contextlib import AsyncExitStack, ExitStack
+from itertools import permutations
+from pathlib import Path
+from types import SimpleNamespace
+
+import aiohttp
+import pytest
+from tests.delegation.harness import Service, configure
+from tests.delegation.static_keystone import STATIC_CLOUD, static_user
+from tests.real.etcd import etcd
+from tests.real.process import Command, running
+
+pytestmark = pytest.mark.acceptance
+ROOT = Path(__file__).parents[2]
+COMMAND = Path(sys.executable).with_name("moorage")
+ALICE = static_user("alice")
+
+
+class Node(Service):
+    """A process with its own ports, key file and audit directory."""
+
+    def __init__(self, directory, etcd_url, session, client_ids):
+        shared = {"public_endpoint": "https://delegation.test", "token_rate_limit_burst_size": 1000}
+        storage = {"backend": "etcd", "endpoints": etcd_url, "timeout": 20}
+        config = configure(directory, STATIC_CLOUD.url, storage=storage, oauth2=shared)
+        super().__init__(SimpleNamespace(config=config), STATIC_CLOUD, directory, session)
+        self.client_ids, self.process = client_ids, ExitStack()
+
+    def restart(self, release):
+        self.process.close()
+        argv = python(release, Path(__file__).with_name("delegation_node.py"), self.directory / "delegation.conf")
+        port = self.ctx.config.interface_public.tcp_address.port
+        self.process.enter_context(running(Command("node", argv, self.directory), port=port))
+
+    def run(self, release, *words):
+        argv = python(release, COMMAND, "delegation", *words, "--config", self.directory / "delegation.conf")
+        return subprocess.check_output(argv, text=True)
+
+
+def python(release, *arguments):
+    return ["env", "-C", str(release), f"PYTHONPATH={release}/src:{release}", sys.executable, *map(str, arguments)]
+
+
+@pytest.fixture
+def earlier(tmp_path):
+    (tmp_path / "release").mkdir()
+    source = subprocess.check_output(["git", "archive", "1aa9512", "src", "tests"], cwd=ROOT)
+    subprocess.run(["tar", "-x"], input=source, cwd=tmp_path / "release", check=True)
+    return tmp_path / "release"
+
+
+@pytest.fixture
+async def nodes(tmp_path, earlier):
+    async with AsyncExitStack() as stack:
+        url, client_ids = stack.enter_context(etcd(tmp_path / "etcd")).url, {}
+        session = await stack.enter_async_context(
+            aiohttp.ClientSession(connector=aiohttp.TCPConnector(force_close=True))
+        )
+        first = Node(tmp_path / "a", url, session, client_ids)
+        shutil.copytree(first.directory, tmp_path / "b")
+        nodes = [first, Node(tmp_path / "b", url, session, client_ids)]
+        for node in nodes:
+            stack.enter_context(node.process)
+            node.restart(earlier)
+        assert (await first.register()).status == 201
+        yield nodes
+
+
+async def assert_nodes_agree(nodes, kept, revoked):
+    """Each node uses what the other writes, and what every earlier stage left."""
+    for writer, reader in permutations(nodes):
+        assert (await writer.admin("POST", "rotate-signing-key", {})).status == 200
+        assert await writer.set_policy(max_grants_per_project=100 + len(kept))
+        kept.append(await writer.grant(ALICE))
+        revoked.append(await writer.grant(ALICE))
+        token = (await writer.redeem(revoked[-1])).token
+        assert (await reader.introspect(token))["active"]
+        assert (await reader.renew((await writer.exchange(ALICE.token)).token)).status == 200
+        assert (await writer.delete(revoked[-1], token=ALICE.token)).status == 204
+        assert not (await reader.introspect(token))["active"]
+        assert {(await reader.redeem(grant)).status for grant in kept} == {200}
+        assert {(await reader.redeem(grant)).error for grant in revoked} == {(400, "invalid_grant")}
+
+
+async def redeem_during(node, grant, function, *arguments):
+    work = asyncio.create_task(asyncio.to_thread(function, *arguments))
+    while not work.done():
+        assert (await node.redeem(grant)).status == 200
+        await asyncio.wait([work], timeout=0.05)
+    return work.result()
+
+
+async def roll(nodes, release, kept, revoked):
+    for node, other in permutations(nodes):
+        await redeem_during(other, kept[0], node.restart, release)
+        await assert_nodes_agree(nodes, kept, revoked)
+
+
+async def test_upgrade_and_rollback_keep_serving(nodes, earlier):
+    kept, revoked = [], []
+    await assert_nodes_agree(nodes, kept, revoked)
+    await roll(nodes, ROOT, kept, revoked)
+    await roll(nodes, earlier, kept, revoked)
+    for release in (earlier, ROOT):
+        assert "service_grant.revoke" in nodes[0].run(release, "audit", "--limit=0")
+
+
+async def test_the_master_key_rotates_after_an_upgrade(nodes, earlier):
+    (first, second), kept, revoked = nodes, [], []
+    await assert_nodes_agree(nodes, kept, revoked)
+    await roll(nodes, ROOT, kept, revoked)
+    first.run(ROOT, "master-key", "add")
+    shutil.copy(first.directory / "master.key", second.directory)
+    await redeem_during(second, kept[0], first.run, ROOT, "master-key", "rotate")
+    await assert_nodes_agree(nodes, kept, revoked)
+    assert "master_key.rotate" in first.run(ROOT, "audit", "--limit=0")
+
+    for node in nodes:  # the earlier release reads a file with only the active key
+        path = node.directory / "master.key"
+        path.write_text(path.read_text().split()[-1])
+    await roll(nodes, earlier, kept, revoked)
