@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import sys
-from contextlib import suppress
-from datetime import datetime, timedelta, timezone
 from importlib import import_module
 from typing import IO, Any
 
@@ -17,12 +15,12 @@ def open_without_truncating(path: str, mode: str = "r") -> IO[Any]:
     return open(path, "r+b" if mode == "wb" else mode)
 
 
-def mark_down(host: str) -> None:
-    """Cinder would send backups to this service for another minute, and their volumes would wait for its return."""
+def report_stopped(conf: Any) -> None:
+    """The schedulers ignore this service's heartbeat. They would keep sending it backups, which block their volumes."""
+    import_module("cinder.rpc").init(conf)  # the service has closed its connection
     context = import_module("cinder.context").get_admin_context()
-    service = import_module("cinder.objects").Service.get_by_args(context, host, "cinder-backup")
-    service.updated_at = datetime.now(timezone.utc) - timedelta(days=1)  # noqa: UP017 - Python 3.10
-    service.save()
+    scheduler = import_module("cinder.scheduler.rpcapi").SchedulerAPI()
+    scheduler.update_service_capabilities(context, "backup", conf.host, {"backend_state": False}, None)
 
 
 if __name__ == "__main__":
@@ -35,5 +33,7 @@ if __name__ == "__main__":
     try:
         backup.main()
     finally:
-        with suppress(Exception):  # the service's own error says more, and its heartbeat expires anyway
-            mark_down(backup.CONF.host)
+        try:
+            report_stopped(backup.CONF)
+        except Exception as error:  # noqa: BLE001 - it must not hide the service's own error
+            print(f"cannot tell the schedulers that the service has stopped: {type(error).__name__}", file=sys.stderr)
