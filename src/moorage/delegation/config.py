@@ -165,6 +165,8 @@ class DelegationOptions(Section):
     """Also write each audit event to standard output, for a log collector."""
     purge_disabled_after_days: Annotated[int, Field(ge=1, le=36500)] = 30
     """Time after which a disabled grant is deleted."""
+    sweep_batch_size: Annotated[int, Field(ge=0, le=1000)] = 20
+    """Grants checked for a deleted user or project about every 45 seconds, by all nodes together. 0 turns this off."""
     resolver_spiffe_ids: Annotated[tuple[Pattern, ...], _COMMA_SEPARATED] = ()
     """SPIFFE IDs or patterns that may read any grant by ID."""
 
@@ -222,6 +224,10 @@ class SpiffeOptions(Section):
 class PublicInterface(CertificateOptions):
     tcp_address: ListenAddress = Address("127.0.0.1", 8443)
     """Listener for users. Without `cert_file` it serves plain HTTP and belongs behind a TLS proxy."""
+    max_connections: Annotated[int, Field(ge=1)] = 1000
+    """Open connections, but at most half of the process's limit of open files. At the limit, idle ones are closed."""
+    max_anonymous_keystone_requests: Rate = 2
+    """Requests in flight to Keystone for callers whose token it has not accepted recently, including logins."""
 
 
 class InternalInterface(CertificateOptions):

@@ -13,6 +13,7 @@ from .context import Context
 from .ec2.credentials import purge_orphans
 from .errors import Unavailable
 from .grants.lifecycle import disable_client_grants, disable_expired, purge_disabled
+from .grants.sweep import sweep_grants
 from .models import utcnow
 from .store.base import delete_expired
 from .tokens.rotation import rotate_old_keys
@@ -30,6 +31,7 @@ async def maintain(ctx: Context) -> None:
         _delete_expired_keys,
         _finish_client_deletions,
         disable_expired,
+        sweep_grants,
         purge_disabled,
         purge_orphans,
         rotate_old_keys,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterable
 
 from .errors import ApiError, invalid_request
@@ -25,11 +26,18 @@ def effective_roles(delegated: Collection[str], live: Roles, ceiling: Collection
     return {id: name for id, name in live.items() if id in delegated and (not ceiling or id in ceiling)}
 
 
+def to_scope(names: Iterable[str]) -> str:
+    """Join role names. A space within one becomes %20, or the role "read admin" would be read as two."""
+    return " ".join(re.sub(r"%(?=2[05])", "%25", name).replace(" ", "%20") for name in names)
+
+
 def narrow_roles(roles: Roles, scope: str) -> Roles:
     """Keep the roles that an OAuth `scope` names, or all of them if it is empty."""
-    names = set(scope.split(" ")) if scope else set(roles.values())
-    if not names <= set(roles.values()):
-        raise ApiError(400, "invalid_scope", f"scope: choose from {' '.join(sorted(roles.values()))}")
+    available = {to_scope([name]): name for name in roles.values()}
+    words = set(scope.split(" ")) if scope else set(available)
+    if not words <= available.keys():
+        raise ApiError(400, "invalid_scope", f"scope: choose from {' '.join(sorted(available))}")
+    names = {available[word] for word in words}
     if any("," in name or name != name.strip() or not name.isprintable() for name in names):
         # Services receive roles as one comma-separated header, in which "a,admin" would become admin.
         raise ApiError(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import resource
 import signal
 import ssl
 from collections.abc import AsyncIterator, Callable
@@ -17,10 +18,11 @@ from moorage.core.errors import ExternalError
 from moorage.http import server as http
 from moorage.supervision import spawn
 
+from .api.anonymous import AnonymousLimits
 from .api.application import create_api, create_monitoring, report_failure
 from .api.requests import Listener
 from .audit.nodes import register_node
-from .config import Address, Config
+from .config import Address, Config, PublicInterface
 from .context import Context, open_context
 from .errors import Unavailable
 from .grants.lifecycle import recheck
@@ -69,8 +71,10 @@ async def serve(ctx: Context) -> AsyncIterator[list[asyncio.Task[None]]]:
         await _listen(
             stack, internal, "interface_internal", config.interface_internal.tcp_address, internal_tls.context
         )
-        public = create_api(ctx, Listener(config.oauth2.public_endpoint))
-        await _listen(stack, public, "interface_public", config.interface_public.tcp_address, public_tls)
+        options = config.interface_public
+        limits = AnonymousLimits(options.max_anonymous_keystone_requests, config.keystone.timeout)
+        public = create_api(ctx, Listener(config.oauth2.public_endpoint, anonymous=limits))
+        await _listen(stack, public, "interface_public", options.tcp_address, public_tls, _socket_limit(options))
         if config.interface_metrics.tcp_address:
             await _listen(
                 stack, create_monitoring(ctx), "interface_metrics", config.interface_metrics.tcp_address, None
@@ -108,14 +112,30 @@ def _load_tls(ctx: Context) -> tuple[ssl.SSLContext | None, ServerTls]:
     return public_tls, ServerTls(ctx.config.interface_internal, ctx.bundles)
 
 
+def _socket_limit(options: PublicInterface) -> int:
+    """Leave file descriptors for the internal listener, the store, the audit log and Keystone."""
+    files, _ = resource.getrlimit(resource.RLIMIT_NOFILE)
+    return options.max_connections if files == resource.RLIM_INFINITY else min(options.max_connections, files // 2)
+
+
 async def _listen(
-    stack: AsyncExitStack, app: web.Application, section: str, address: Address, tls: ssl.SSLContext | None
+    stack: AsyncExitStack,
+    app: web.Application,
+    section: str,
+    address: Address,
+    tls: ssl.SSLContext | None,
+    max_sockets: int | None = None,
 ) -> None:
     runner = web.AppRunner(app)
     await runner.setup()
     stack.push_async_callback(runner.cleanup)
     listener = http.Listener(
-        cast(web.Server, runner.server), tls, max_connections=None, max_header_bytes=_MAX_HEADER_BYTES, idle_timeout=75
+        cast(web.Server, runner.server),
+        tls,
+        max_connections=None,
+        max_sockets=max_sockets,
+        max_header_bytes=_MAX_HEADER_BYTES,
+        idle_timeout=75,
     )
     stack.push_async_callback(listener.close, grace=10)
     try:

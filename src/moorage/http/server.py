@@ -17,7 +17,7 @@ import structlog
 from aiohttp import HttpVersion11, web
 from aiohttp.http_exceptions import BadHttpMethod
 
-from .acceptor import Acceptor
+from .acceptor import Acceptor, SocketLimit
 
 Handler = Callable[[web.BaseRequest], Awaitable[web.StreamResponse]]
 
@@ -91,6 +91,7 @@ class Listener:
     Args:
         handler: a request handler, or the `server` of an application's `web.AppRunner`.
         max_connections: further connections get a 503 response. None means no limit.
+        max_sockets: a hard limit, TLS handshakes included. At it, a new connection displaces an idle one or waits.
         idle_timeout: seconds that a connection may take to send the headers of its next request.
         unknown_method: builds the response to a method that the HTTP parser does not know.
     """
@@ -101,6 +102,7 @@ class Listener:
         tls: ssl.SSLContext | None = None,
         *,
         max_connections: int | None = 2000,
+        max_sockets: int | None = None,
         max_header_bytes: int = _HEAD_LIMIT,
         idle_timeout: float = 120.0,
         unknown_method: Callable[[], web.Response] = lambda: _plain_error(405),
@@ -108,6 +110,9 @@ class Listener:
         self._handler = handler.request_handler if isinstance(handler, web.Server) else handler
         self._request_factory = handler.request_factory if isinstance(handler, web.Server) else None
         self._tls = tls
+        self._limit = (
+            None if max_sockets is None else SocketLimit(lambda: max_sockets - len(self.connections), self._close_one)
+        )
         self.max_connections, self.max_header_bytes = max_connections, max_header_bytes
         self.idle_timeout, self.unknown_method = idle_timeout, unknown_method
         self.connections: set[_Connection] = set()
@@ -136,8 +141,14 @@ class Listener:
         """Take ownership of a bound socket, listen on it and return its port."""
         server = web.Server(self._dispatch, request_factory=self._request_factory)
         self._stopping = False
-        self._acceptors.append(Acceptor(bound, lambda: _Connection(server, self), self._tls))
+        self._acceptors.append(Acceptor(bound, lambda: _Connection(server, self), self._tls, self._limit))
         return int(bound.getsockname()[1])
+
+    def _close_one(self) -> bool:
+        idle = next((connection for connection in self.connections if connection.is_idle), None)
+        if idle is not None:
+            idle.abort()
+        return idle is not None
 
     async def _dispatch(self, request: web.BaseRequest) -> web.StreamResponse:
         connection = cast(_Connection, request.protocol)
@@ -238,8 +249,12 @@ class _Connection(web.RequestHandler):
             return response
         return _plain_error(status)
 
+    @property
+    def is_idle(self) -> bool:
+        return self.request_task is None or self.request_task.done()
+
     def close_if_idle(self) -> None:
-        if self.request_task is None or self.request_task.done():
+        if self.is_idle:
             self.force_close()
 
     def force_close(self) -> None:

@@ -29,17 +29,17 @@ async def service(start):
 def run(program, service, cloud):
     """Run `openstack service grant ...`, and return its JSON output or, if it should fail, its error message."""
 
-    async def run(arguments, user=cloud.alice, *, fails=False, endpoint=service.public):
+    async def run(arguments, user=cloud.alice, *, noun="grant", fails=False, endpoint=service.public):
         login = {
             "OS_AUTH_URL": cloud.url,
             "OS_USER_ID": user.id,
             "OS_PASSWORD": PASSWORD,
             "OS_PROJECT_ID": user.project_id,
         }
-        words = f"service grant {arguments} {'' if fails else '-f json'}".split()
+        words = f"service {noun} {arguments} {'-f json' if noun == 'grant' and not fails else ''}".split()
         result = await to_thread(program.run, *words, **login, OS_DELEGATION_ENDPOINT=endpoint)
         assert bool(result.returncode) == fails, result.stderr
-        return result.stderr if fails else json.loads(result.stdout)
+        return result.stderr if fails else json.loads(result.stdout or "null")
 
     return run
 
@@ -59,6 +59,15 @@ async def test_create_show_list_and_delete(run, service, cloud):
 
     assert "1 of 2" in await run(f"delete unknown {grant['id']}", fails=True)
     assert (await service.redeem(grant)).error == (400, "invalid_grant")
+
+
+async def test_revoke_operations(run, service, cloud):
+    user = cloud.user("member")
+    first, second = [await service.exchange(user.login(user.scope)) for _ in range(2)]
+    await run(f"revoke --audit-id={first.claims['delegation_context']['root_jti']}", user, noun="operation")
+    assert [(await service.renew(chain.token)).status for chain in (first, second)] == [400, 200]
+    await run("revoke heat", user, noun="operation")
+    assert (await service.renew(second.token)).error == (400, "invalid_grant")
 
 
 async def test_errors_name_the_fix(run, service):

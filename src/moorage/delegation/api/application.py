@@ -22,9 +22,9 @@ from moorage.delegation.ratelimit import Limit, RateLimiter, client_network
 
 from . import openapi
 from .refusals import audit_refusal
-from .requests import LISTENER, Listener, authenticated
+from .requests import LISTENER, Listener, anonymous_limits, authenticated
 from .responses import error_response, json_response
-from .routes import API, MONITORING, PASS_THROUGH, PATH_PARAMETERS, Route
+from .routes import API, MONITORING, PASS_THROUGH, PATH_PARAMETERS, Route, metadata_routes
 
 _ADDRESS_LIMITER: Final = web.AppKey("address_limiter", RateLimiter)
 _PATH_PATTERNS: Final = {name: re.compile(pattern) for name, pattern in PATH_PARAMETERS.items()}
@@ -32,7 +32,11 @@ _log = structlog.get_logger(__name__)
 
 
 def create_api(ctx: Context, listener: Listener) -> web.Application:
-    app = _create(ctx, [*API, Route("GET", "/v4/openapi.json", show_openapi, "none"), *PASS_THROUGH])
+    documents = [
+        Route("GET", "/v4/openapi.json", show_openapi, "none"),
+        *metadata_routes(ctx.config.oauth2.public_endpoint),
+    ]
+    app = _create(ctx, [*API, *documents, *PASS_THROUGH])
     app[LISTENER] = listener
     if ctx.config.rate_limit_global_ip.enabled and listener.mutual_tls is None:
         app[_ADDRESS_LIMITER] = RateLimiter()
@@ -48,12 +52,19 @@ async def show_openapi(_ctx: Context, _request: web.Request) -> web.Response:
 
 
 def _create(ctx: Context, routes: Sequence[Route]) -> web.Application:
-    app = web.Application(middlewares=[_routing_errors])
+    app = web.Application(middlewares=[_pace_anonymous, _routing_errors])
     for route in routes:
         # keystoneauth requests the version document with and without a trailing slash.
         paths = (route.path, f"{route.path}/") if route.path.endswith("/v3") else (route.path,)
         app.add_routes(web.route(route.method, path, partial(_handle, ctx, route)) for path in paths)
     return app
+
+
+@web.middleware
+async def _pace_anonymous(request: web.Request, handler: Handler) -> web.StreamResponse:
+    if limits := anonymous_limits(request):
+        await limits.wait_for_turn(request.headers.get("X-Auth-Token", ""))
+    return await handler(request)
 
 
 @web.middleware

@@ -18,7 +18,7 @@ from .responses import json_response
 
 
 async def discovery(ctx: Context, request: web.Request) -> web.Response:
-    """Describe a domain's endpoints (RFC 8414). Not found until the domain has a signing key."""
+    """Describe a domain's endpoints. Not found until the domain has a signing key."""
     domain_id = (await _keyring(ctx, request)).domain_id
     issuer, internal = ctx.config.issuer(domain_id), f"{ctx.config.oauth2.internal_endpoint}/v4/oauth2/{domain_id}"
     document = {
@@ -38,6 +38,11 @@ async def discovery(ctx: Context, request: web.Request) -> web.Response:
         ],
     }
     return _cacheable(document, JWKS_MAX_AGE)
+
+
+async def server_metadata(ctx: Context, request: web.Request) -> web.Response:
+    """The discovery document at the address of RFC 8414. The issuer's whole path follows the well-known name."""
+    return await discovery(ctx, request)
 
 
 async def jwks(ctx: Context, request: web.Request) -> web.Response:

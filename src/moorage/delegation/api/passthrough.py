@@ -16,7 +16,7 @@ from moorage.delegation.errors import ApiError, Unavailable, forbidden, invalid_
 from moorage.delegation.identity.keystone import TOKEN_SYNTAX
 from moorage.delegation.tokens.signing import is_delegated_token
 
-from .requests import bearer_token, read_body
+from .requests import anonymous_limits, bearer_token, read_body, user
 from .self_reads import read_own
 
 # An allowlist, because Keystone trusts some other headers as federated identities.
@@ -48,7 +48,19 @@ async def pass_through(ctx: Context, request: web.Request) -> web.Response:
     if _FEDERATED_LOGIN.fullmatch(path):
         raise forbidden("federated logins are not passed on; use Keystone's own address")
     body = await read_body(request, "application/json")
-    return await forward(ctx, request, path, body or None, timeout=_TIMEOUT)
+    return await forward(ctx, request, path, body or None, timeout=_TIMEOUT if await _is_known(ctx, request) else None)
+
+
+async def _is_known(ctx: Context, request: web.Request) -> bool:
+    """Validate a new token first, so that a user's slow request does not hold one of the few anonymous slots."""
+    limits, token = anonymous_limits(request), request.headers.get("X-Auth-Token", "")
+    if limits is not None and not limits.knows(token):
+        try:
+            await user(ctx, request)
+        except ApiError as error:
+            if error.status == 429:
+                raise
+    return limits is None or limits.knows(token)
 
 
 def _identity_path(request: web.Request) -> str:
@@ -66,6 +78,23 @@ async def forward(
     ctx: Context, request: web.Request, path: str, body: bytes | None = None, *, timeout: float | None = None
 ) -> web.Response:
     """Send a request with its query to `path`, which is encoded and relative to Keystone's `/v3`."""
+    limits, token = anonymous_limits(request), request.headers.get("X-Auth-Token", "")
+    if limits is None:
+        return await _send(ctx, request, path, body, timeout)
+    async with limits.keystone_call(token) as attempt:
+        response = await _send(ctx, request, path, body, timeout)
+        attempt.refused = response.status >= 400
+        # Other paths prove nothing, because Keystone serves a few without looking at the token.
+        if path == "/auth/tokens" and response.status in (200, 201):
+            for valid in (response.headers.get("X-Subject-Token"), token if request.method in ("GET", "HEAD") else ""):
+                if valid:
+                    limits.remember(valid)
+        return response
+
+
+async def _send(
+    ctx: Context, request: web.Request, path: str, body: bytes | None, timeout: float | None
+) -> web.Response:
     headers = {name: request.headers[name] for name in _FORWARDED if request.headers.get(name)}
     for name, value in headers.items():
         if not TOKEN_SYNTAX.fullmatch(value):

@@ -25,7 +25,10 @@ from moorage.delegation.models import Record
 from moorage.delegation.spiffe.ids import SpiffeId
 from moorage.delegation.spiffe.tls import ServerTls
 from moorage.delegation.tokens.request import MAX_FORM_BYTES, Form
+from moorage.delegation.tokens.signing import is_delegated_token
 from moorage.delegation.tokens.validation import authenticate_user
+
+from .anonymous import AnonymousLimits
 
 M = TypeVar("M", bound=Record)
 
@@ -41,6 +44,8 @@ class Listener:
     """The configured URL. URLs are never built from the Host header, which the caller controls."""
     mutual_tls: ServerTls | None = None
     """Set on the internal listener only."""
+    anonymous: AnonymousLimits | None = None
+    """Set on the public listener only."""
 
 
 LISTENER: Final = web.AppKey("listener", Listener)
@@ -52,6 +57,10 @@ def identified(caller: Caller) -> Caller:
     """Remember the caller, so that a later refusal can be audited."""
     authenticated.set(caller)
     return caller
+
+
+def anonymous_limits(request: web.Request) -> AnonymousLimits | None:
+    return request.app[LISTENER].anonymous if LISTENER in request.app else None
 
 
 async def read_body(request: web.Request, content_type: str, limit: int = MAX_JSON_BYTES) -> bytes:
@@ -107,7 +116,19 @@ def bearer_token(request: web.Request) -> str:
 
 
 async def user(ctx: Context, request: web.Request) -> Caller:
-    return identified(await authenticate_user(ctx, bearer_token(request)))
+    token, limits = bearer_token(request), anonymous_limits(request)
+    if limits is None or not token or is_delegated_token(ctx, token):
+        return identified(await authenticate_user(ctx, token))
+    async with limits.keystone_call(token) as attempt:
+        try:
+            caller = await authenticate_user(ctx, token)
+        except ApiError as error:
+            attempt.refused = error.status == 401
+            if error.status == 403:  # valid, but of a kind that only Keystone accepts
+                limits.remember(token)
+            raise
+        limits.remember(token)
+        return identified(caller)
 
 
 async def user_or_service(ctx: Context, request: web.Request) -> Caller:

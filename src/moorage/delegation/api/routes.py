@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
 from typing import Any, Final, Literal
+from urllib.parse import urlsplit
 
 from aiohttp import web
 
@@ -20,6 +21,7 @@ from moorage.delegation.context import Context
 from moorage.delegation.grants.models import GrantCreateBody, GrantQuery
 from moorage.delegation.grants.trusts import TrustCreateBody
 from moorage.delegation.models import ID_PATTERN, SERVICE_TYPE_PATTERN, Record
+from moorage.delegation.tokens.operations import OperationRevocationBody
 from moorage.delegation.tokens.rotation import ConfirmBody, KeyStatus, RotateBody
 
 from . import clients, ec2, facade, grants, health, keys, passthrough, tokens, trusts
@@ -50,6 +52,7 @@ PATH_PARAMETERS: Final = {
     "rest": "(?s:.{1,2048})",
 }
 
+WELL_KNOWN: Final = "/.well-known/oauth-authorization-server"
 _DOMAIN: Final = "/v4/oauth2/{domain_id}"
 _CLIENTS: Final = _DOMAIN + "/clients"
 _GRANTS: Final = "/v4/service-grants"
@@ -71,6 +74,7 @@ API: Final = (
     Route("POST", _DOMAIN + "/token", tokens.issue_token, "client"),
     Route("POST", _DOMAIN + "/introspect", tokens.introspect, "client"),
     Route("GET", _DOMAIN + "/.well-known/openid-configuration", keys.discovery, "none"),
+    Route("GET", WELL_KNOWN + _DOMAIN, keys.server_metadata, "none"),
     Route("GET", _DOMAIN + "/jwks", keys.jwks, "none"),
     Route("GET", _DOMAIN + "/jwks/revocation", keys.revoked_tokens, "none"),
     Route("POST", _DOMAIN + "/ensure-signing-key", keys.ensure_key, result=_KEY),
@@ -93,6 +97,7 @@ API: Final = (
     Route("GET", _GRANTS, grants.list_grants, query=GrantQuery, result=("service_grants", list[grants.Grant])),
     Route("GET", _GRANTS + "/{grant_id}", grants.show_grant, "token or SVID", result=_GRANT),
     Route("DELETE", _GRANTS + "/{grant_id}", grants.delete_grant, "token or SVID", status=204),
+    Route("POST", "/v4/operation-revocations", tokens.revoke_operations, status=204, body=OperationRevocationBody),
     *_FACADE,
     *(replace(route, path="/services/{service_type}" + route.path.rstrip("/")) for route in _FACADE),
     Route("POST", _TRUSTS, trusts.create_trust, status=201, body=TrustCreateBody),
@@ -104,6 +109,14 @@ API: Final = (
     Route("POST", "/v3/s3tokens", ec2.authenticate_s3, body=ec2.SignedRequestBody),
     *HEALTH,
 )
+
+
+def metadata_routes(public_endpoint: str) -> list[Route]:
+    """RFC 8414 puts the path of the endpoint after the well-known name, where a proxy does not remove it."""
+    prefix = urlsplit(public_endpoint).path
+    return [Route("GET", WELL_KNOWN + prefix + _DOMAIN, keys.server_metadata, "none")] if prefix else []
+
+
 PASS_THROUGH: Final = tuple(
     Route("*", prefix + "/v3/{rest:.+}", passthrough.pass_through) for prefix in ("", "/services/{service_type}")
 )

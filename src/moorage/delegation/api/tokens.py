@@ -20,6 +20,7 @@ from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError, Unavailable, invalid_client, invalid_request
 from moorage.delegation.identity.caller import Caller
 from moorage.delegation.ratelimit import Limit
+from moorage.delegation.tokens import operations
 from moorage.delegation.tokens.exchange import exchange
 from moorage.delegation.tokens.redemption import redeem_as_service, redeem_as_user
 from moorage.delegation.tokens.request import (
@@ -33,7 +34,7 @@ from moorage.delegation.tokens.signing import InvalidToken, IssuedToken
 from moorage.delegation.tokens.validation import validate
 from moorage.delegation.tokens.views import introspection_body
 
-from .requests import bearer_token, peer_svid, read_form, user
+from .requests import bearer_token, peer_svid, read_form, read_json, user
 from .responses import json_response
 
 _REFUSALS_OF_OWN_GRANT = ("grant_disabled", "invalid_scope", "invalid_target")
@@ -78,6 +79,13 @@ async def introspect(ctx: Context, request: web.Request) -> web.Response:
     except InvalidToken as error:
         _log.info("introspection_inactive", client_id=service.client.client_id, reason=str(error))
         return json_response({"active": False})
+
+
+async def revoke_operations(ctx: Context, request: web.Request) -> web.Response:
+    """End a user's on-behalf-of chains: those from one token, or all with one service. It succeeds if there are none."""
+    body = await read_json(request, operations.OperationRevocationBody)
+    await operations.revoke_operations(ctx, await user(ctx, request), body.operation_revocation)
+    return web.Response(status=204)
 
 
 async def _authenticate_client(ctx: Context, request: web.Request, form: Form) -> AuthenticatedClient | None:

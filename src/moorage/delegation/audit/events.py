@@ -23,6 +23,7 @@ _CADF_ACTIONS: Final = {
     "service_grant.revoke": "revoke",
     "service_grant.disable": "disable",
     "on_behalf_of.exchange": "authenticate",
+    "on_behalf_of.revoke": "revoke",
     "client_assertion.replay": "deny",
     "oauth2_client.create": "create",
     "oauth2_client.delegation.update": "update",

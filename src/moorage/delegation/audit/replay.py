@@ -17,6 +17,8 @@ from moorage.delegation.ec2.credentials import Credential, storage_key
 from moorage.delegation.grants.repository import GrantRepository
 from moorage.delegation.models import utcnow
 from moorage.delegation.store.base import Store, Transaction, transact
+from moorage.delegation.tokens import chain_revocations
+from moorage.delegation.tokens.chain_revocations import ChainRevocation
 
 from .reader import details
 
@@ -41,6 +43,7 @@ class History:
     deleted_grants: set[str] = field(default_factory=set)
     disabled_grants: dict[str, str] = field(default_factory=dict)
     deleted_credentials: set[str] = field(default_factory=set)
+    revoked_chains: set[ChainRevocation] = field(default_factory=set)
     revoked_jtis: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
     """By domain ID."""
     clients: dict[str, list[ClientChange]] = field(default_factory=dict)
@@ -74,6 +77,8 @@ def read_history(events: Iterable[JsonObject], backup_time: datetime) -> History
             history.deleted_grants.add(target)
         elif name == "service_grant.disable":
             history.disabled_grants.setdefault(target, details(event)["disabled_reason"])
+        elif name == "on_behalf_of.revoke":
+            history.revoked_chains.add(ChainRevocation(**details(event)["revocation"]))
         elif name == "ec2_credential.delete":
             history.deleted_credentials.add(target)
         elif name == "signing_key.confirm_emergency":
@@ -155,6 +160,8 @@ async def replay(store: Store, history: History) -> Replayed:
         await transact(store, partial(revoke_grant, grant_id))
     for access in history.deleted_credentials:
         await transact(store, partial(delete_credential, access))
+    for revocation in history.revoked_chains:  # the user's token may still be valid, and could start the chain again
+        await transact(store, partial(chain_revocations.save, store, revocation=revocation))
     for client_id in history.clients:
         await transact(store, partial(update_client, client_id))
     return result

@@ -45,6 +45,7 @@ class Caller:
     client_id: str = ""
     spiffe_id: str = ""
     is_resolver: bool = False
+    issued_at: int = 0
 
     @property
     def is_delegated(self) -> bool:
@@ -69,6 +70,7 @@ def caller_from_keystone(token: KeystoneToken) -> Caller:
         roles={role.id: role.name for role in token.roles},
         app_cred_id=token.application_credential.id if token.application_credential else "",
         expires_at=int(token.expires_at.timestamp()),
+        issued_at=int(token.issued_at.timestamp()),
     )
 
 

@@ -12,6 +12,7 @@ from moorage.delegation.identity.models import Access, RevocationEvent, Roles, U
 from moorage.delegation.roles import effective_roles
 from moorage.delegation.store.base import Transaction
 
+from . import chain_revocations
 from .audience import parse_audience
 from .claims import Claims, ExchangeContext
 from .signing import InvalidToken
@@ -59,6 +60,8 @@ async def chain_access(ctx: Context, chain: Chain) -> tuple[Access, list[float]]
     subject = chain.subject
     if not ctx.config.delegation.allow_foreign_domain_target and subject.project_domain_id != subject.user_domain_id:
         raise InvalidToken("this cloud allows delegation only within the user's own domain")
+    if await chain_revocations.is_revoked(ctx.store, subject.user_id, chain.root):
+        raise InvalidToken("the user has ended this operation; a new token from the user is needed")
     if await _is_revoked(ctx, chain):
         raise InvalidToken("the user's original token was revoked")
     access = await ctx.keystone.access(subject)

@@ -2,13 +2,21 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal, Self
+import re
+from typing import Annotated, Final, Literal, Self
 
 from pydantic import ConfigDict, Field, model_validator
 
 from moorage.core.meta import JsonObject
 from moorage.delegation.identity.models import Access, Named, Roles, UserOnProject
 from moorage.delegation.models import Record
+
+_CONTROL: Final = re.compile(r"[\x00-\x1f\x7f]")
+
+
+def _one_line(name: str) -> str:
+    """Keystone allows control characters in names, which services copy into headers."""
+    return _CONTROL.sub(lambda match: f"%{ord(match[0]):02X}", name)
 
 
 class Actor(Record):
@@ -62,14 +70,14 @@ class OpenStackContext(Record):
         return cls.model_validate(
             {
                 "user_id": access.user.id,
-                "user_name": access.user.name,
+                "user_name": _one_line(access.user.name),
                 "user_domain_id": access.user_domain.id,
-                "user_domain_name": access.user_domain.name,
+                "user_domain_name": _one_line(access.user_domain.name),
                 "scope_type": "project",
                 "project_id": access.project.id,
-                "project_name": access.project.name,
+                "project_name": _one_line(access.project.name),
                 "project_domain_id": access.project_domain.id,
-                "project_domain_name": access.project_domain.name,
+                "project_domain_name": _one_line(access.project_domain.name),
                 "scope_roles": [{"id": id, "name": roles[id]} for id in ordered],
                 "roles": [roles[id] for id in ordered],
             }

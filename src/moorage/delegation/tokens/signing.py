@@ -19,6 +19,7 @@ from moorage.delegation.errors import ApiError, invalid_grant
 from moorage.delegation.identity.caller import Caller
 from moorage.delegation.identity.models import Access
 from moorage.delegation.models import ID_PATTERN
+from moorage.delegation.roles import to_scope
 
 from .audience import audience_claim, parse_audience
 from .claims import Actor, Claims, ExchangeContext, GrantContext, OpenStackContext
@@ -77,7 +78,7 @@ async def issue(
         jti=str(uuid.uuid4()),
         amr=sorted({*authorization.methods, authorization.delegation.auth_method}),
         token_use="access",  # noqa: S106
-        scope=" ".join(scope.roles),
+        scope=to_scope(scope.roles),
         grant_version=authorization.grant_version,
         delegation_context=authorization.delegation,
         openstack_context=scope,

@@ -14,7 +14,7 @@ from moorage.delegation.grants.lifecycle import granted_access
 from moorage.delegation.grants.rules import Refusal
 from moorage.delegation.identity.caller import AuthType, Caller, caller_from_keystone
 from moorage.delegation.identity.models import Access
-from moorage.delegation.roles import effective_roles
+from moorage.delegation.roles import effective_roles, to_scope
 
 from .audience import covers, parse_audience
 from .chains import chain_access, chain_from_claims
@@ -49,7 +49,7 @@ async def validate(ctx: Context, token: str, service_types: Sequence[str] | None
     if not roles:
         raise InvalidToken("the user no longer has the token's roles")
     scope = OpenStackContext.from_access(replace(access, roles=roles))
-    return claims.model_copy(update={"openstack_context": scope, "scope": " ".join(scope.roles)})
+    return claims.model_copy(update={"openstack_context": scope, "scope": to_scope(scope.roles)})
 
 
 async def _check_actor(ctx: Context, claims: Claims) -> Client | None:

@@ -31,6 +31,10 @@ class Client:
     def delete_grant(self, grant_id: str) -> None:
         self.session.delete(self._grant_url(grant_id))
 
+    def revoke_operations(self, **fields: str | None) -> None:
+        body = {"operation_revocation": {name: value for name, value in fields.items() if value is not None}}
+        self.session.post(f"{self._base}/operation-revocations", json=body)
+
     def _grant_url(self, grant_id: str) -> str:
         return f"{self._base}/service-grants/{quote(grant_id, safe='')}"
 

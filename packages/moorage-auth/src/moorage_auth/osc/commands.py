@@ -1,4 +1,4 @@
-"""`openstack service grant ...` and `openstack delegatable service list`."""
+"""`openstack service grant ...`, `openstack service operation revoke` and `openstack delegatable service list`."""
 
 from __future__ import annotations
 
@@ -193,6 +193,30 @@ class DeleteGrant(command.Command):
         if failures:
             summary = f"Failed to delete {len(failures)} of {len(parsed_args.grants)} grants."
             raise CommandError("\n".join([summary, *failures]))
+
+
+class RevokeOperations(command.Command):
+    """End the operations that a service continues on your behalf. Grants are not affected."""
+
+    def get_parser(self, prog_name: str) -> argparse.ArgumentParser:
+        parser = super().get_parser(prog_name)
+        target = parser.add_mutually_exclusive_group(required=True)
+        target.add_argument(
+            "service", metavar="<service>", nargs="?", help="End all operations of this service (display name or ID)"
+        )
+        target.add_argument(
+            "--audit-id", metavar="<id>", help="End only those that the token with this audit ID started"
+        )
+        parser.add_argument("--user", metavar="<user-id>", help="End another user's operations (system administrators)")
+        return parser
+
+    def take_action(self, parsed_args: argparse.Namespace) -> None:
+        client = _client(self.app)
+        client.revoke_operations(
+            client_id=parsed_args.service and _find_service(client, parsed_args.service),
+            root_jti=parsed_args.audit_id,
+            user_id=parsed_args.user,
+        )
 
 
 class ListServices(command.Lister):

@@ -1,0 +1,87 @@
+"""Limit what callers of the public listener can use before they have shown a valid token.
+
+They share the event loop and Keystone with the services, and only Keystone can tell a valid token from junk.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import time
+from collections import OrderedDict
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from dataclasses import dataclass
+from typing import Final
+
+from moorage.delegation.errors import ApiError
+
+_MAX_TOKENS: Final = 50_000
+_REMEMBER_SECONDS: Final = 600
+_PAUSE_FACTOR: Final = 4
+"""After a refusal, a slot stays unused for this many times the call's duration, so junk gets a fifth of its capacity."""
+_MAX_PAUSE: Final = 2.0
+
+
+@dataclass(slots=True)
+class Attempt:
+    """One call to Keystone."""
+
+    refused: bool = False
+
+
+class AnonymousLimits:
+    """Queues for anonymous requests, and the tokens that skip them. Skipping a queue authenticates nothing."""
+
+    def __init__(self, keystone_calls: int, timeout: float) -> None:
+        self._slots, self._timeout = asyncio.Semaphore(keystone_calls), timeout
+        self._turn = asyncio.Lock()
+        self._valid_until: OrderedDict[bytes, float] = OrderedDict()
+
+    def remember(self, token: str) -> None:
+        """Note that Keystone has just accepted or issued this token."""
+        digest = _digest(token)
+        self._valid_until[digest] = time.monotonic() + _REMEMBER_SECONDS
+        self._valid_until.move_to_end(digest)
+        if len(self._valid_until) > _MAX_TOKENS:
+            self._valid_until.popitem(last=False)
+
+    def knows(self, token: str) -> bool:
+        return bool(token) and time.monotonic() < self._valid_until.get(_digest(token), 0)
+
+    async def wait_for_turn(self, token: str) -> None:
+        """Start at most one anonymous request per iteration of the event loop, so that other work never waits long."""
+        if not self.knows(token):
+            async with self._turn:
+                await asyncio.sleep(0)
+
+    @asynccontextmanager
+    async def keystone_call(self, token: str) -> AsyncIterator[Attempt]:
+        """Hold a slot for a call on behalf of the token's holder. Raise a 429 error if none becomes free in time."""
+        attempt = Attempt()
+        if self.knows(token) or not await self._acquire(token):
+            yield attempt
+            return
+        started = time.monotonic()
+        try:
+            yield attempt
+        finally:
+            pause = min(_PAUSE_FACTOR * (time.monotonic() - started), _MAX_PAUSE) if attempt.refused else 0
+            asyncio.get_running_loop().call_later(pause, self._slots.release)
+
+    async def _acquire(self, token: str) -> bool:
+        """Return False, without a slot, if another request has proven the token in the meantime."""
+        try:
+            async with asyncio.timeout(self._timeout):
+                await self._slots.acquire()
+        except TimeoutError:
+            message = "too many requests without a valid token; retry later"
+            raise ApiError(429, "rate_limited", message, retry_after=1) from None
+        if self.knows(token):
+            self._slots.release()
+            return False
+        return True
+
+
+def _digest(token: str) -> bytes:
+    return hashlib.sha256(token.encode(errors="surrogateescape")).digest()

@@ -1,0 +1,98 @@
+"""Callers without a valid token cannot use up what the services need."""
+
+import asyncio
+import contextlib
+
+import pytest
+from tests.delegation.harness import running_service
+from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
+from tests.waiting import until
+
+GRANTS = "/v4/service-grants"
+
+
+class SlowForJunk(StaticKeystone):
+    def __init__(self):
+        super().__init__()
+        self.release, self.junk_calls = asyncio.Event(), 0
+
+    async def validate(self, token):
+        if not token.startswith("junk"):
+            return await super().validate(token)
+        self.junk_calls += 1
+        await self.release.wait()
+        return None
+
+
+@contextlib.asynccontextmanager
+async def started(directory, **sections):
+    async with running_service(STATIC_CLOUD, directory, facts=SlowForJunk(), **sections) as service:
+        await service.register()
+        yield service, service.ctx.keystone
+
+
+async def reaches(count, expected):
+    async def reached():
+        return count() == expected
+
+    await until(reached)
+
+
+async def test_junk_tokens_get_two_keystone_calls_and_delay_no_known_caller(tmp_path):
+    async with started(tmp_path) as (service, keystone):
+        grant = await service.grant(static_user("alice"))
+        flood = asyncio.gather(*(service.request("GET", GRANTS, token=f"junk{number}") for number in range(50)))
+        await reaches(lambda: keystone.junk_calls, 2)
+        assert (await service.redeem(grant)).token
+        assert (await service.show(grant, token="alice")).status == 200
+        assert keystone.junk_calls == 2
+        keystone.release.set()
+        assert {response.status for response in await flood} == {401}
+
+
+async def test_a_caller_that_gets_no_slot_is_asked_to_retry(tmp_path):
+    async with started(tmp_path, keystone={"timeout": 0.2}) as (service, keystone):
+        flood = asyncio.gather(*(service.request("GET", GRANTS, token=f"junk{number}") for number in range(2)))
+        await reaches(lambda: keystone.junk_calls, 2)
+        refused = await service.request("GET", GRANTS, token="alice")
+        assert (refused.error, refused.headers["Retry-After"]) == ((429, "rate_limited"), "1")
+        keystone.release.set()
+        await flood
+
+
+async def test_idle_connections_are_bounded_and_make_room(tmp_path):
+    async with started(tmp_path, interface_public={"max_connections": 5}) as (service, _):
+        address = service.ctx.config.interface_public.tcp_address
+        idle = [await asyncio.open_connection(*address) for _ in range(30)]
+        try:
+
+            async def mostly_closed():
+                return sum(not (reader.at_eof() or reader.exception()) for reader, _ in idle) <= 5
+
+            await until(mostly_closed)
+            assert (await service.request("GET", "/healthz")).status == 200
+        finally:
+            for _, writer in idle:
+                writer.close()
+
+
+@pytest.mark.e2e
+async def test_anonymous_logins_and_forwarded_requests_share_the_same_slots(service, proxy, cloud, alice):
+    grant, release, held = await service.grant(alice), asyncio.Event(), []
+    validation = {"token": cloud.account.token, "headers": {"X-Subject-Token": alice.token}}
+    assert (await service.request("GET", "/v3/auth/tokens", **validation)).status == 200
+
+    async def hold():
+        held.append(None)
+        await release.wait()
+
+    proxy.hooks["/regions"] = hold
+    flood = asyncio.gather(*(service.request("GET", "/v3/regions") for _ in range(10)))
+    await reaches(lambda: len(held), 2)
+    login = asyncio.ensure_future(service.request("POST", "/v3/auth/tokens", json={"auth": {}}))
+    assert (await service.redeem(grant)).token
+    assert (await service.request("GET", "/v3/auth/tokens", **validation)).status == 200
+    assert (len(held), login.done()) == (2, False)
+    release.set()
+    assert {response.status for response in await flood} == {401}
+    assert (await login).status == 400

@@ -1,0 +1,90 @@
+"""Users end their on-behalf-of chains."""
+
+import pytest
+from tests.delegation.harness import running_service, spiffe_id
+from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone
+from tests.waiting import until
+
+from moorage.delegation.backup import create_backup, restore_backup
+from moorage.delegation.maintenance import maintain
+
+REFUSED = (400, "invalid_grant")
+GLANCE = spiffe_id("glance")
+
+
+def revoke(service, token, **fields):
+    return service.request("POST", "/v4/operation-revocations", json={"operation_revocation": fields}, token=token)
+
+
+def audit_id(response):
+    return response.claims["delegation_context"]["root_jti"]
+
+
+@pytest.mark.e2e
+async def test_one_chain_ends_and_the_others_go_on(service, cloud):
+    user = cloud.user("member")
+    root = user.login(user.scope)
+    ended, other = await service.exchange(root), await service.exchange(user.login(user.scope))
+    assert (await revoke(service, cloud.bob.token, root_jti=audit_id(ended))).status == 204
+    assert (await service.renew(ended.token)).token, "another user's request covers only their own chains"
+
+    assert (await revoke(service, user.token, root_jti=audit_id(ended))).status == 204
+    assert (await service.renew(ended.token)).error == REFUSED
+    assert (await service.introspect(ended.token))["active"] is False
+    for token in (root, cloud.login("token", {"id": root}, user.scope)):
+        assert (await service.exchange(token)).error == REFUSED
+    assert (await service.renew(other.token)).token
+    events = await service.events("on_behalf_of.revoke")
+    assert [event["outcome"] for event in events if event["target"]["id"] == user.id] == ["pending", "success"]
+
+
+@pytest.mark.e2e
+async def test_all_chains_with_one_service_end_until_the_next_login(service, cloud):
+    await service.register("glance")
+    user = cloud.user("member")
+    chains = [await service.exchange(user.login(user.scope)) for _ in range(2)]
+    elsewhere, grant = await service.exchange(user.token, svid=GLANCE), await service.grant(user)
+    assert (await revoke(service, user.token, client_id=service.client_ids["heat"])).status == 204
+    for chain in chains:
+        assert (await service.renew(chain.token)).error == REFUSED
+    assert (await service.exchange(user.token)).error == REFUSED
+    assert (await service.renew(elsewhere.token, svid=GLANCE)).token
+    assert (await service.redeem(grant)).token
+
+    async def starts_again():
+        return (await service.exchange(user.login(user.scope))).status == 200
+
+    await until(starts_again)
+
+
+@pytest.mark.e2e
+async def test_only_the_user_or_a_system_administrator_revokes(service, cloud):
+    user, heat = cloud.user("member"), service.client_ids["heat"]
+    chain = await service.exchange(user.token)
+    assert (await revoke(service, cloud.bob.token, client_id=heat, user_id=user.id)).error == (403, "forbidden")
+    assert (await revoke(service, chain.token, client_id=heat)).status == 403
+    assert (await revoke(service, user.token, client_id="unknown")).error == (404, "not_found")
+    for fields in ({}, {"client_id": heat, "root_jti": "a"}, {"root_jti": "a/b"}):
+        assert (await revoke(service, user.token, **fields)).error == (400, "invalid_request")
+    assert (await service.renew(chain.token)).token
+    assert (await revoke(service, cloud.system_token, client_id=heat, user_id=user.id)).status == 204
+    assert (await service.renew(chain.token)).error == REFUSED
+
+
+async def test_a_revocation_survives_a_restore_and_expires(tmp_path, advance):
+    async with running_service(STATIC_CLOUD, tmp_path, facts=StaticKeystone()) as service:
+        await service.register()
+        config = service.ctx.config
+        await create_backup(config, tmp_path / "backup")
+        assert (await revoke(service, "alice", root_jti=audit_id(await service.exchange("alice")))).status == 204
+    storage = config.storage.model_copy(update={"path": tmp_path / "restored.db"})
+    directories = [config.delegation.audit_directory]
+    await restore_backup(config.model_copy(update={"storage": storage}), tmp_path / "backup", directories)
+
+    restored = {"storage": {"path": "restored.db"}}
+    async with running_service(STATIC_CLOUD, tmp_path, facts=StaticKeystone(), **restored) as service:
+        assert (await service.exchange("alice")).error == REFUSED
+        assert (await service.exchange("bob")).token
+        advance(2 * 86400)
+        await maintain(service.ctx)
+        assert await service.ctx.store.scan("revoked-chain/", limit=1) == []
