@@ -121,9 +121,9 @@ dist: .venv/.ready  ## build both wheels and the chart package in dist/
 	@ls "$(DIST)"
 
 bench: .venv/.ready  ## measure speed and memory as ratios against other tools
-	@$(APT) $(PODS) apache2-bin mariadb-server rabbitmq-server
+	@$(APT) $(PODS) apache2-bin $(DATABASES) rabbitmq-server
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/bench.txt
-	@$(PY) tools/conformance.py etcd reference
+	@$(PY) tools/conformance.py etcd reference hydra
 	@$(PY) -m bench
 
 docs: .tools/docs/.ready  ## build the searchable manual in site/ (SERVE=1 serves it on 127.0.0.1:8000)

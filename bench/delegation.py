@@ -35,6 +35,7 @@ from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port
 from tests.real.process import Command, running
 
+from bench.peer_hydra import Hydra, hydra
 from bench.plan import Plan
 from bench.table import Row, format_number, paired, spread
 from moorage.delegation.bootstrap import create_store
@@ -50,12 +51,17 @@ from moorage_auth.transport import Transport
 
 Call = Callable[[], Awaitable[Any]]
 Measurement = Callable[[], Awaitable[float]]
-GRANTORS = 4
+_UNLIMITED = {"token_rate_limit": {"burst": 10**7, "per_minute": 10**7}}
+GRANTORS = 32
+LOGINS = 4
+"""Application credentials are checked with bcrypt, so more logins at once would only queue."""
 
 
 def measure(plan: Plan) -> list[Row]:
     with running_cloud(plan.folder / "keystone", "[identity]\npassword_hash_rounds = 12\n") as cloud:
         rows = uvloop.run(_against_keystone(plan, cloud))
+    with hydra(plan.folder / "hydra") as peer:
+        rows.append(uvloop.run(_against_hydra(plan, peer)))
     return rows + uvloop.run(_in_isolation(plan))
 
 
@@ -69,7 +75,7 @@ async def _service(cloud: Any, directory: Path, *command: str) -> AsyncIterator[
     with running(Command("delegation", argv, directory, environment), port=port) as process:
         async with open_context(config) as ctx, aiohttp.ClientSession() as session:
             service = Service(ctx, cloud, directory, session)
-            await service.register(delegation={"token_rate_limit": {"burst": 10**7, "per_minute": 10**7}})
+            await service.register(delegation=_UNLIMITED)
             yield service, psutil.Process(process.pid)
 
 
@@ -131,7 +137,8 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
         login("token", {"id": trustee.token}, scope={"OS-TRUST:trust": {"id": user.trust(trustee)}}) for user in users
     ]
     secrets = [
-        login("application_credential", {"id": user.application_credential()[0], "secret": PASSWORD}) for user in users
+        login("application_credential", {"id": user.application_credential()[0], "secret": PASSWORD})
+        for user in users[:LOGINS]
     ]
     async with _service(cloud, plan.folder / "real", "moorage.cli", "delegation", "serve", "--config") as (service, _):
         grants = [partial(service.redeem, await service.grant(user)) for user in users]
@@ -148,12 +155,17 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
             )
         ]
         for title, ours, peer, goal in (
-            (f"redemptions against application-credential logins, {GRANTORS} distinct grantors", grants, secrets, 5),
+            (
+                f"redemptions against application-credential logins, {LOGINS} distinct grantors",
+                grants[:LOGINS],
+                secrets,
+                5,
+            ),
             ("redemptions against trust tokens, 64 at once for one grantor", grants[:1] * 64, trusts[:1] * 64, 3),
-            (f"redemptions against trust tokens, {GRANTORS} distinct grantors", grants, trusts, None),
+            (f"redemptions against trust tokens, {GRANTORS} distinct grantors", grants, trusts, 2),
         ):
             rows.append(await _compare(plan, title, partial(_rate, plan, ours), partial(_rate, plan, peer), goal))
-        rows += await _through_facade(plan, cloud, service, users[0])
+        rows += await _through_facade(plan, cloud, service, users[0], token)
         protected = protect(filter_factory, delegation_public_endpoint=service.public, www_authenticate_uri=cloud.url)
         online = partial(
             keystone, "GET", headers={"X-Auth-Token": cloud.account.token, "X-Subject-Token": users[0].token}
@@ -168,7 +180,7 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
         return rows
 
 
-async def _through_facade(plan: Plan, cloud: Cloud, service: Service, user: User) -> list[Row]:
+async def _through_facade(plan: Plan, cloud: Cloud, service: Service, user: User, delegated: str) -> list[Row]:
     async def get(url: str, headers: dict[str, str]) -> aiohttp.ClientResponse:
         async with service.session.get(url, headers=headers) as response:
             await response.read()
@@ -185,7 +197,20 @@ async def _through_facade(plan: Plan, cloud: Cloud, service: Service, user: User
             for base in (f"{service.public}/services/image/v3", cloud.url)
         )
         rows.append(await _compare(plan, f"{title} through the facade against directly", facade, direct, 0.9))
-    return rows
+    ours = partial(get, f"{service.public}/v3/auth/tokens?nocatalog", validation | {"X-Subject-Token": delegated})
+    keystones = partial(get, f"{cloud.url}/auth/tokens?nocatalog", validation)
+    title = "delegated tokens validated by the facade against Keystone validating its own"
+    return [*rows, await _compare(plan, title, partial(_rate, plan, [ours]), partial(_rate, plan, [keystones]), 0.33)]
+
+
+async def _against_hydra(plan: Plan, peer: Hydra) -> Row:
+    """Both servers verify an ES256 assertion, store its ID durably, and sign an ES256 token."""
+    async with _service(STATIC_CLOUD, plan.folder / "jwt", "bench.delegation_server") as (service, _):
+        await service.register("magnum", jwt=True, delegation=_UNLIMITED)
+        grant = await service.grant(static_user("alice"), "magnum")
+        ours = partial(_rate, plan, [lambda: service.redeem(grant, assertion=service.assertion("magnum"))] * 32)
+        theirs = partial(_rate, plan, [partial(peer.token, service.session)] * 32)
+        return await _compare(plan, "JWT-SVID redemptions, Keystone simulated, against Hydra", ours, theirs, 2.5)
 
 
 async def _fill(service: Service, count: int) -> list[dict[str, str]]:

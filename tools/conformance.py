@@ -3,7 +3,7 @@
 Each is installed only in `~/.cache/moorage/<name>-<version>/bin`, where tests/real looks for it. An existing
 installation is kept, and a failed one leaves nothing behind.
 
-Usage: `python3 tools/conformance.py [NAME...]` (default: all but `reference` and `rabbitmq`). Exits with 1 and a message on failure.
+Usage: `python3 tools/conformance.py [NAME...]` (default: those that CI needs). Exits with 1 and a message on failure.
 """
 
 from __future__ import annotations
@@ -110,14 +110,16 @@ SERVERS: dict[str, CondaPackages | GoModule] = {
     "spire": GoModule("spire", "1.13.3", SPIRE, UNOPTIMIZED, cgo=True),
     "opa": GoModule("opa", "1.22.3", {"opa": "github.com/open-policy-agent/opa"}, UNOPTIMIZED, cgo=True),
     "reference": _reference("1.36.3"),
+    "hydra": GoModule("hydra", "2.3.0", {"hydra": "github.com/ory/hydra/v2"}),
 }
+ON_REQUEST = ("reference", "rabbitmq", "hydra")
 
 
 def main(names: list[str]) -> int:
     if unknown := set(names) - set(SERVERS):
         print(f"unknown: {', '.join(sorted(unknown))}; known: {', '.join(SERVERS)}", file=sys.stderr)
         return 1
-    for name in names or [name for name in SERVERS if name not in ("reference", "rabbitmq")]:
+    for name in names or [name for name in SERVERS if name not in ON_REQUEST]:
         server = SERVERS[name]
         label = f"{server.name} {server.version}"
         if server.is_installed():
