@@ -5,6 +5,7 @@ import time
 import pytest
 from tests.e2e.cinder.deployment import BACKEND, CINDER, deployed, session
 from tests.e2e.cloud import condition, holds
+from tests.real.process import poll
 from tests.waiting import until
 
 from moorage.kube import resources
@@ -80,6 +81,12 @@ async def test_service_starts_on_a_full_pool_and_recovers(deployment, api):
     finally:
         deployment.ceph.run("ceph", "osd", "pool", "set-quota", NAME, "max_bytes", "0")
     await reports(api, "ServiceUp")
+
+    def scheduler_sees_space():  # the service reports its capacity once a minute, at first after a random delay
+        [pool] = deployment.openstack.json("volume", "backend", "pool", "list", "--long")
+        return pool["Capabilities"]["free_capacity_gb"] > 1
+
+    poll(scheduler_sees_space, what="the scheduler has the new capacity", limit=180)
     create_volume(deployment, "spacious")
     assert await api.volume_pods(NAME) == pods
 
