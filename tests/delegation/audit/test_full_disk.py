@@ -7,6 +7,9 @@ from types import SimpleNamespace
 
 import pytest
 from tests.delegation.backups import ALICE, node
+from tests.delegation.harness import running_service
+from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone
+from tests.real.etcd import etcd
 
 from moorage.delegation import server
 from moorage.delegation.api import health
@@ -96,3 +99,25 @@ async def test_a_store_that_refuses_writes_stops_tokens(tmp_path):
         assert (await service.request("GET", "/readyz")).status == 200
         assert await store.scan("", limit=100) == before
         assert await statuses(service, grant) == (200, 200)
+
+
+@pytest.mark.conformance
+async def test_etcds_space_alarm_stops_tokens(tmp_path):
+    async def alarm(action):
+        async with service.session.post(f"{member.url}/v3/maintenance/status", json={}) as response:
+            body = {"action": action, "alarm": "NOSPACE", "memberID": (await response.json())["header"]["member_id"]}
+        async with service.session.post(f"{member.url}/v3/maintenance/alarm", json=body) as response:
+            assert response.status == 200
+
+    (tmp_path / "etcd").mkdir()
+    with etcd(tmp_path / "etcd") as member:
+        storage = {"backend": "etcd", "endpoints": member.url}
+        async with running_service(STATIC_CLOUD, tmp_path, facts=StaticKeystone(), storage=storage) as service:
+            await service.register()
+            grant = await service.grant(ALICE)
+            await alarm("ACTIVATE")
+            await assert_check_fails(service, "store")
+            assert (await service.update(enabled=False)).status == 503
+            assert await statuses(service, grant) == (503, 503)
+            await alarm("DEACTIVATE")
+            assert await statuses(service, grant) == (200, 200)

@@ -12,6 +12,7 @@ from tests.crashpoints import every_crash_point
 from tests.delegation.backups import ALICE, Backup, node
 
 from moorage.core.errors import RefusedError
+from moorage.delegation.audit import retention
 from moorage.delegation.audit.reader import read_events
 from moorage.delegation.audit.retention import apply_retention
 from moorage.delegation.backup import create_backup, restore_backup
@@ -48,6 +49,13 @@ async def test_past_days_are_compressed(backup):
     assert {path.stat().st_mode & 0o777 for path in backup.directory.iterdir()} == {0o600}
     assert backup.events() == events
     await backup.assert_replayed()
+
+
+async def test_a_backlog_is_spread_over_several_calls(backup, monkeypatch):
+    monkeypatch.setattr(retention, "_COMPRESSION_SECONDS", 0)
+    for _ in range(2):
+        apply_retention(backup.directory, 9, utcnow())
+    assert files(backup.directory) == ["01.gz", "02.gz", "03.jsonl", "04.jsonl"]
 
 
 async def test_yesterday_is_left_alone_just_after_midnight(backup):

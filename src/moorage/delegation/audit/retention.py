@@ -11,6 +11,7 @@ import hashlib
 import os
 import re
 import shutil
+import time
 import zlib
 from datetime import date, datetime, timedelta
 from pathlib import Path
@@ -25,6 +26,8 @@ from .files import DRAFTS, MIDNIGHT_MARGIN
 _OWN_FILE: Final = re.compile(rf"({index.SEGMENT.pattern})\.jsonl(\.gz)?")
 _LOCK_NAME: Final = ".retention-lock"
 _MIN_COMPRESSION_RATIO: Final = 4
+_COMPRESSION_SECONDS: Final = 5
+"""A backlog is spread over several calls, so that it does not delay other maintenance or a shutdown."""
 
 
 def apply_retention(directory: Path, days: int, now: datetime) -> None:
@@ -37,9 +40,10 @@ def apply_retention(directory: Path, days: int, now: datetime) -> None:
         for draft in directory.glob(DRAFTS):
             draft.unlink(missing_ok=True)
         _delete_before(directory, now.date() - timedelta(days=days))
+        deadline = time.monotonic() + _COMPRESSION_SECONDS
         for path in _files_before(directory, (now - MIDNIGHT_MARGIN).date()):
-            if path.suffix == ".jsonl":
-                _compress(path)
+            if path.suffix == ".jsonl" and _compress(path) and time.monotonic() >= deadline:
+                return
 
 
 def _files_before(directory: Path, day: date) -> dict[Path, str]:
@@ -63,16 +67,19 @@ def _delete_before(directory: Path, day: date) -> None:
             path.unlink()
 
 
-def _compress(path: Path) -> None:
+def _compress(path: Path) -> bool:
+    """Return whether the file was replaced."""
     target = path.with_name(f"{path.name}.gz")
     if not target.exists():
         space = disk.space(path.parent)
         if space.size and space.free < path.stat().st_size // _MIN_COMPRESSION_RATIO:
-            return  # the attempt would only take the space that revocations need
+            return False  # the attempt would only take the space that revocations need
         _write_compressed(path, target)
-    if _has_same_content(path, target):
-        sync_directory(path.parent)
-        path.unlink()
+    if not _has_same_content(path, target):
+        return False
+    sync_directory(path.parent)
+    path.unlink()
+    return True
 
 
 def _write_compressed(path: Path, target: Path) -> None:
