@@ -26,12 +26,14 @@ async def test_refusals_name_the_caller_and_the_reason(tmp_path):
         await service.register("other")
         grant = await service.grant(ALICE)
         delegated = (await service.redeem(grant)).token
+        revocation = {"operation_revocation": {"client_id": service.client_ids["heat"]}}
         responses = [
             await service.create_grant(ALICE, roles=[{"name": "admin"}]),
             await service.create_grant(ALICE, token=delegated),
             await service.delete(grant, token=delegated),
             await service.register("mine", token=ALICE.token),
             await service.delete(grant, svid=spiffe_id("other")),
+            await service.request("POST", "/v4/operation-revocations", json=revocation, token=delegated),
         ]
         events = await refusals(service)
     assert [(event["name"], event["initiator"]["id"], event["target"]["id"]) for event in events] == [
@@ -40,6 +42,7 @@ async def test_refusals_name_the_caller_and_the_reason(tmp_path):
         ("service_grant.revoke", "alice", grant["id"]),
         ("oauth2_client.create", "alice", "default"),
         ("service_grant.revoke", service.client_ids["other"], grant["id"]),
+        ("on_behalf_of.revoke", "alice", "unknown"),
     ]
     assert [(event["reason"]["reasonCode"], event["correlation_id"]) for event in events] == [
         (response.error[1], response.headers["X-OpenStack-Request-ID"]) for response in responses

@@ -9,6 +9,8 @@ from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, stati
 from moorage.core.errors import RefusedError
 from moorage.delegation.backup import create_backup, restore_backup
 from moorage.delegation.maintenance import maintain
+from moorage.delegation.master_key import MasterKey
+from moorage.delegation.master_key_rotation import add_key, rotate
 from moorage.delegation.models import utcnow
 
 pytestmark = [pytest.mark.soak, pytest.mark.timeout(0)]
@@ -69,6 +71,10 @@ async def test_disk_use_is_bounded_and_no_revoked_grant_works(tmp_path, time_mac
         async with start() as service:
             service.client_ids, config = client_ids, service.ctx.config
             await create_backup(config, tmp_path / f"{month}.backup")
+            if month % 6 == 1:  # the restore then reads a backup and events of different master keys
+                add_key(config.storage.master_key_file)
+                master_key = MasterKey(config.storage.master_key_file)
+                assert await rotate(service.ctx.store, master_key, service.ctx.audit) == 1
             for _ in range(31):
                 await workload.day(service)
                 advance(DAY)
