@@ -12,6 +12,12 @@ import json
 import subprocess
 import sys
 from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING or __package__:
+    from .monitor_database import check_registry
+else:
+    from monitor_database import check_registry
 
 BINARY = "cinder-volume"
 CONFIGURATION_ERROR = 65
@@ -43,8 +49,6 @@ def remove(host: str, config: str) -> int:
 def count_volumes(host: str) -> int | None:
     """Count the volumes that stay on the backend. A failure must not undo a successful removal."""
     try:
-        from monitor import check_registry  # type: ignore[import-not-found]  # next to this script
-
         return int(check_registry(host)["volumes"])
     except Exception:  # noqa: BLE001
         return None
