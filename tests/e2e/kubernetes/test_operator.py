@@ -21,7 +21,7 @@ from moorage.http.certificates import create_authority
 from moorage.keystone.backend.reference import EXTERNAL_KEYSTONES
 from moorage.kube import resources
 from moorage.kube.errors import ApiError
-from moorage.openstack.external.kinds import CREATED
+from moorage.openstack.external.kinds import CREATED, VPA
 
 pytestmark = [pytest.mark.conformance, pytest.mark.e2e, pytest.mark.timeout(900)]
 LEASE = Key("moorage-system", "moorage")
@@ -202,6 +202,7 @@ RARE = {
         (kind.group, kind.plural, "patch"): "optional features: tests/keystone/service/test_optional_features.py"
         for kind in CREATED
     },
+    (VPA.group, VPA.plural, "list"): "only with verticalAutoscaling: tests/keystone/service/test_optional_features.py",
     ("", "persistentvolumeclaims", "delete"): "changing its owner, where that is enforced: tests/cluster",
     ("", "events", "list"): "only for a stuck workload: tests/e2e/kubernetes/test_refused_pods.py",
     ("", "events", "patch"): "an event that comes again is counted",
