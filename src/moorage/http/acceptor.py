@@ -25,7 +25,7 @@ _log = structlog.get_logger(__name__)
 class SocketLimit(NamedTuple):
     """How many more connections may be open, and a way to close an idle one, which says whether there was one."""
 
-    room: Callable[[], int]
+    available: Callable[[], int]
     close_one: Callable[[], bool]
 
 
@@ -52,10 +52,10 @@ class Acceptor:
         self._loop.add_reader(self._socket.fileno(), self._accept)
 
     def _accept(self) -> None:
-        room = _BACKLOG if self._limit is None else self._limit.room() - len(self._handshakes)
-        if self._limit is not None and room <= 0:
+        free = _BACKLOG if self._limit is None else self._limit.available() - len(self._handshakes)
+        if self._limit is not None and free <= 0:
             self._free_a_socket(self._limit)
-        for _ in range(min(room, _BACKLOG)):
+        for _ in range(min(free, _BACKLOG)):
             try:
                 accepted = self._socket.accept()[0]
             except (BlockingIOError, ConnectionAbortedError):

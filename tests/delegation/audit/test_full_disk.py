@@ -1,4 +1,4 @@
-"""A node that is running out of space stops issuing tokens, says so, and keeps room for revocations."""
+"""A node that is running out of space stops issuing tokens, reports it, and reserves space for revocations."""
 
 import errno
 import os

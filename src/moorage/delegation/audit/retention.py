@@ -56,7 +56,7 @@ def _delete_before(directory: Path, day: date) -> None:
     expired, indexed = _files_before(directory, day), index.segments_before(directory, day)
     if not (expired or indexed):
         return
-    # A restore misses an indexed file anyway. Deleting those first makes room for the new index on a full disk.
+    # A restore detects a missing indexed file, so those are deleted first. This frees space for the new index.
     for path, segment in expired.items():
         if segment in indexed:
             path.unlink()
