@@ -96,6 +96,7 @@ def domain_is_known_to_the_pods(state: BackendState) -> RuleResult:
 
 
 _NOT_REPLACED: Final = "replicas of the previous template still serve"
+_DRAIN_POLL: Final = 2.0
 
 
 def _not_ready(state: BackendState) -> str:
@@ -107,6 +108,8 @@ def _not_ready(state: BackendState) -> str:
 
 def every_replica_runs_it(state: BackendState) -> RuleResult:
     """A pending rollout counts as not projected, even if the backend was Ready."""
+    if state.mount.draining:
+        return Waiting("WaitingForRollout", _NOT_REPLACED, after=_DRAIN_POLL)
     if state.mount.rolled_out:
         return None
     return Waiting("WaitingForRollout", _not_ready(state) if state.mount.replaced else _NOT_REPLACED, after=POLL)

@@ -33,6 +33,7 @@ from .federation.status_details import details_of
 from .ldap import rollout_gate
 from .observe_conflicts import conflicts_of, successors_of
 from .observe_files import data_of, external_keystone, mount_of, read_inputs
+from .observe_pods import old_pods_remain
 from .reference import EXTERNAL_KEYSTONES, keystone_key
 from .render import VARIANTS, project
 from .render_inputs import Data, RenderInputs
@@ -53,7 +54,10 @@ async def observe(ctx: ReconcileContext, key: Key) -> BackendState | None:
         _forget(ctx, key)
     inputs = read_inputs(ctx, backend)
     desired = project(backend, inputs)
-    state = BackendState(backend, _keystone(ctx, backend), desired, mount_of(ctx, backend, desired))
+    mount = mount_of(ctx, backend, desired)
+    if mount.current and mount.rolled_out and await old_pods_remain(ctx, backend):
+        mount = replace(mount, draining=True)
+    state = BackendState(backend, _keystone(ctx, backend), desired, mount)
     cloud = external_keystone(ctx, backend)
     state = (external.with_keystone(ctx, state, cloud) if cloud else _with_identity(ctx, state)).after(
         held_edit=held_edit,

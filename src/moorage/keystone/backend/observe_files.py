@@ -153,7 +153,11 @@ def _marker_keys(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
 
 def mounted_secret(deployment: JsonObject, volume: str) -> str:
     """Return the name of the Secret behind a pod volume, or ""."""
-    for item in deployment["spec"]["template"]["spec"].get("volumes") or ():
+    return pod_secret(deployment["spec"]["template"], volume)
+
+
+def pod_secret(pod: JsonObject, volume: str) -> str:
+    for item in pod["spec"].get("volumes") or ():
         if item["name"] == volume:
             return str((item.get("secret") or {}).get("secretName", ""))
     return ""

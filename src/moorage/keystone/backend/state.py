@@ -72,6 +72,7 @@ class Mount:
         current: the mounted files are the desired ones.
         rolled_out: every replica runs the current template and is ready.
         replaced: every replica runs the current template, ready or not.
+        draining: a terminating pod still serves with previous files.
     """
 
     exists: bool
@@ -79,6 +80,7 @@ class Mount:
     current: bool
     rolled_out: bool
     replaced: bool = False
+    draining: bool = False
 
 
 @dataclass(frozen=True, slots=True)
