@@ -2,11 +2,14 @@
 
 import asyncio
 import contextlib
+from unittest.mock import Mock
 
 import pytest
 from tests.delegation.harness import running_service
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
 from tests.waiting import until
+
+from moorage.delegation.api.anonymous import AnonymousLimits
 
 GRANTS = "/v4/service-grants"
 
@@ -58,6 +61,33 @@ async def test_a_caller_that_gets_no_slot_is_asked_to_retry(tmp_path):
         assert (refused.error, refused.headers["Retry-After"]) == ((429, "rate_limited"), "1")
         keystone.release.set()
         await flood
+
+
+async def test_a_credit_lets_one_request_of_one_connection_skip_the_queue():
+    limits, credited, other, order = AnonymousLimits(1, 1), Mock(), Mock(), []
+
+    async def request(name, connection):
+        await limits.wait_for_turn("", connection)
+        order.append(name)
+
+    limits.credit(credited)
+    limits.credit(credited)
+    await asyncio.gather(request("other", other), request("first", credited), request("second", credited))
+    assert order == ["first", "other", "second"]
+
+
+async def test_only_an_issued_token_earns_a_credit(tmp_path, monkeypatch):
+    credited = []
+    monkeypatch.setattr(AnonymousLimits, "credit", lambda _, connection: credited.append(connection))
+    async with started(tmp_path) as (service, _):
+        await service.register("magnum", jwt=True)
+        grant, assertion = await service.grant(static_user("alice"), "magnum"), service.assertion("magnum")
+        assert (await service.redeem(grant, assertion=assertion)).token
+        for refused in (assertion, "junk"):
+            assert (await service.redeem(grant, assertion=refused)).error == (401, "invalid_client")
+        unknown = await service.redeem(grant, assertion=service.assertion("magnum"), grant_id="unknown")
+        assert unknown.error == (400, "invalid_grant")
+        assert len(credited) == 1
 
 
 async def test_idle_connections_are_bounded_and_make_room(tmp_path):

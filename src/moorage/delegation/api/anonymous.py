@@ -13,6 +13,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from typing import Final
+from weakref import WeakSet
 
 from moorage.delegation.errors import ApiError
 
@@ -37,6 +38,7 @@ class AnonymousLimits:
         self._slots, self._timeout = asyncio.Semaphore(keystone_calls), timeout
         self._turn = asyncio.Lock()
         self._valid_until: OrderedDict[bytes, float] = OrderedDict()
+        self._credited: WeakSet[asyncio.BaseProtocol] = WeakSet()
 
     def remember(self, token: str) -> None:
         """Note that Keystone has just accepted or issued this token."""
@@ -49,9 +51,19 @@ class AnonymousLimits:
     def knows(self, token: str) -> bool:
         return bool(token) and time.monotonic() < self._valid_until.get(_digest(token), 0)
 
-    async def wait_for_turn(self, token: str) -> None:
+    def credit(self, connection: asyncio.BaseProtocol) -> None:
+        """Let the next request on a connection skip `wait_for_turn`, because a service has just obtained a token on it.
+
+        A JWT-SVID is used only once, so it cannot be remembered. The credit covers a single request, because a proxy
+        sends the requests of anonymous callers over the same connection.
+        """
+        self._credited.add(connection)
+
+    async def wait_for_turn(self, token: str, connection: asyncio.BaseProtocol) -> None:
         """Start at most one anonymous request per iteration of the event loop, so that other work never waits long."""
-        if not self.knows(token):
+        if connection in self._credited:
+            self._credited.remove(connection)
+        elif not self.knows(token):
             async with self._turn:
                 await asyncio.sleep(0)
 

@@ -63,7 +63,7 @@ def _create(ctx: Context, routes: Sequence[Route]) -> web.Application:
 @web.middleware
 async def _pace_anonymous(request: web.Request, handler: Handler) -> web.StreamResponse:
     if limits := anonymous_limits(request):
-        await limits.wait_for_turn(request.headers.get("X-Auth-Token", ""))
+        await limits.wait_for_turn(request.headers.get("X-Auth-Token", ""), request.protocol)
     return await handler(request)
 
 

@@ -34,7 +34,7 @@ from moorage.delegation.tokens.signing import InvalidToken, IssuedToken
 from moorage.delegation.tokens.validation import validate
 from moorage.delegation.tokens.views import introspection_body
 
-from .requests import bearer_token, peer_svid, read_form, read_json, user
+from .requests import anonymous_limits, bearer_token, peer_svid, read_form, read_json, user
 from .responses import json_response
 
 _REFUSALS_OF_OWN_GRANT = ("grant_disabled", "invalid_scope", "invalid_target")
@@ -50,7 +50,10 @@ async def issue_token(ctx: Context, request: web.Request) -> web.Response:
     service = await _authenticate_client(ctx, request, form)
     if service is None:
         return _token_response(await _redeem_as_user(ctx, request, parsed))
-    return _token_response(await issue_to_service(ctx, service, domain_id, parsed))
+    token = await issue_to_service(ctx, service, domain_id, parsed)
+    if limits := anonymous_limits(request):
+        limits.credit(request.protocol)
+    return _token_response(token)
 
 
 async def issue_to_service(
