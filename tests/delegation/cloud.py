@@ -108,10 +108,10 @@ class Cloud:
 
 
 @contextmanager
-def running_cloud(folder, conf=""):
+def running_cloud(folder, conf="", packages=None):
     (folder / "etc").mkdir(parents=True, exist_ok=True)
     (folder / "etc" / "policy.yaml").write_text(
         (files("moorage.delegation.policy") / "keystone-reader.yaml").read_text()
     )
-    with keystone(folder, conf=KEYSTONE_CONF + conf) as server:
+    with keystone(folder, conf=KEYSTONE_CONF + conf, packages=packages) as server:
         yield Cloud(server)

@@ -1,8 +1,9 @@
 """The delegation service beside each supported Keystone, with the shipped policy overrides."""
 
 import pytest
-from tests.delegation.cloud import User
-from tests.delegation.harness import HEAT
+from tests.delegation.cloud import User, running_cloud
+from tests.delegation.harness import HEAT, running_service
+from tests.delegation.subjects import assert_concurrent_reads_agree, varied_subjects
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, corp
 
 from moorage.delegation.server import check
@@ -55,6 +56,18 @@ async def test_check_passes(service, release, cloud):
 
 async def test_local_user_delegates(service, cloud):
     await delegate_then_remove_role(service, cloud.user("member"))
+
+
+async def test_concurrent_reads_agree_with_single_ones(service, proxy, cloud):
+    await assert_concurrent_reads_agree(service.ctx.keystone, varied_subjects(cloud))
+
+    assert "/v3/projects" in proxy.paths
+
+
+async def test_a_list_limit_hides_no_disabled_project(release, tmp_path):
+    with running_cloud(tmp_path / "keystone", "[resource]\nlist_limit = 2\n", release.keystone_packages()) as cloud:
+        async with running_service(cloud, tmp_path / "service") as service:
+            await assert_concurrent_reads_agree(service.ctx.keystone, varied_subjects(cloud))
 
 
 async def test_directory_user_delegates(service, cloud, tmp_path):

@@ -22,6 +22,7 @@ from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import IdentityError, NotFound
 from moorage.openstack.identity.requests import quoted
 
+from .disabled_projects import MAX_LENGTH, DisabledProjects
 from .models import (
     Access,
     ApplicationCredential,
@@ -34,7 +35,6 @@ from .models import (
     Role,
     RoleAssignment,
     RoleInference,
-    Roles,
     Service,
     User,
     UserOnProject,
@@ -52,22 +52,28 @@ class Keystone:
     def __init__(self, client: Identity, timeout: float) -> None:
         self.client, self._timeout = client, timeout
         self._reads = SharedReads()
+        self._disabled = DisabledProjects(self._disabled_projects)
         self.implied_roles = Cached(self._implied_roles, max_age=60)
         self.services = Cached(lambda: self._pages(Service, "services", {}), max_age=60)
         self.endpoints = Cached(lambda: self._pages(Endpoint, "endpoints", {}), max_age=60)
 
     async def access(self, subject: UserOnProject) -> Access:
-        """Read a user's live access in four concurrent requests, or five if the project is in another domain."""
-        user, user_domain, project, project_domain, roles = await asyncio.gather(
-            self.user(subject.user_id),
-            self.domain(subject.user_domain_id),
-            self._find(Project, "/projects", "project", subject.project_id),
-            self.domain(subject.project_domain_id),
-            self._reads.read(subject, lambda: self._effective_roles(subject)),
-        )
-        if roles is None and user and project:
+        """Read a user's live access in four concurrent requests, or five if the project is in another domain.
+
+        Concurrent calls for different users share all but two of them.
+        """
+        assignments = self._reads.read(subject, lambda: self._assignments(subject))
+        with self._disabled.demand(subject.project_id):
+            user, user_domain, project, project_domain, rows = await asyncio.gather(
+                self.user(subject.user_id),
+                self.domain(subject.user_domain_id),
+                self._project(subject.project_id, assignments),
+                self.domain(subject.project_domain_id),
+                assignments,
+            )
+        if rows is None and user and project:
             raise Unavailable("Keystone", "role assignments of an existing user and project were not found")
-        return Access(user, user_domain, project, project_domain, roles or {})
+        return Access(user, user_domain, project, project_domain, {row.role.id: row.role.name for row in rows or ()})
 
     def user(self, user_id: str) -> Awaitable[User | None]:
         return self._find(User, "/users", "user", user_id)
@@ -110,7 +116,20 @@ class Keystone:
 
         return await self._reads.read(("revocations", start), fetch)
 
-    async def _effective_roles(self, subject: UserOnProject) -> Roles | None:
+    async def _project(self, project_id: str, assignments: Awaitable[list[RoleAssignment] | None]) -> Project | None:
+        """Keystone reads the project to name it in a role assignment, which proves that it exists."""
+        if await self._disabled.exclude(project_id) and (rows := await assignments):
+            named = rows[0].scope.project
+            if named.name and named.domain:
+                return Project(id=project_id, name=named.name, domain_id=named.domain.id, enabled=True)
+        return await self._find(Project, "/projects", "project", project_id)
+
+    async def _disabled_projects(self) -> list[Project]:
+        query = {"enabled": "false", "limit": str(MAX_LENGTH + 1)}  # Keystone before 2025.1 ignores the limit
+        async with self._request():
+            return await self._list(Project, "/projects", "projects", query)
+
+    async def _assignments(self, subject: UserOnProject) -> list[RoleAssignment] | None:
         query = {
             "effective": "1",
             "include_names": "1",
@@ -124,7 +143,7 @@ class Keystone:
                 return None
         if any((row.user.id, row.scope.project.id) != (subject.user_id, subject.project_id) for row in rows):
             raise Unavailable("Keystone", "it returned role assignments of another user or project")
-        return {row.role.id: row.role.name for row in rows}
+        return rows
 
     async def _implied_roles(self) -> ImpliedRoles:
         async with self._request():
@@ -146,7 +165,7 @@ class Keystone:
         return self._reads.read((collection, object_id), fetch)
 
     async def _list(self, model: type[M], path: str, member: str, query: Mapping[str, str]) -> list[M]:
-        """Read one of the lists that Keystone does not paginate."""
+        """Read a list that must fit in one response."""
         body = await self.client.call("GET", path, params=list(query.items()))
         if not isinstance(body.get(member), list) or body.get("truncated") or (body.get("links") or {}).get("next"):
             raise Unavailable("Keystone", f"GET {path} did not return a complete list")

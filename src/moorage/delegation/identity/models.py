@@ -59,8 +59,13 @@ class ApplicationCredential(Reference):
     expires_at: Timestamp | None
 
 
+class AssignedProject(Reference):
+    name: str | None = None
+    domain: Reference | None = None
+
+
 class AssignmentScope(Record):
-    project: Reference
+    project: AssignedProject
 
 
 class RoleAssignment(Record):
