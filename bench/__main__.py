@@ -9,15 +9,13 @@ import sys
 import tempfile
 import time
 import traceback
-from collections.abc import Iterable
 from dataclasses import replace
-from datetime import UTC, datetime
 from importlib import import_module
 from pathlib import Path
 
-from bench import machine
+from bench import report
 from bench.plan import Plan
-from bench.table import Row, markdown, plain, ranges
+from bench.table import Row, plain, ranges
 
 BENCHMARKS = {
     "requests": "requests for each converged backend, and in a steady reconcile",
@@ -34,11 +32,10 @@ BENCHMARKS = {
     "audit": "requests, CPU and memory of moorage keystone audit with 10,000 role assignments, against 1,000",
     "render": "CPU to render the sidecar's files for 50 backends",
     "federation": "protected requests through the sidecar, against unprotected ones",
-    "delegation": "redemptions against trusts and application credentials; validation; 100,000 grants",
+    "delegation": "redemptions against trusts, application credentials and Hydra; validation; 100,000 grants",
     "heat": "a scale-up by real Heat under a grant, compared with a trust",
 }
 """Benchmark name -> summary. Each is a module of this package with a `measure` function."""
-DOCUMENT = Path(__file__).parents[1] / "docs" / "benchmarks.md"
 
 
 def main() -> None:
@@ -58,8 +55,7 @@ def main() -> None:
     if failed:
         sys.exit(f"failed: {', '.join(failed)}; docs/benchmarks.md is unchanged")
     if args.write or (not args.benchmarks and args.scale == 1):
-        DOCUMENT.write_text(document([row for results in rows.values() for row in results], rows))
-        sys.stdout.write(f"\nwritten to {DOCUMENT}\n")
+        sys.stdout.write(f"\nwritten to {' and '.join(map(str, report.write(rows)))}\n")
 
 
 def _run(name: str, plan: Plan, scratch: str) -> list[Row]:
@@ -82,8 +78,8 @@ def _arguments() -> argparse.Namespace:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument("benchmarks", nargs="*", choices=[*BENCHMARKS, []], help="default: all")
-    parser.add_argument("--seconds", type=float, default=8.0, help="length of one run under load")
-    parser.add_argument("--repetitions", type=int, default=5, help="number of alternating runs of each side")
+    parser.add_argument("--seconds", type=float, default=3.0, help="length of one run under load")
+    parser.add_argument("--repetitions", type=int, default=3, help="number of alternating runs of each side")
     parser.add_argument("--scale", type=float, default=1.0, help="multiplier for object counts, for a quick run")
     parser.add_argument(
         "--scratch", default="", help="folder on the disk to measure; default: the system's temporary one"
@@ -95,35 +91,6 @@ def _arguments() -> argparse.Namespace:
     )
     parser.add_argument("--write", action="store_true", help="write docs/benchmarks.md even after a partial run")
     return parser.parse_args()
-
-
-def document(rows: list[Row], names: Iterable[str]) -> str:
-    """Render docs/benchmarks.md."""
-    facts = "\n".join(f"- {line}" for line in machine.facts(Path(tempfile.gettempdir())))
-    command = " ".join(["python -m bench", *sys.argv[1:]])
-    return f"""# Benchmarks
-
-Both sides of a ratio ran in turn on one machine, in the same run. The table gives medians, and for ratios the median of the pairs.
-`make bench` measures again, prints every figure's range and rewrites this page.
-
-{markdown(rows)}
-
-## Method
-
-{facts}
-- Command: `{command}`
-- Date: {datetime.now(UTC):%Y-%m-%d %H:%M} UTC
-
-Each benchmark is a module:
-
-{chr(10).join(_describe(name) for name in names)}
-"""
-
-
-def _describe(name: str) -> str:
-    """Describe a benchmark's method using its module docstring."""
-    text = " ".join((import_module(f"bench.{name}").__doc__ or "").split())
-    return f"- [`bench/{name}.py`](../bench/{name}.py) {text}"
 
 
 if __name__ == "__main__":

@@ -7,8 +7,7 @@ service, and the ES256 baseline is `cryptography` without JOSE.
 Offline validation is uncached and is measured twice: the step that replaces the request to Keystone, and a whole request
 through the filter and a small application, in which keystonemiddleware and WebOb take about half of the time.
 
-The profile of a redemption is flat: aiohttp, TLS and the event loop take about 20%, six store reads 15%, signing 12%,
-pydantic 10% and the audit log 10%.
+The facade validates with the token of one service user, as `auth_token` does. Hydra runs on PostgreSQL with `private_key_jwt`.
 """
 
 import asyncio
@@ -35,6 +34,7 @@ from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port
 from tests.real.process import Command, running
 
+from bench import sizing
 from bench.peer_hydra import Hydra, hydra
 from bench.plan import Plan
 from bench.table import Row, format_number, paired, spread
@@ -126,6 +126,15 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
         async with service.session.get(f"http://127.0.0.1:{port}/metrics") as response:
             return float((await response.text()).split('keystone_requests_total{method="GET"} ')[1].split()[0])
 
+    async def reads_of(call: Call) -> float:
+        """The least of three, because cached values are renewed now and then."""
+        counts = []
+        for _ in range(3):
+            before = await reads()
+            assert (await call()).status < 300
+            counts.append(await reads() - before)
+        return min(counts)
+
     def validate_offline() -> None:
         assert v3_token(validator.validate(token))
 
@@ -142,18 +151,18 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
     ]
     async with _service(cloud, plan.folder / "real", "moorage.cli", "delegation", "serve", "--config") as (service, _):
         grants = [partial(service.redeem, await service.grant(user)) for user in users]
-        before, token = await reads(), (await grants[0]()).token
-        count = await reads() - before
-        rows = [
-            Row(
-                "Keystone reads per redemption, one domain",
-                format_number(count),
-                "-",
-                format_number(count),
-                "<= 5",
-                count <= 5,
-            )
-        ]
+        tokens = [(await redeem()).token for redeem in grants]
+        token, validation = tokens[0], {"token": cloud.account.token, "headers": {"X-Subject-Token": tokens[0]}}
+        count = await reads_of(grants[0])
+        rows = [Row("Keystone reads per redemption, one domain", f"{count:g}", "-", f"{count:g}", "<= 5", count <= 5)]
+        rows += sizing.keystone_load(
+            count,
+            await reads_of(partial(service.request, "GET", "/v3/auth/tokens?nocatalog", **validation)),
+        )
+        title = f"redemptions against trust tokens, {GRANTORS} distinct grantors"
+        rows.append(await _compare(plan, title, partial(_rate, plan, grants), partial(_rate, plan, trusts), 2))
+        # Measured now, because the events of few grantors would compress better than a real log.
+        rows += sizing.audit_log(service.ctx.config.delegation.audit_directory)
         for title, ours, peer, goal in (
             (
                 f"redemptions against application-credential logins, {LOGINS} distinct grantors",
@@ -162,10 +171,10 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
                 5,
             ),
             ("redemptions against trust tokens, 64 at once for one grantor", grants[:1] * 64, trusts[:1] * 64, 3),
-            (f"redemptions against trust tokens, {GRANTORS} distinct grantors", grants, trusts, 2),
+            ("redemptions against trust tokens, one at a time", grants[:1], trusts[:1], None),
         ):
             rows.append(await _compare(plan, title, partial(_rate, plan, ours), partial(_rate, plan, peer), goal))
-        rows += await _through_facade(plan, cloud, service, users[0], token)
+        rows += await _through_facade(plan, cloud, service, users, tokens)
         protected = protect(filter_factory, delegation_public_endpoint=service.public, www_authenticate_uri=cloud.url)
         online = partial(
             keystone, "GET", headers={"X-Auth-Token": cloud.account.token, "X-Subject-Token": users[0].token}
@@ -180,12 +189,19 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
         return rows
 
 
-async def _through_facade(plan: Plan, cloud: Cloud, service: Service, user: User, delegated: str) -> list[Row]:
+async def _through_facade(
+    plan: Plan, cloud: Cloud, service: Service, users: Sequence[User], delegated: Sequence[str]
+) -> list[Row]:
     async def get(url: str, headers: dict[str, str]) -> aiohttp.ClientResponse:
         async with service.session.get(url, headers=headers) as response:
             await response.read()
             return response
 
+    def validations(base: str, tokens: Sequence[str]) -> Measurement:
+        url = f"{base}/auth/tokens?nocatalog"
+        return partial(_rate, plan, [partial(get, url, validation | {"X-Subject-Token": token}) for token in tokens])
+
+    user = users[0]
     validation = {"X-Auth-Token": cloud.account.token, "X-Subject-Token": user.token}
     rows = []
     for title, path, headers in (
@@ -197,10 +213,12 @@ async def _through_facade(plan: Plan, cloud: Cloud, service: Service, user: User
             for base in (f"{service.public}/services/image/v3", cloud.url)
         )
         rows.append(await _compare(plan, f"{title} through the facade against directly", facade, direct, 0.9))
-    ours = partial(get, f"{service.public}/v3/auth/tokens?nocatalog", validation | {"X-Subject-Token": delegated})
-    keystones = partial(get, f"{cloud.url}/auth/tokens?nocatalog", validation)
-    title = "delegated tokens validated by the facade against Keystone validating its own"
-    return [*rows, await _compare(plan, title, partial(_rate, plan, [ours]), partial(_rate, plan, [keystones]), 0.33)]
+    for case, count in ((f"{len(users)} distinct users", len(users)), ("one at a time", 1)):
+        title = f"delegated tokens validated by the facade against Keystone validating its own, {case}"
+        ours = validations(f"{service.public}/v3", delegated[:count])
+        keystones = validations(cloud.url, [user.token for user in users[:count]])
+        rows.append(await _compare(plan, title, ours, keystones, 0.33))
+    return rows
 
 
 async def _against_hydra(plan: Plan, peer: Hydra) -> Row:
@@ -219,7 +237,7 @@ async def _fill(service: Service, count: int) -> list[dict[str, str]]:
     template = await ctx.grants.get((await service.grant(static_user("template")))["id"])
 
     async def store(number: int) -> dict[str, str]:
-        name, transaction = f"user{number}", Transaction()
+        name, transaction = f"{number:032x}", Transaction()
         changes = {"id": uuid.uuid4().hex, "grantor_user_id": name, "target": Target(project_id=name)}
         grant = template.model_copy(update=changes | {"last_redeemed_at": utcnow()})
         await ctx.grants.replace(transaction, None, grant)
@@ -266,4 +284,5 @@ async def _in_isolation(plan: Plan) -> list[Row]:
             await _compare(plan, f"list pages with {many} grants against {few}", list_many, list_few, 1 / 1.2),
         ]
         size = process.memory_info().rss / 2**20
+    rows.append(sizing.store(plan.folder / "many" / "delegation.db", many))
     return [*rows, Row(f"RSS with {many} grants", f"{size:.0f} MiB", "-", f"{size:.0f} MiB", "< 200 MiB", size < 200)]

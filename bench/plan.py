@@ -20,8 +20,8 @@ class Plan:
     """
 
     folder: Path
-    seconds: float = 8.0
-    repetitions: int = 5
+    seconds: float = 3.0
+    repetitions: int = 3
     scale: float = 1.0
     peer_url: str = ""
     peer_token: str = ""

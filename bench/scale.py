@@ -3,7 +3,7 @@
 Each size has a fresh kube-apiserver, and each operator its own namespace and fake Pocket-ID. Once all clients are
 Ready, the benchmark changes the callback URL of a random client five times per second, without waiting for earlier
 edits. An edit lasts from sending the patch until a watch shows Ready for the new generation. Both operators update
-Pocket-ID, the credentials Secret and the status. The edits continue for 15 times `--seconds`. The default of 120 s
+Pocket-ID, the credentials Secret and the status. The edits continue for 120 s (times `--scale`), which
 includes one resync of every client, which the kopf operator does not do. CPU is the operator's share of one core
 during the edits, and RSS is its peak.
 """
@@ -75,7 +75,7 @@ def _run(plan: Plan, setup: Setup, side: str) -> dict[str, float]:
         asyncio.run(kopf_comparison.converge(pocketid.CLIENTS, setup, side))
         time.sleep(kopf_comparison.SETTLE_SECONDS)
         cpu, started = cpu_seconds(process.pid), time.monotonic()
-        latencies = asyncio.run(_edit(setup, side, max(2, int(15 * plan.seconds * EDITS_PER_SECOND))))
+        latencies = asyncio.run(_edit(setup, side, plan.count(120 * EDITS_PER_SECOND)))
         share = (cpu_seconds(process.pid) - cpu) / (time.monotonic() - started) * 100
         p95 = statistics.quantiles(latencies, n=20, method="inclusive")[-1]
         figures = (statistics.median(latencies), p95, share, rss_mib(process.pid, peak=True))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import statistics
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +87,11 @@ def _aligned(cells: Sequence[Sequence[str]]) -> str:
 
 
 def markdown(rows: Sequence[Row]) -> str:
-    return "\n".join([_line(HEADER), _line(["---"] * len(HEADER)), *(_line(row.cells()) for row in rows)])
+    return "\n".join([_line(HEADER), _line(["---"] * len(HEADER)), *(_line(_capitalized(row).cells()) for row in rows)])
+
+
+def _capitalized(row: Row) -> Row:
+    return row if row.label.startswith("moorage") else replace(row, label=row.label[:1].upper() + row.label[1:])
 
 
 def _line(cells: Sequence[str]) -> str:

@@ -109,9 +109,10 @@ class Cloud:
 
 @contextmanager
 def running_cloud(folder, conf="", packages=None):
+    """`packages` selects an older release, which may lack the method `ec2credential`."""
     (folder / "etc").mkdir(parents=True, exist_ok=True)
     (folder / "etc" / "policy.yaml").write_text(
         (files("moorage.delegation.policy") / "keystone-reader.yaml").read_text()
     )
-    with keystone(folder, conf=KEYSTONE_CONF + conf, packages=packages) as server:
+    with keystone(folder, conf=conf if packages else KEYSTONE_CONF + conf, packages=packages) as server:
         yield Cloud(server)

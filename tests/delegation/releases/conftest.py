@@ -1,11 +1,9 @@
 """Runs each test beside the Keystone of each supported release, oldest first."""
 
-from importlib.resources import files
 
 import pytest
-from tests.delegation.cloud import Cloud
+from tests.delegation.cloud import running_cloud
 from tests.delegation.releases.hosts import RELEASES
-from tests.real.keystone import keystone
 
 
 @pytest.fixture(scope="session", params=RELEASES, ids=str)
@@ -15,8 +13,5 @@ def release(request):
 
 @pytest.fixture(scope="session")
 def cloud(release, tmp_path_factory):
-    folder = tmp_path_factory.mktemp("keystone")
-    (folder / "etc").mkdir()
-    (folder / "etc/policy.yaml").write_text((files("moorage.delegation.policy") / "keystone-reader.yaml").read_text())
-    with keystone(folder, packages=release.keystone_packages()) as server:
-        yield Cloud(server)
+    with running_cloud(tmp_path_factory.mktemp("keystone"), packages=release.keystone_packages()) as running:
+        yield running

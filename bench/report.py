@@ -1,0 +1,101 @@
+"""Write a run's results: the figures that size a deployment to docs/benchmarks.md, and the rest to bench/results.md."""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+
+from bench import machine, sizing
+from bench.table import Row, markdown
+
+ROOT = Path(__file__).parents[1]
+SECTIONS = {
+    "Keystone": (
+        "The baseline is an operator written with kopf that makes the same requests, or a path without login.",
+        {
+            "converge": ["backends Ready"],
+            "requests": ["writes to the API server", "Keystone requests in a steady"],
+            "federation": ["with Keystone"],
+            "audit": ["peak RSS"],
+        },
+    ),
+    "Cinder": (
+        "Half of the backends are NFS and half RBD. The baseline is Moorage with a tenth as many.",
+        {"cinder": ["Deployments written", "operator CPU", "peak RSS"]},
+    ),
+    "Pocket-ID": (
+        "The baseline is an operator written with kopf that makes the same requests. Pocket-ID is simulated.",
+        {"pocketid": ["per CPU-second", ": CPU"], "scale": ["2500 OIDC clients on kube-apiserver"]},
+    ),
+    "Delegation": (
+        "Keystone has one worker and is the limit of every row that uses it. Every token is audited durably.",
+        {
+            "delegation": [
+                "trust tokens, 32",
+                "trust tokens, one",
+                "by the facade",
+                "offline filter",
+                "against Hydra",
+                "RSS with",
+            ],
+            "heat": ["Heat scale-up, against"],
+        },
+    ),
+    "Sizing a delegation service": (sizing.EXAMPLE, {"delegation": [sizing.PREFIX]}),
+    "One machine": (
+        "The baseline is kube-apiserver with etcd.",
+        {"store": ["over TLS, 64 writers"], "memory": ["RSS"]},
+    ),
+}
+"""Each section's introduction, and its rows as parts of their labels, by benchmark."""
+
+
+def write(results: Mapping[str, Sequence[Row]]) -> list[Path]:
+    """Write both pages, and return their paths."""
+    remaining = {name: list(rows) for name, rows in results.items()}
+    sections = [_section(title, text, _take(remaining, parts)) for title, (text, parts) in SECTIONS.items()]
+    pages = {ROOT / "docs/benchmarks.md": _manual_page(sections), ROOT / "bench/results.md": _other_results(remaining)}
+    for path, text in pages.items():
+        path.write_text(text)
+    return list(pages)
+
+
+def _take(remaining: dict[str, list[Row]], parts: Mapping[str, Sequence[str]]) -> list[Row]:
+    taken = []
+    for name, wanted in parts.items():
+        for row in [row for row in remaining.get(name, ()) if any(part in row.label for part in wanted)]:
+            remaining[name].remove(row)
+            taken.append(row)
+    return taken
+
+
+def _section(title: str, introduction: str, rows: Sequence[Row]) -> str:
+    table = sizing.table(rows) if introduction == sizing.EXAMPLE else markdown(rows)
+    return f"## {title}\n\n{introduction}\n\n{table}\n\n" if rows else ""
+
+
+def _manual_page(sections: Sequence[str]) -> str:
+    facts = "\n".join(f"- {line}" for line in machine.facts(Path(tempfile.gettempdir())))
+    command = " ".join(["python -m bench", *sys.argv[1:]]) if sys.argv[1:] else "make bench"
+    return f"""# Benchmarks
+
+Use these figures to size a deployment. For Keystone's and Cinder's own pods, see [Size pods](guides/pods.md).
+
+{"".join(sections)}## Method
+
+All figures come from one run of `{command}` on {datetime.now(UTC):%Y-%m-%d}. Both sides of a comparison ran in turn on the same machine,
+which also generated the load. Each figure is a median, and each ratio the median of the pairs.
+
+{facts}
+
+The run's [other figures](../bench/results.md), each benchmark's method and the profiles of missed goals are in [`bench/`](../bench/README.md).
+"""
+
+
+def _other_results(remaining: Mapping[str, Sequence[Row]]) -> str:
+    tables = [f"## [{name}]({name}.py)\n\n{markdown(rows)}\n" for name, rows in remaining.items() if rows]
+    introduction = "These figures come from the same run as the [benchmarks](../docs/benchmarks.md) in the manual.\n"
+    return "\n".join(["# Other results\n", introduction, *tables])
