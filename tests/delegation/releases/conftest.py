@@ -1,6 +1,5 @@
 """Runs each test beside the Keystone of each supported release, oldest first."""
 
-
 import pytest
 from tests.delegation.cloud import running_cloud
 from tests.delegation.releases.hosts import RELEASES
