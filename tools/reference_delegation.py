@@ -28,7 +28,7 @@ def endpoints() -> Iterator[str]:
 
 def configuration() -> Iterator[str]:
     yield "# Delegation configuration\n"
-    yield "The file is in INI format. Paths are relative to it, lists are comma-separated, and an empty value means unset."
+    yield "The file is in INI format. Paths are relative to it, lists are comma-separated, and an empty value means unset. Quotes around a whole value are removed."
     for section, declared in Config.model_fields.items():
         model: Any = declared.annotation
         yield f"\n## [{section}]\n"

@@ -54,6 +54,9 @@ async def restore_backup(
     master_key = MasterKey(config.storage.master_key_file)
     archive = read_archive(path, master_key)
     history, losses = _read_audit(config, archive, audit_directories, master_key)
+    if not (audit_directories or accept_lost_revocations):
+        fix = f"Give it once for every node. This node's is {config.delegation.audit_directory}"
+        raise RefusedError("--audit-directory", "is needed to keep later revocations", fix)
     if losses and not accept_lost_revocations:
         raise RefusedError(
             "--audit-directory",
@@ -87,7 +90,7 @@ def _read_audit(
 ) -> tuple[History, list[str]]:
     """Return the changes to replay, and a description of each part of the log that is missing."""
     # The given directories may hold only archived files, while the newest are still in this node's own.
-    own = [config.delegation.audit_directory] if directories and config.delegation.audit_directory.is_dir() else []
+    own = [config.delegation.audit_directory] if config.delegation.audit_directory.is_dir() else []
     coverage, start = Coverage(), archive.created_at
     history = read_history(read_available([*directories, *own], master_key.audit_keys, coverage), start)
     losses = [f"{directory} holds no audit log" for directory in directories if not coverage.has_log(directory)]

@@ -66,6 +66,8 @@ async def test_only_the_user_or_a_system_administrator_revokes(service, cloud):
     assert (await revoke(service, user.token, client_id="unknown")).error == (404, "not_found")
     for fields in ({}, {"client_id": heat, "root_jti": "a"}, {"root_jti": "a/b"}):
         assert (await revoke(service, user.token, **fields)).error == (400, "invalid_request")
+    assert (await revoke(service, cloud.system_token, root_jti=audit_id(chain))).error == (400, "invalid_request")
+    assert (await revoke(service, cloud.system_token, client_id=heat, user_id=user.name)).error == (404, "not_found")
     assert (await service.renew(chain.token)).token
     assert (await revoke(service, cloud.system_token, client_id=heat, user_id=user.id)).status == 204
     assert (await service.renew(chain.token)).error == REFUSED

@@ -8,8 +8,10 @@ import subprocess
 import tarfile
 
 import pytest
+from click.testing import CliRunner
 from tests.delegation.backups import ALICE, Backup, node
 
+from moorage.cli.delegation import command
 from moorage.delegation.backup import create_backup, restore_backup
 from moorage.delegation.context import open_context
 from moorage.delegation.identity.caller import AuthType, Caller
@@ -203,3 +205,20 @@ async def test_revoked_tokens_stay_listed(tmp_path):
     await restore_backup(backup.target, backup.file, [backup.directory])
     async with open_context(backup.target) as ctx:
         assert set((await ctx.keys.get("default")).revoked_jtis) == {"stolen"}
+
+
+async def test_the_configured_directory_is_replayed_even_if_losses_are_accepted(backup):
+    replayed = await restore_backup(backup.target, backup.file, accept_lost_revocations=True)
+
+    assert (replayed.counts, replayed.losses) == ({"grants deleted": 1}, [])
+
+
+def test_the_audit_command_warns_about_a_deleted_file(backup):
+    arguments = ["audit", f"--config={backup.file.with_name('delegation.conf')}"]
+    assert CliRunner().invoke(command, arguments).stderr == ""
+
+    backup.log.unlink()
+    result = CliRunner().invoke(command, arguments)
+
+    assert result.exit_code == 0
+    assert backup.log.name in result.stderr

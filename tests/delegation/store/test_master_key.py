@@ -222,6 +222,29 @@ async def test_an_old_backup_is_restored_under_the_newest_key(node, tmp_path, op
         assert (await restored.redeem(revoked)).error == (400, "invalid_grant")
 
 
+async def test_a_later_backup_is_restored_without_a_leaked_key(node, tmp_path, options, advance):
+    config, revoked = node.ctx.config, await node.grant(ALICE)
+    directory = config.delegation.audit_directory
+    add_key(node.key_file)
+    await rotate_on(node)
+    await node.ctx.master_key.follow(node.ctx.store)
+    await node.grant(ALICE)
+    advance(20 * 60)
+    await create_backup(config, tmp_path / "backup")
+    assert (await node.delete(revoked, token=ALICE.token)).status == 204
+    await node.events()
+    drop_old_keys(node.key_file)
+
+    with pytest.raises(RefusedError) as refusal:
+        list(read_events([directory], MasterKey(node.key_file).audit_keys))
+    [old_file] = [path for path in directory.glob("*.jsonl") if f"{path}:1" in str(refusal.value)]
+    old_file.unlink()
+    place = {"path": tmp_path / "restored.db", "prefix": f"/restored{options.prefix}"}
+    target = config.model_copy(update={"storage": config.storage.model_copy(update=place)})
+
+    assert (await restore_backup(target, tmp_path / "backup", [directory])).counts == {"grants deleted": 1}
+
+
 def test_rotation_covers_every_module_that_encrypts():
     root = Path(moorage.delegation.__file__).parent
     modules = {str(path.relative_to(root)) for path in root.rglob("*.py") if "key.encrypt(" in path.read_text()}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import deque
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, date, datetime, timedelta
 from operator import itemgetter
 from pathlib import Path
 from typing import Final
@@ -66,12 +66,13 @@ def audit(
     """Verify the audit log and show its events.
 
     Rotated and compressed files and subdirectories are included. Exits with status 1 if a file cannot be read, or an
-    event was altered or removed from the start or middle of a file. With --since or --until, the files of other days
-    are neither read nor verified.
+    event was altered or removed from the start or middle of a file. A whole file that is missing causes a warning. With
+    --since or --until, the files of other days are neither read nor verified.
 
     \b
     Example:  moorage delegation audit --grant GRANT_ID --config delegation.conf
     """
+    from moorage.delegation.audit.coverage import Coverage
     from moorage.delegation.audit.reader import Period, details, involved_ids, read_events
     from moorage.delegation.config import load_config
     from moorage.delegation.master_key import MasterKey
@@ -84,8 +85,12 @@ def audit(
     config = load_config(config_path)
     key = MasterKey(config.storage.master_key_file).audit_keys
     required = set(filter(None, ids.values()))
-    events = read_events(directories or [config.delegation.audit_directory], key, Period(since, until))
+    coverage = Coverage()
+    events = read_events(directories or [config.delegation.audit_directory], key, Period(since, until), coverage)
     matching = list(deque((event for event in events if required <= involved_ids(event)), maxlen=limit or None))
+    retained = max(coverage.kept_from.values(), default=date.min).isoformat()
+    if not (since or until) and (missing := [name for name in coverage.incomplete_segments() if name >= retained]):
+        click.echo(f"warning: files missing or truncated: {len(missing)}; the newest is {missing[-1]}.jsonl", err=True)
     if required and not matching:
         click.echo("No events match. The filters take IDs, not names.", err=True)
     print_records(

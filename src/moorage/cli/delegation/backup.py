@@ -45,7 +45,7 @@ def restore(file: Path, config_path: Path, directories: tuple[Path, ...], accept
 
     Stop every node first. Signing keys are replaced, so services must redeem their grants again.
 
-    Example:  moorage delegation restore store.backup --config delegation.conf
+    Example:  moorage delegation restore store.backup --audit-directory audit --config delegation.conf
     """
     from moorage.delegation.backup import restore_backup
     from moorage.delegation.config import load_config

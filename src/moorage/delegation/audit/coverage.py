@@ -70,6 +70,11 @@ class Coverage:
         for segment in self._segments.values():
             yield from (after for seq, after in segment.resumptions.items() if not segment.has(seq - 1))
 
+    def incomplete_segments(self, since: datetime | None = None) -> list[str]:
+        """The segments that lack an event which is known to exist, oldest first."""
+        known = sorted(at for at in self.expected if since is None or at.time >= since)
+        return list(dict.fromkeys(at.segment for at in known if not self._segments[at.segment].has(at.seq)))
+
     def losses(self, since: datetime) -> Iterator[str]:
         """Describe each missing part of the log that may hold a change made after `since`."""
         for directory, day in self.kept_from.items():
@@ -78,8 +83,7 @@ class Coverage:
         for where, time in self.gaps():
             if time >= since:
                 yield f"the events before {where} are missing"
-        absent = [at for at in sorted(self.expected) if at.time >= since and not self._segments[at.segment].has(at.seq)]
-        for name in dict.fromkeys(at.segment for at in absent):
+        for name in self.incomplete_segments(since):
             yield f"{name}.jsonl is missing or truncated"
         for path, (name, seq) in self.cut_off.items():
             # A crash cuts off only an unacknowledged event, but without an index that looks like any other truncation.

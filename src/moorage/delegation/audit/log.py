@@ -1,8 +1,8 @@
 """Append signed audit events to disk, one JSON object per line, with one fsync per batch.
 
-Each process writes its own files. It starts a new one every UTC day, after any write error, and when its file was
-renamed, truncated or deleted. A partly written line can therefore only be the last of its file, and files can be
-rotated while the service runs.
+Each process writes its own files. It starts a new one every UTC day, after any write error, with a new key, and when
+its file was renamed, truncated or deleted. A partly written line can therefore only be the last of its file, and files
+can be rotated while the service runs.
 """
 
 from __future__ import annotations
@@ -57,6 +57,7 @@ class AuditLog:
         self._batcher = Batcher(self._flush)
         self._queued = 0
         self._file: BinaryIO | None = None
+        self._file_key = b""
         self._segment = ""
         self._sequence = 0
         self._size = 0
@@ -148,6 +149,10 @@ class AuditLog:
         return [True] * len(records)
 
     def _append(self, records: list[JsonObject]) -> None:
+        key = self._key() if callable(self._key) else self._key
+        if key != self._file_key:  # so that a retired key is needed only for files from its own time
+            self._close_file()
+            self._file_key = key
         file = self._current_file()
         if self._sequence == 0:
             # Link the file to the one before, so that a copy of the log without its index still shows most losses.
@@ -157,7 +162,7 @@ class AuditLog:
         for record in records:
             self._sequence += 1
             record.update(format=FORMAT, segment=self._segment, seq=self._sequence)
-            record["signature"] = signature(record, self._key() if callable(self._key) else self._key)
+            record["signature"] = signature(record, key)
             if self._sequence == 1 or record["outcome"] == "pending":
                 time = datetime.fromisoformat(record["eventTime"])
                 positions.append(index.Position(self._segment, self._sequence, time))

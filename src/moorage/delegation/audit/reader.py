@@ -56,9 +56,11 @@ class Period:
 _ALWAYS: Final = Period()
 
 
-def read_events(directories: Iterable[Path], key: Keys, period: Period = _ALWAYS) -> Iterator[JsonObject]:
+def read_events(
+    directories: Iterable[Path], key: Keys, period: Period = _ALWAYS, coverage: Coverage | None = None
+) -> Iterator[JsonObject]:
     """Yield the events of one or more nodes in time order. Raise RefusedError if one is altered or leaves a gap."""
-    coverage = Coverage()
+    coverage = coverage or Coverage()
     yield from filter(period.includes, read_available(directories, key, coverage, period))
     for where, _ in coverage.gaps():
         raise RefusedError(where, "the events before this one are missing", "Add the rotated file that holds them")
@@ -155,4 +157,5 @@ def _verify(line: bytes, where: str, key: Keys) -> JsonObject:
             return event | {"signature": claimed}
     except (ValueError, KeyError, TypeError):
         pass
-    raise RefusedError(where, "the event was altered, or signed with another master key")
+    fix = "Use an intact copy, or put the key of that time back as the first line of the key file"
+    raise RefusedError(where, "the event was altered, or signed with another master key", fix)

@@ -10,7 +10,7 @@ from pydantic import Field, model_validator
 from moorage.delegation.audit.events import Event
 from moorage.delegation.config import MAX_TOKEN_LIFETIME
 from moorage.delegation.context import Context
-from moorage.delegation.errors import not_found
+from moorage.delegation.errors import invalid_request, not_found
 from moorage.delegation.identity.caller import Caller
 from moorage.delegation.models import Id, Name, RequestBody
 from moorage.delegation.store.base import Transaction
@@ -25,7 +25,7 @@ class OperationRevocation(RequestBody):
     client_id: Id | None = None
     """End this service's chains that started from any token issued until now."""
     user_id: Name | None = None
-    """Whose chains to end; default: the caller's. Only a system administrator may name another user."""
+    """Whose chains to end; default: the caller's. Required with a system-scoped token, the only kind that may name another."""
 
     @model_validator(mode="after")
     def _check_target(self) -> Self:
@@ -42,6 +42,11 @@ async def revoke_operations(ctx: Context, caller: Caller, request: OperationRevo
     user_id = request.user_id or caller.user_id
     # The rule for grants, so that a customized policy needs no new one. It is the same decision for every project.
     await ctx.policy.enforce_change("service_grant:delete", caller, {"grantor_user_id": user_id})
+    # Chains cannot be listed, so nobody would notice a revocation for the wrong user.
+    if caller.system and not request.user_id:
+        raise invalid_request("user_id: is required with a system-scoped token")
+    if request.user_id and ((user := await ctx.keystone.user(user_id)) is None or user.id != user_id):
+        raise not_found("user_id: user with this ID")
     if request.client_id and await ctx.clients.get(request.client_id) is None:
         raise not_found("client_id: service")
     ctx.limiter.charge(("revoke", caller.user_id), ctx.default_limit)  # any audit ID is accepted, and takes up a key

@@ -207,7 +207,9 @@ class RevokeOperations(command.Command):
         target.add_argument(
             "--audit-id", metavar="<id>", help="End only those that the token with this audit ID started"
         )
-        parser.add_argument("--user", metavar="<user-id>", help="End another user's operations (system administrators)")
+        parser.add_argument(
+            "--user", metavar="<user-id>", help="End this user's operations; needs a system-scoped login"
+        )
         return parser
 
     def take_action(self, parsed_args: argparse.Namespace) -> None:
