@@ -13,11 +13,13 @@ from weakref import WeakSet
 
 import aiohttp
 from aiohttp.client_proto import ResponseHandler
+from aiohttp.connector import Connection
 
 
 class _Protocol(ResponseHandler):
     def __init__(self, registry: WeakSet[ResponseHandler]) -> None:
         super().__init__(asyncio.get_running_loop())
+        self.used = False
         registry.add(self)
 
     def close(self) -> None:
@@ -40,3 +42,10 @@ class Connector(aiohttp.TCPConnector):
             protocol.abort()
         await super().close(abort_ssl=abort_ssl)
         await asyncio.sleep(0)  # an aborted transport closes its socket in the next loop iteration
+
+
+def mark_used(connection: Connection) -> bool:
+    """Record that a connection carries a request, and return whether it carried one before."""
+    protocol = cast(_Protocol, connection.protocol)
+    before, protocol.used = protocol.used, True
+    return before

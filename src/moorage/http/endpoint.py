@@ -7,18 +7,17 @@ import math
 import ssl
 from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import asynccontextmanager
-from dataclasses import dataclass
 from functools import partial
-from types import SimpleNamespace
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
 import aiohttp
 from aiohttp.abc import AbstractResolver
+from aiohttp.connector import Connection
 from aiohttp.payload import TOO_LARGE_BYTES_BODY
 from yarl import URL
 
-from .connector import Connector
+from .connector import Connector, mark_used
 from .errors import ConnectError, ResponseTooLarge, StaleConnection, translate_errors
 from .socks import SocksConnector
 
@@ -53,9 +52,6 @@ class Endpoint:
         parts = urlsplit(url)
         authority = parts.netloc.rpartition("@")[2]
         self._base = f"{parts.scheme}://{authority}{parts.path.rstrip('/')}"
-        tracing = aiohttp.TraceConfig()
-        tracing.on_connection_reuseconn.append(_mark_reused)
-        tracing.on_request_headers_sent.append(_check_fence)  # despite its name, this fires before the write
         socks = proxy.startswith("socks")
         self._proxy = proxy if proxy and not socks else None
         connector: Callable[..., Connector] = partial(SocksConnector, proxy) if socks else Connector
@@ -73,7 +69,7 @@ class Endpoint:
             skip_auto_headers=("Accept-Encoding", "Content-Type"),
             cookie_jar=aiohttp.DummyCookieJar(),
             trust_env=False,
-            trace_configs=[tracing],
+            request_class=_Request,
             max_field_size=_MAX_HEADER_BYTES,
         )
 
@@ -101,7 +97,6 @@ class Endpoint:
         """
         if self._session.closed:
             raise ConnectError("the client is closed")
-        attempt = _Attempt(fence)
         try:
             with translate_errors():
                 async with self._session.request(
@@ -114,8 +109,7 @@ class Endpoint:
                     proxy=self._proxy,
                     timeout=timeout,
                     allow_redirects=False,
-                    middlewares=(attempt.send,),
-                    trace_request_ctx=attempt,
+                    middlewares=(partial(_attempt, fence),),
                 ) as response:
                     yield response
         except StaleConnection:
@@ -144,26 +138,29 @@ async def read_response(response: aiohttp.ClientResponse, limit: int | None = No
     return Response(response.status, headers, bytes(body))
 
 
-@dataclass(slots=True)
-class _Attempt:
-    fence: Callable[[], None] | None
-    reused: bool = False
+class _Request(aiohttp.ClientRequest):
+    """Runs between connecting and writing. aiohttp's tracing can too, but dispatches five signals per request."""
 
-    async def send(self, request: aiohttp.ClientRequest, handler: aiohttp.ClientHandlerType) -> aiohttp.ClientResponse:
-        """Translate errors before aiohttp sees them. It would repeat any PUT or DELETE, and not all are idempotent."""
-        with translate_errors():
-            try:
-                return await handler(request)
-            except (aiohttp.ServerDisconnectedError, aiohttp.ClientOSError, ConnectionResetError):
-                if self.reused:
-                    raise StaleConnection("the server closed the connection") from None
-                raise
+    fence: Callable[[], None] | None = None
+    reused = False
+
+    async def send(self, conn: Connection) -> aiohttp.ClientResponse:
+        self.reused = mark_used(conn)
+        if self.fence:
+            self.fence()
+        return await super().send(conn)
 
 
-async def _mark_reused(_session: aiohttp.ClientSession, context: SimpleNamespace, _params: object) -> None:
-    context.trace_request_ctx.reused = True
-
-
-async def _check_fence(_session: aiohttp.ClientSession, context: SimpleNamespace, _params: object) -> None:
-    if fence := context.trace_request_ctx.fence:
-        fence()
+async def _attempt(
+    fence: Callable[[], None] | None, request: aiohttp.ClientRequest, handler: aiohttp.ClientHandlerType
+) -> aiohttp.ClientResponse:
+    """Translate errors before aiohttp sees them. It would repeat any PUT or DELETE, and not all are idempotent."""
+    assert isinstance(request, _Request)
+    request.fence = fence
+    with translate_errors():
+        try:
+            return await handler(request)
+        except (aiohttp.ServerDisconnectedError, aiohttp.ClientOSError, ConnectionResetError):
+            if request.reused:
+                raise StaleConnection("the server closed the connection") from None
+            raise
