@@ -80,7 +80,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> BackendState | None:
 
 async def _query(ctx: ReconcileContext, state: BackendState, inputs: RenderInputs) -> BackendState:
     """Query Keystone and, for an LDAP backend, the directory."""
-    candidate = rollout_gate.candidate_of(ctx, state.backend, inputs)
+    candidate = rollout_gate.candidate_of(ctx, state.backend, inputs, state.desired)
     if not isinstance(candidate, rollout_gate.Candidate):
         return (await _query_keystone(ctx, state)).after(directory=candidate)
     target = await rollout_gate.start(ctx, candidate)  # the probe runs while Keystone is queried

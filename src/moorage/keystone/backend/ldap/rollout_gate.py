@@ -22,7 +22,7 @@ from moorage.keystone.backend.edits import ldap_edits
 from moorage.keystone.backend.identity_gate import is_forced
 from moorage.keystone.backend.observe_files import data_of, domains_secret
 from moorage.keystone.backend.reference import EXTERNAL_KEYSTONES, KEYSTONES
-from moorage.keystone.backend.render import project, secret_names
+from moorage.keystone.backend.render import Projection, project, secret_names
 from moorage.keystone.backend.render_inputs import Fault, RenderInputs
 from moorage.keystone.backend.state import Hold, Impact, ProbeResult
 from moorage.keystone.types.backend import (
@@ -69,11 +69,12 @@ class Verdict:
 
 
 def candidate_of(
-    ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs: RenderInputs
+    ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs: RenderInputs, desired: Projection | None = None
 ) -> Candidate | ProbeResult | None:
     """Return the settings to probe, the reason they cannot be probed, or None if the backend needs no probe.
 
-    Do not await between reading `materials` and this call: the revision must describe the same Secrets.
+    Do not await between reading `inputs` and this call: the revision must describe the same Secrets. Pass `desired` if
+    the backend was already projected from `inputs`.
     """
     ldap = backend.spec.ldap
     if ldap is None or backend.metadata.deletion_timestamp:
@@ -89,7 +90,7 @@ def candidate_of(
     target = target_of(ldap, backend.spec.extra_options or {}, bind, (ca or {}).get("ca.crt"))
     annotations, revision = backend.metadata.annotations or {}, revision_of(ctx, backend)
     forced = annotations.get(FORCE_ROLLOUT) in (revision, "true")
-    replaces = None if forced else _replaced_config(ctx, backend, inputs)
+    replaces = None if forced else _replaced_config(ctx, backend, inputs, desired)
     return Candidate(backend, replace(target, probe_at=annotations.get(PROBE_AT, "")), revision, replaces)
 
 
@@ -175,13 +176,13 @@ def revision_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> str:
 
 
 def _replaced_config(
-    ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs: RenderInputs
+    ctx: ReconcileContext, backend: KeystoneIdentityBackend, inputs: RenderInputs, desired: Projection | None
 ) -> MountedConfig | None:
     secret, domain = domains_secret(ctx, backend), backend.spec.domain.name
     mounted = data_of(ctx, backend.metadata.namespace, secret, (conf_key(domain), ca_key(domain)))
     if not mounted:
         return None
-    desired = project(backend, inputs)
+    desired = desired or project(backend, inputs)
     if isinstance(desired, Fault) or desired.stands_in(mounted):
         return None
     return mounted_config(domain, mounted, desired.files)
