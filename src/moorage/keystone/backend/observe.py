@@ -54,10 +54,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> BackendState | None:
         _forget(ctx, key)
     inputs = read_inputs(ctx, backend)
     desired = project(backend, inputs)
-    mount = mount_of(ctx, backend, desired)
-    if mount.current and mount.rolled_out and await old_pods_remain(ctx, backend):
-        mount = replace(mount, draining=True)
-    state = BackendState(backend, _keystone(ctx, backend), desired, mount)
+    state = BackendState(backend, _keystone(ctx, backend), desired, mount_of(ctx, backend, desired))
     cloud = external_keystone(ctx, backend)
     state = (external.with_keystone(ctx, state, cloud) if cloud else _with_identity(ctx, state)).after(
         held_edit=held_edit,
@@ -71,7 +68,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> BackendState | None:
     )
     metrics.document(key, state.details.document, ctx.now())
     if cloud is None:
-        return await _query(ctx, state, inputs)
+        return await _with_draining(ctx, await _query(ctx, state, inputs))
     if backend.spec.type != "LDAP":
         return await external.with_web_server(ctx, await _query(ctx, state, inputs), cloud)
     directory = external.declared_directory(ctx, state, inputs)
@@ -87,6 +84,14 @@ async def _query(ctx: ReconcileContext, state: BackendState, inputs: RenderInput
     state = await _query_keystone(ctx, state)
     verdict = await rollout_gate.evaluate(ctx, candidate, target)
     return state.after(directory=verdict.directory, rejection=verdict.rejection, hold=verdict.hold)
+
+
+async def _with_draining(ctx: ReconcileContext, state: BackendState) -> BackendState:
+    """This follows `_query`, because nothing may be awaited between reading the inputs and `candidate_of`."""
+    mount = state.mount
+    if mount.current and mount.rolled_out and await old_pods_remain(ctx, state.backend):
+        return state.after(mount=replace(mount, draining=True))
+    return state
 
 
 async def recheck_deletion(ctx: ReconcileContext, state: BackendState) -> BackendState | None:
