@@ -28,6 +28,7 @@ from moorage.keystone.backend.identity_gate import accepted_backend, pending_edi
 from moorage.keystone.backend.observe_files import VOLUMES
 from moorage.keystone.backend.render import Projected, project, secret_names
 from moorage.keystone.backend.render_inputs import Document, Fault, RenderInputs
+from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.client import Client
 from moorage.kube.errors import AlreadyExists, NotFound
@@ -207,7 +208,7 @@ async def harness(folder: Path) -> AsyncIterator[Harness]:
 
 async def _prepare(client: Client) -> None:
     env = Harness(client, StubKeystone())
-    for kind in (KEYSTONE, KIND):
+    for kind in (KEYSTONE, EXTERNAL, KIND):
         await client.create(CRDS, kind.crd())
     await client.create(NAMESPACES, {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": NAMESPACE}})
     await env.secret("keystone-admin", password="admin-password")
@@ -253,5 +254,5 @@ async def _until_served(client: Client) -> None:
             return False
         return True
 
-    for kind in (KEYSTONE, KIND):
+    for kind in (KEYSTONE, EXTERNAL, KIND):
         await until(lambda kind=kind: is_served(kind))
