@@ -7,8 +7,7 @@ written. Waiting until the operator is idle would also count Moorage's later pro
 connections, which the peer never makes. The Keystone controller's work (projection and rollout) is prepared in advance,
 so one reconcile makes a backend Ready.
 
-In a cProfile run with 400 backends, the five HTTP requests per backend take about 45% of the operator's CPU time, and
-observe about 20%, including two renders of the LDAP configuration. No single function takes more than 3% itself.
+See profiles/operators.md for the profile.
 """
 
 from __future__ import annotations

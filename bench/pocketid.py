@@ -8,6 +8,8 @@ a Secret, one status write and two Events.
 The steady-state minute starts 75 s after the last client is Ready, so that it includes every client's resync (they were
 created together and resync every 120 s). It reports the operator's CPU time, the requests logged by the fake and the
 revisions added to the API server's store.
+
+See profiles/operators.md for the profile.
 """
 
 from __future__ import annotations
