@@ -13,15 +13,37 @@ from tests.e2e.federation.standalone import StandaloneKeystone
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(300)]
 PAGE = Path(__file__).parents[3] / "docs" / "guides" / "cannot-log-in.md"
 OF_KEYSTONE = (
-    login_failures.disabled, login_failures.other_issuer, login_failures.foreign_dashboard, login_failures.no_rule, login_failures.no_local_user,
-    login_failures.local_user_without_domain, login_failures.groups_without_domain, login_failures.no_role, login_failures.unknown_group, login_failures.semicolon,
-    login_failures.out_of_range, login_failures.group_by_id, login_failures.no_protocol,
-)  # fmt: skip
+    login_failures.foreign_dashboard,
+    login_failures.no_rule,
+    login_failures.no_local_user,
+    login_failures.groups_without_domain,
+    login_failures.no_role,
+    login_failures.disabled,
+    login_failures.other_issuer,
+    login_failures.local_user_without_domain,
+    login_failures.unknown_group,
+    login_failures.semicolon,
+    login_failures.out_of_range,
+    login_failures.group_by_id,
+    login_failures.no_protocol,
+)
 OF_SIDECAR = (
-    login_failures.unknown_path, login_failures.shared_protocol, login_failures.token_of_another_client, login_failures.no_introspection, login_failures.second_provider,
-    login_failures.script, login_failures.provider_down, login_failures.foreign_logout, login_failures.missing_state, login_failures.lost_cookie, login_failures.bad_signature,
-    login_failures.replayed_response, login_failures.expired_response, login_failures.encrypted, login_failures.too_many_claims,
-)  # fmt: skip
+    login_failures.missing_state,
+    login_failures.lost_cookie,
+    login_failures.bad_signature,
+    login_failures.replayed_response,
+    login_failures.expired_response,
+    login_failures.encrypted,
+    login_failures.unknown_path,
+    login_failures.shared_protocol,
+    login_failures.token_of_another_client,
+    login_failures.no_introspection,
+    login_failures.second_provider,
+    login_failures.script,
+    login_failures.provider_down,
+    login_failures.foreign_logout,
+    login_failures.too_many_claims,
+)
 """In the order of the page's rows."""
 PLACES = ("WWW-Authenticate",)
 """Quoted in the guide to say where a text appears, so not expected in the response."""
@@ -30,10 +52,15 @@ ROWS += [("the proxy", at, trouble) for at, trouble in enumerate(OF_SIDECAR)]
 
 
 def _rows(component: str) -> list[list[str]]:
-    """The cells of the table of a section."""
+    """The cells of a section's tables. A heading that is a response replaces the first cell of its rows."""
     section = PAGE.read_text().partition(f"## Responses from {component}\n")[2].partition("\n## ")[0]
-    lines = [line for line in section.splitlines() if line.startswith("| ")][1:]
-    return [[cell.strip() for cell in re.split(r"(?<!\\)\|", line.strip("|"))] for line in lines]
+    rows = []
+    for part in section.split("\n### ")[1:]:
+        heading, *lines = part.splitlines()
+        for line in [line for line in lines if line.startswith("| ")][1:]:
+            first, *cells = (cell.strip() for cell in re.split(r"(?<!\\)\|", line.strip("|")))
+            rows.append([heading if heading[0].isdigit() else first, *cells])
+    return rows
 
 
 def _quoted(cell: str) -> Iterator[str]:
