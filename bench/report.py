@@ -14,7 +14,7 @@ from bench.table import Row, markdown
 ROOT = Path(__file__).parents[1]
 SECTIONS = {
     "Keystone": (
-        "The baseline is an operator written with kopf that makes the same requests, or a path without login.",
+        "The baseline is an operator written with kopf that makes nearly the same requests, or a path without login.",
         {
             "converge": ["backends Ready"],
             "requests": ["writes to the API server", "Keystone requests in a steady"],
@@ -27,7 +27,7 @@ SECTIONS = {
         {"cinder": ["Deployments written", "operator CPU", "peak RSS"]},
     ),
     "Pocket-ID": (
-        "The baseline is an operator written with kopf that makes the same requests. Pocket-ID is simulated.",
+        "The baseline is an operator written with kopf that makes nearly the same requests. Pocket-ID is simulated.",
         {"pocketid": ["per CPU-second", ": CPU"], "scale": ["2500 OIDC clients on kube-apiserver"]},
     ),
     "Delegation": (
