@@ -87,7 +87,8 @@ Use these figures to size a deployment. For Keystone's and Cinder's own pods, se
 {"".join(sections)}## Method
 
 All figures come from one run of `{command}` on {datetime.now(UTC):%Y-%m-%d}. Both sides of a comparison ran in turn on the same machine,
-which also generated the load. Each figure is a median, and each ratio the median of the pairs.
+which also generated the load. Each figure is a median, and each ratio the median of the pairs. On a virtual machine, a rate can
+vary severalfold between repetitions, so rely on the ratios.
 
 {facts}
 
