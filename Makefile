@@ -25,7 +25,7 @@ NFS_VM := qemu-system-x86 busybox-static cpio kmod
 DATABASES := mariadb-server postgresql
 APACHE_AUTH := libapache2-mod-auth-openidc libapache2-mod-auth-mellon
 JAVA = $(if $(shell command -v java),,default-jre-headless) $(if $(shell command -v mvn),,maven)
-TEST_SERVERS := $(PODS) slapd ldap-utils curl $(DATABASES) apache2-bin $(APACHE_AUTH) chromium rabbitmq-server memcached zstd $(CEPH)
+TEST_SERVERS := $(PODS) slapd ldap-utils curl $(DATABASES) apache2-bin $(APACHE_AUTH) chromium rabbitmq-server memcached prometheus zstd $(CEPH)
 DEMO := $(if $(EXISTING),existing,$(if $(HEAT),heat,$(if $(GLANCE),glance,$(if $(POCKETID),pocketid,$(if $(FEDERATION),federation,$(if $(DELEGATION),delegation,$(if $(CINDER),cinder,ldap)))))))
 DEMO_PACKAGES_ldap := $(PODS) slapd
 DEMO_PACKAGES_cinder := $(PODS) $(CEPH)
@@ -61,6 +61,7 @@ coverage: .venv/.ready  ## run `make test` with branch coverage, and write a rep
 
 e2e: .venv/.ready  ## run the tests on real Keystone, OpenLDAP, Apache, databases and sandboxes (needs root)
 	@$(APT) $(TEST_SERVERS)
+	@$(PY) tools/conformance.py helm
 	@$(PYTEST) -m "e2e and not conformance and not soak and not acceptance" $(or $(TESTS),tests)
 
 installed: .venv/.ready  ## test the wheels outside the checkout, with the newest and the oldest dependencies (needs root)

@@ -13,7 +13,8 @@ spec:
     matchExpressions:
       - {key: app.kubernetes.io/component, operator: In, values: [operator, delegation]}
   podMetricsEndpoints:
-    - {port: metrics, path: /metrics}
+    # Without honorLabels, the pod's namespace replaces the `namespace` label of each resource's metrics.
+    - {port: metrics, path: /metrics, honorLabels: true}
 {{- end }}
 {{- if .Values.monitoring.alertRules }}
 {{- $selected := include "moorage.selected" . | fromYaml }}

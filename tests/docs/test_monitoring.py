@@ -104,7 +104,7 @@ def test_alert_is_complete_and_documented(name: str) -> None:
     grouped = [set(re.findall(r"\w+", inner)) for word, inner in _LABELS.findall(rule["expr"]) if word == "by"]
     known = registered()
     left = grouped or [known[metric] for metric in parts(rule["expr"])[0]]
-    assert used <= set.union(*left)
+    assert used <= set.union(*left) | (set() if grouped else {"instance"})
     assert f"| {name} |" in GUIDE
 
 

@@ -12,6 +12,8 @@ from prometheus_client import REGISTRY, CollectorRegistry, Counter, Gauge, Histo
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from moorage import __version__
+
 from .queue import Queue
 from .series import Labels, Series
 
@@ -31,6 +33,10 @@ class Metrics:
         self.registry = CollectorRegistry(auto_describe=True)
         self._queues: dict[str, Queue] = {}
         factory = _Factory(self.registry)
+        self.info = factory.gauge(
+            "moorage_operator_info", "Always 1. Distinguishes Moorage from other Kubernetes controllers.", "version"
+        )
+        self.info.labels(__version__).set(1)
         self.reconciles = factory.counter(
             "controller_runtime_reconcile", "Reconciles by controller and result.", "controller", "result"
         )
