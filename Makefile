@@ -36,7 +36,7 @@ DEMO_PACKAGES_heat := $(PODS) mariadb-server rabbitmq-server
 DEMO_PACKAGES_federation = $(PODS) apache2-bin chromium $(JAVA)
 DEMO_PACKAGES_pocketid :=
 
-.PHONY: help demo unit coverage format dist test e2e installed conformance acceptance record cluster images soak pythons check bench docs generate cases lock clean debian
+.PHONY: help demo unit coverage format dist test e2e installed conformance contract acceptance record cluster images soak pythons check bench docs generate cases lock clean debian
 
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -74,6 +74,10 @@ conformance: .venv/.ready  ## run the tests on kube-apiserver, etcd, SPIRE, OPA 
 	@$(PY) tools/keycloak.py
 	@JOBS=$(JOBS) $(PY) tools/pythons.py
 	@$(PYTEST) -m "conformance and not record and not soak and not acceptance" $(or $(TESTS),tests/conformance tests/delegation tests/e2e/federation tests/e2e/kubernetes tests/e2e/pocketid tests/keystone tests/pocketid tests/real tests/schema)
+
+contract: .venv/.ready  ## test an empty, disposable Pocket-ID; WRITES to it (environment: POCKETID_URL, POCKETID_API_KEY_FILE)
+	@echo "These tests create and delete users, groups, clients and APIs on the server at POCKETID_URL."
+	@MOORAGE_CONTRACT=1 $(PY) -m pytest -v --tb=short tests/pocketid/contract/test_operations.py
 
 acceptance: .venv/.ready  ## run the slow outside suites and the tests on older releases (needs root; not in CI)
 	@$(APT) $(PODS) slapd memcached mariadb-server rabbitmq-server $(SWIFT) apache2-bin $(APACHE_AUTH) chromium $(JAVA) $(CEPH) $(NFS_VM)

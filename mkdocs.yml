@@ -58,6 +58,7 @@ nav:
       - guides/pocketid-instance.md
       - guides/pocketid-adopt.md
       - guides/pocketid-switch.md
+      - guides/pocketid-versions.md
       - guides/pocketid-keystone.md
       - guides/pocketid-not-ready.md
   - Service delegation:

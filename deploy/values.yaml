@@ -55,8 +55,8 @@ operator:
   # {{name}} is the client's spec.logo.nameOverride or its name. "" disables that side.
   defaultLogoUrl: "https://cdn.jsdelivr.net/gh/homarr-labs/dashboard-icons/png/{{name}}.png"
   defaultDarkLogoUrl: "https://cdn.jsdelivr.net/gh/homarr-labs/dashboard-icons/png/{{name}}-light.png"
-  # Server image for instances without spec.image.
-  defaultPocketIdImage: "ghcr.io/pocket-id/pocket-id:v2.14.0-distroless@sha256:e0f83a42a78d0759b6d2d8c7380ef0fa8a4c95dfa01ad88740a073ae9cc4ba94"
+  # Server image for instances without spec.image. A running server keeps its minor version until you set spec.image.
+  defaultPocketIdImage: "ghcr.io/pocket-id/pocket-id:v2.19.3-distroless"
 
 # Further environment variables of the operator: RESYNC_INTERVAL, TZ and others (docs/guides/pocketid-client.md, "Operator settings"), SSL_CERT_FILE.
 # Proxies are not used, whatever is set.

@@ -267,7 +267,8 @@ spec:
                 default: Deployment
               image:
                 type: string
-                description: 'Image of the server; default: the operator''s POCKET_ID_IMAGE.'
+                description: 'Image of the server. Default: the operator''s POCKET_ID_IMAGE, which never upgrades a running
+                  server to a newer minor version.'
                 minLength: 1
                 maxLength: 512
               databaseUrl:

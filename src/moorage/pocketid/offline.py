@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.meta import JsonObject, Key
 from moorage.core.outcome import Outcome
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import as_stored
@@ -21,6 +21,7 @@ from .instance.state import (
     CreateEncryptionKey,
     GenerateApiKey,
     InstanceState,
+    Live,
     Plan,
     RetainClaim,
     SetKeyFinalizer,
@@ -55,8 +56,8 @@ def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: da
     """Render one instance. `image` is the default for an instance that sets none."""
     instance = KIND.parse({**obj, "metadata": {**obj["metadata"], "uid": _UID}})
     named = {Key(instance.metadata.namespace, name) for name in referenced_secrets(instance)}
-    sources = {item["metadata"]["name"]: as_stored(item) for item in secrets if key_of(item) in named}
-    deployed = WorkloadState(instance.spec.image or image, {}, sources)
+    sources = {item["metadata"]["name"]: as_stored(item) for item in secrets if _key(item) in named}
+    deployed = WorkloadState(instance.spec.image or image, _existing_claim(instance), sources)
     manifests: list[JsonObject] = []
     for rule in (*STARTUP_RULES, *POST_START_RULES):
         state = InstanceState(instance, render.address(instance), "", None, 0.0, now, deployed)
@@ -67,6 +68,16 @@ def children(obj: JsonObject, secrets: Iterable[JsonObject], image: str, now: da
                 return Rendered(tuple(map(_without_digests, manifests)), _message(result))
             deployed = _simulate(instance, deployed, result, manifests)
     return Rendered(tuple(map(_without_digests, manifests)))
+
+
+def _key(obj: JsonObject) -> Key:
+    return Key(obj["metadata"].get("namespace") or "default", obj["metadata"]["name"])
+
+
+def _existing_claim(instance: PocketIDInstance) -> Live:
+    """Assume that the claim exists. It is often created elsewhere, and nothing is rendered from its content."""
+    name = instance.spec.volume.existing_claim
+    return {("PersistentVolumeClaim", name): {"metadata": {"name": name}}} if name else {}
 
 
 def _is_progress(outcome: Outcome) -> bool:

@@ -17,9 +17,11 @@ SMALL: JsonObject = {"encryptionKey": {"generate": True}, "appUrl": "https://id.
 MAIL = {"valueFrom": {"secretKeyRef": {"name": "mail", "key": "password"}}}
 
 
-def rendered(secrets: tuple[JsonObject, ...] = (), image: str = "pocket-id:v2.17.0", **spec: Any) -> offline.Rendered:
+def rendered(
+    secrets: tuple[JsonObject, ...] = (), image: str = "pocket-id:v2.17.0", namespace: str = "identity", **spec: Any
+) -> offline.Rendered:
     """Render a minimal instance with these extra fields."""
-    meta = {"name": "main", "namespace": "identity"}
+    meta = {"name": "main", "namespace": namespace}
     body = {"apiVersion": KIND.resource.api_version, "kind": KIND.kind, "metadata": meta, "spec": {**SMALL, **spec}}
     return offline.children(complete(ADMISSION, body), secrets, image, NOW)
 
@@ -56,3 +58,18 @@ def test_missing_input_is_reported_and_stops_rendering() -> None:
     assert names(found) == []
     assert 'Secret "mail" does not exist' in found.why
     assert "spec.image is not set" in rendered(image="").why
+
+
+def test_secret_without_a_namespace_is_in_the_default_namespace() -> None:
+    key = {"kind": "Secret", "metadata": {"name": "keys"}, "stringData": {"key": "k" * 32}}
+    spec = {**SMALL, "encryptionKey": {"valueFrom": {"secretKeyRef": {"name": "keys", "key": "key"}}}}
+    assert 'Secret "keys" does not exist' in rendered((key,), **spec).why
+    found = rendered((key,), namespace="default", **spec)
+    assert (found.why, names(found)[-1]) == ("", "Deployment/main")
+
+
+def test_existing_claim_is_mounted_and_not_rendered() -> None:
+    found = rendered(persistence={"existingClaim": "data"})
+    assert (found.why, names(found)) == ("", ["Service/main", "Deployment/main"])
+    volumes = found.children[-1]["spec"]["template"]["spec"]["volumes"]
+    assert {"claimName": "data"} in [volume.get("persistentVolumeClaim") for volume in volumes]

@@ -1,4 +1,4 @@
-"""Every operation of the REST client, against the fake."""
+"""REST operations that need control of the fake. contract/test_operations.py has those that any server can run."""
 
 from __future__ import annotations
 
@@ -7,17 +7,13 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 from tests.fakes.pocketid import Fake
+from tests.pocketid.contract.clients import WHOLE
 
 from moorage.core.secret import SecretText
 from moorage.http.client import Calls
 from moorage.pocketid.rest.client import (
-    Access,
-    AlreadyExists,
-    Claim,
-    Forbidden,
     InvalidResponse,
     NotFound,
-    Permission,
     PocketID,
     Refused,
     Server,
@@ -67,52 +63,10 @@ OPERATIONS = {
     "create_api_key_for_user",
     "delete_api_key",
 }
-WHOLE = {
-    "id": "whole",
-    "name": "Whole",
-    "description": "d",
-    "callbackURLs": ["https://a.example/cb", "app:/cb"],
-    "logoutCallbackURLs": ["https://a.example/out"],
-    "isPublic": False,
-    "pkceEnabled": True,
-    "requiresReauthentication": True,
-    "requiresPushedAuthorizationRequests": True,
-    "skipConsent": True,
-    "launchURL": "https://a.example",
-    "isGroupRestricted": True,
-    "accessTokenDurationMinutes": 5,
-    "refreshTokenDurationMinutes": 6,
-    "backchannelLogoutURL": "https://a.example/bc",
-    "credentials": {
-        "federatedIdentities": [
-            {
-                "issuer": "https://i.example",
-                "subject": "s",
-                "audience": "a",
-                "jwks": "https://i.example/jwks",
-                "replayProtection": True,
-            },
-            {"issuer": "https://j.example", "publicKeys": [{"kty": "OKP", "crv": "Ed25519", "x": "AAAA", "kid": "k"}]},
-        ]
-    },
-}
 
 
 def test_every_operation_of_the_specification_is_a_method() -> None:
     assert {name for name in OPERATIONS if not callable(getattr(PocketID, name, None))} == set()
-
-
-async def test_client_is_created_updated_and_deleted(pocketid: PocketID) -> None:
-    created = await pocketid.create_oidc_client({"name": "app"})
-    assert created.secret is None
-    assert (await pocketid.get_oidc_client(created.client.id)).name == "app"
-    changed = await pocketid.update_oidc_client(created.client.id, created.client.body({"description": "new"}))
-    assert changed.raw["description"] == "new"
-    await pocketid.delete_oidc_client(created.client.id)
-    with pytest.raises(NotFound):
-        await pocketid.get_oidc_client(created.client.id)
-    with pytest.raises(NotFound):
-        await pocketid.delete_oidc_client(created.client.id)
 
 
 @pytest.mark.parametrize("version", ["2.14.0", "2.15.0", "2.17.0"])
@@ -165,6 +119,10 @@ async def test_newer_server_creates_a_secret_with_the_client(fake: Fake, pocketi
     assert created.secret.value.reveal() not in str(created.client.raw)
 
 
+async def test_older_server_creates_no_secret_with_the_client(pocketid: PocketID) -> None:
+    assert (await pocketid.create_oidc_client({"name": "app"})).secret is None
+
+
 async def test_a_public_client_comes_without_a_secret(fake: Fake, pocketid: PocketID) -> None:
     fake.upgrade("2.17.0")
     assert (await pocketid.create_oidc_client({"name": "app", "isPublic": True})).secret is None
@@ -186,17 +144,6 @@ async def test_an_id_cannot_climb_to_another_path(fake: Fake, pocketid: PocketID
         with pytest.raises((NotFound, InvalidResponse)):
             await pocketid.delete_oidc_client(id)
     assert {entry.route for entry in fake.journal} <= {"/api/oidc/clients/{id}"}
-
-
-async def test_groups_are_set_and_read_back(pocketid: PocketID) -> None:
-    client = (await pocketid.create_oidc_client({"id": "app", "name": "app"})).client
-    groups = [await pocketid.create_user_group(name, name) for name in ("aa", "bb")]
-    await pocketid.update_oidc_client_allowed_groups("app", [group.id for group in groups] + ["nope"])
-    assert (await pocketid.get_oidc_client(client.id)).group_ids == {group.id for group in groups}
-    listed = (await pocketid.list_oidc_clients())[0]
-    assert (listed.groups, listed.group_count) == (None, 2)
-    await pocketid.update_oidc_client_allowed_groups("app", [])
-    assert (await pocketid.get_oidc_client(client.id)).group_ids == frozenset()
 
 
 async def test_failed_group_write_is_retried(fake: Fake, pocketid: PocketID) -> None:
@@ -242,87 +189,6 @@ async def test_light_and_dark_logos_are_independent(fake: Fake, pocketid: Pocket
     assert (client.has_logo, client.has_dark_logo) == (False, True)
     with pytest.raises(NotFound):
         await pocketid.delete_oidc_client_logo("app", "light")
-
-
-async def test_scim_provider_is_created_updated_and_deleted(pocketid: PocketID) -> None:
-    await pocketid.create_oidc_client({"id": "app", "name": "app"})
-    assert await pocketid.get_oidc_client_scim_service_provider("app") is None
-    created = await pocketid.create_scim_service_provider("app", "https://s.example/scim", SecretText("scim-token"))
-    assert await pocketid.get_oidc_client_scim_service_provider("app") == created
-    cleared = await pocketid.update_scim_service_provider(created.id, "app", created.endpoint, SecretText(""))
-    assert not cleared.token
-    await pocketid.delete_scim_service_provider(created.id)
-    assert await pocketid.get_oidc_client_scim_service_provider("app") is None
-
-
-async def test_api_permission_and_grant_operations(pocketid: PocketID) -> None:
-    await pocketid.create_oidc_client({"id": "app", "name": "app"})
-    api = await pocketid.create_api("Orders", "https://orders.example/")
-    assert api.resource == "https://orders.example"
-    assert (await pocketid.find_api_of("https://orders.example//")) == await pocketid.get_api(api.id)
-    api = await pocketid.update_api_permissions(
-        api.id, [Permission("read", "Read", "may read"), Permission("write", "Write")]
-    )
-    assert [item.key for item in api.permissions] == ["read", "write"]
-    ids = api.permission_ids()
-    wanted = Access(client=True, client_permissions=frozenset(ids.values()))
-    assert await pocketid.set_api_client_grant(api.id, "app", wanted) == wanted
-    assert [(row.api.id, row.access) for row in await pocketid.list_api_client_grants("app")] == [(api.id, wanted)]
-    assert [(row.id, row.name, row.access) for row in await pocketid.list_api_holders(api.id)] == [
-        ("app", "app", wanted)
-    ]
-    narrowed = await pocketid.set_api_client_grant(
-        api.id, "app", Access(client=True, client_permissions=frozenset({ids["read"], "nope"}))
-    )
-    assert narrowed.client_permissions == {ids["read"]}
-    opened = await pocketid.set_api_cimd_access(api.id, True, [ids["read"]])
-    assert (opened.allow_cimd, [item.key for item in opened.permissions if item.allowed_for_cimd]) == (True, ["read"])
-    await pocketid.remove_api_client_grant(api.id, "app")
-    await pocketid.remove_api_client_grant(api.id, "app")
-    assert await pocketid.list_api_client_grants("app") == ()
-    assert await pocketid.list_api_holders(api.id) == ()
-    assert (await pocketid.update_api(api.id, "Orders 2")).name == "Orders 2"
-    await pocketid.delete_api(api.id)
-    assert await pocketid.list_apis() == ()
-
-
-async def test_group_member_and_claim_operations(pocketid: PocketID) -> None:
-    user = await pocketid.create_user({"username": "ann", "email": "ann@example.com", "firstName": "Ann"})
-    group = await pocketid.create_user_group("devs", "Developers")
-    assert (await pocketid.update_user_group_users(group.id, [user.id, "nope"])).users == {user.id}
-    claims = (Claim("team", "a"), Claim("level", "1"))
-    assert await pocketid.update_user_group_custom_claims(group.id, claims) == claims
-    read = await pocketid.get_user_group(group.id)
-    assert (read.claims, read.user_count, read.client_ids) == (claims, 1, frozenset())
-    with pytest.raises(AlreadyExists) as taken:
-        await pocketid.create_user_group("devs", "Others")
-    assert taken.value.property == "name"
-    assert (await pocketid.update_user_group(group.id, "engineers", "Engineers")).name == "engineers"
-    assert [(row.id, row.user_count, row.users) for row in await pocketid.list_user_groups()] == [(group.id, 1, None)]
-    await pocketid.delete_user_group(group.id)
-    assert await pocketid.find_user_group_named("engineers") is None
-
-
-async def test_user_login_code_and_api_key_operations(fake: Fake, pocketid: PocketID, http: Calls) -> None:
-    user = await pocketid.create_user({"username": "Ann", "email": "ann@example.com", "isAdmin": True})
-    assert await pocketid.find_user_named("aNN") == user
-    assert await pocketid.update_user_custom_claims(user.id, [Claim("k", "v")]) == (Claim("k", "v"),)
-    code = await pocketid.create_one_time_access_token(user.id, timedelta(hours=1))
-    assert len(code.reveal()) == 12
-    created = await pocketid.create_api_key_for_user(
-        user.id, "automation", datetime.now(UTC) + timedelta(days=1), "for CI"
-    )
-    own = PocketID(http, Server(pocketid.url, created.token))
-    assert user.id in {item.id for item in await own.list_users()}
-    await pocketid.delete_api_key(user.id, created.key.id)
-    with pytest.raises(NotFound):
-        await pocketid.delete_api_key(user.id, created.key.id)
-    changed = await pocketid.update_user(user.id, (await pocketid.get_user(user.id)).body({"disabled": True}))
-    assert (changed.disabled, changed.is_admin, changed.email) == (True, True, "ann@example.com")
-    with pytest.raises(Forbidden):
-        await pocketid.create_api_key_for_user(user.id, "again", datetime.now(UTC) + timedelta(days=1))
-    await pocketid.delete_user(user.id)
-    assert await pocketid.find_user_named("ann") is None
 
 
 async def test_a_metadata_client_is_refreshed_and_others_are_not(fake: Fake, pocketid: PocketID) -> None:

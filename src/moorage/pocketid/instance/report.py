@@ -17,6 +17,7 @@ from moorage.runtime.spec import Event, Report
 from .state import InstanceState, ProbeFailure, WorkloadState
 from .workload.children import ENCRYPTION_KEY, name_of
 from .workload.takeover import inherited_settings
+from .workload.upgrades import default_is_held_back
 
 REASONS: Final = {
     READY: (
@@ -89,6 +90,8 @@ def _deployed(state: InstanceState, deployed: WorkloadState, outcome: Outcome, s
     if isinstance(outcome, Done):
         assert isinstance(state.probe, Version)
         message = f"Pocket-ID {state.probe.text} runs at {state.url}{_size_warning(state)}"
+        if default_is_held_back(state, deployed):
+            message += f"; to upgrade, back up the data and set spec.image to {deployed.image}"
         events = (*deployed.events, *_upgraded(state, state.probe), Event("Normal", "ServerDeployed", message))
         return Report((conditions.true(READY, "Ready", message),), status, events)
     emitted = (*deployed.events, *_upgraded(state, state.probe if isinstance(state.probe, Version) else None))

@@ -14,7 +14,7 @@ from typing import Final
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
 
-from .errors import InvalidResponse
+from .errors import Forbidden, InvalidResponse
 from .models import ApiKey, Claim, CreatedApiKey, User
 from .pagination import Paged, list_all, pattern
 from .parsing import api_key_of, claims_of, created_api_key_of, object_of, user_of
@@ -48,9 +48,12 @@ class Users(Caller):
         return user_of(await self.request_json(Call("update_user", "PUT", _user(id), body=write)))
 
     async def verifies_all_emails(self) -> bool:
-        """Whether the server is configured to treat every email address as verified."""
+        """Whether the server is configured to treat every email address as verified. False if the key may not ask."""
         call = Call("get_application_configuration", "GET", "/api/application-configuration/all")
-        settings = await self.request_json(call)
+        try:
+            settings = await self.request_json(call)
+        except Forbidden:  # the key lacks the scope config:read
+            return False
         if not isinstance(settings, list):
             raise InvalidResponse(call.request, "the response is not a list of settings")
         return any(

@@ -124,7 +124,10 @@ class Spec(Model):
         rules=(Rule("self == oldSelf", "deploymentType is immutable"),),
     )
     image: str | None = field(
-        None, doc="Image of the server; default: the operator's POCKET_ID_IMAGE.", min_length=1, max_length=512
+        None,
+        doc="Image of the server. Default: the operator's POCKET_ID_IMAGE, which never upgrades a running server to a newer minor version.",
+        min_length=1,
+        max_length=512,
     )
     database_url: Annotated[deployed.Sensitive | None, Env("DB_CONNECTION_STRING")] = field(
         None, doc="Database; default: SQLite in the server's data."

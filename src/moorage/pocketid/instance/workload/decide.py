@@ -19,8 +19,7 @@ from moorage.pocketid.instance.state import (
     WriteChild,
 )
 from moorage.pocketid.lifecycle.client_factory import data_text
-from moorage.pocketid.rest.version import Version
-from moorage.pocketid.types.instance import DOWNGRADE, KEY_SUFFIX, KEY_TOKEN
+from moorage.pocketid.types.instance import KEY_SUFFIX, KEY_TOKEN
 from moorage.pocketid.types.value_sources import read_by_pod, secret_of
 from moorage.runtime.children import Ensure, Remove
 from moorage.runtime.pod_failures import with_rollout_causes
@@ -31,7 +30,7 @@ from .children import DATA, ENCRYPTION_KEY, SETTINGS, is_being_collected, is_ret
 from .environment import CERTIFICATE, PRIVATE_KEY, Reference, env_secret_refs, references, secrets
 from .kinds import KINDS
 from .merging import TemplateError
-from .server_settings import startup_errors, unsupported_image
+from .server_settings import startup_errors
 from .takeover import (
     data_stays_mounted,
     inherited_settings_are_recorded,
@@ -41,6 +40,7 @@ from .takeover import (
     runs_with_external_key,
     with_live_selector,
 )
+from .upgrades import default_does_not_upgrade, image_does_not_downgrade, image_is_supported, image_to_run
 
 MIN_KEY_LENGTH: Final = 16
 MISSING_INPUT_POLL: Final = 60.0
@@ -216,36 +216,10 @@ def ensure_service(state: InstanceState, deployed: WorkloadState) -> Decision:
     return _ensure_once(deployed, "Service", lambda: render.service(state.instance))
 
 
-def image_is_supported(state: InstanceState, deployed: WorkloadState) -> Decision:
-    """Block a tag that is unsupported or older than the data."""
-    if not deployed.image:
-        message = "spec.image is not set, and the operator has no image of its own: set spec.image, or POCKET_ID_IMAGE for the operator"
-        return Stalled("ImageNotSet", message)
-    if problem := unsupported_image(deployed.image):
-        return Stalled("UnsupportedVersion", problem)
-    return _not_older(state, Version.of_image(deployed.image))
-
-
-def _not_older(state: InstanceState, desired: Version) -> Decision:
-    """Compare minor versions, since patch releases share a data format. Tags such as `v2` are not checked."""
-    text = state.instance.status.version
-    running = Version.of(text) if text else None
-    if running is None or running.number is None or desired.number is None or desired.number[:2] >= running.number[:2]:
-        return None
-    if state.instance.metadata.annotations.get(DOWNGRADE) == "true":
-        return None
-    message = (
-        f"spec.image: Pocket-ID {desired.text} is older than {running.text}, which has migrated the data:"
-        f' revert the tag; to downgrade, restore an older backup and set annotation {DOWNGRADE}: "true"'
-    )
-    return Stalled("DowngradeRefused", message)
-
-
 def ensure_workload(state: InstanceState, deployed: WorkloadState) -> Decision:
     def manifest() -> JsonObject:
-        return with_live_selector(
-            state, deployed, render.workload(state.instance, deployed.image, _keys(state, deployed))
-        )
+        workload = render.workload(state.instance, image_to_run(state, deployed), _keys(state, deployed))
+        return with_live_selector(state, deployed, workload)
 
     return _ensure_once(deployed, "Workload", manifest)
 
@@ -357,7 +331,9 @@ STARTUP_RULES: Final[tuple[Rule, ...]] = (
     ensure_settings,
     ensure_volume,
     ensure_service,
+    default_does_not_upgrade,
     image_is_supported,
+    image_does_not_downgrade,
     ensure_workload,
     workload_runs,
     server_was_probed,

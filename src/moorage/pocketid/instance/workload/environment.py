@@ -54,7 +54,14 @@ class Reference:
 
 
 def variables(spec: Spec) -> list[Variable]:
-    return [*_annotated_variables("spec", spec), *_settings(spec), *_telemetry(spec), *_passkeys(spec), *_paths(spec)]
+    return [
+        *_annotated_variables("spec", spec),
+        *_settings(spec),
+        *_email_modes(spec),
+        *_telemetry(spec),
+        *_passkeys(spec),
+        *_paths(spec),
+    ]
 
 
 def _annotated_variables(path: str, node: Model) -> Iterator[Variable]:
@@ -82,6 +89,17 @@ def _settings(spec: Spec) -> Iterator[Variable]:
         yield Variable("UI_CONFIG_DISABLED", "spec.ui.configDisabled", text_of(Ui().config_disabled))
     if spec.s3 is not None and spec.file_backend is None:
         yield Variable("FILE_BACKEND", "spec.fileBackend", "s3")
+
+
+def _email_modes(spec: Spec) -> Iterator[Variable]:
+    """Pocket-ID 2.19 replaced two flags with modes, which older versions ignore. These are the modes it migrates to."""
+    email = spec.email_notifications
+    if email is not None and email.login_notification:
+        yield Variable(
+            "EMAIL_LOGIN_NOTIFICATION_MODE", "spec.emailNotifications.loginNotification", "browserRecognition"
+        )
+    if email is not None and email.verification:
+        yield Variable("EMAIL_VERIFICATION", "spec.emailNotifications.verification", "optional")
 
 
 def _telemetry(spec: Spec) -> Iterator[Variable]:

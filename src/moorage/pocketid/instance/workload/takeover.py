@@ -30,6 +30,11 @@ def _running_env(state: InstanceState, deployed: WorkloadState) -> dict[str, str
     return {} if live is None else pods.server_env(live["spec"]["template"])
 
 
+def running_image(state: InstanceState, deployed: WorkloadState) -> str:
+    live = _workload(state, deployed)
+    return "" if live is None else str(pods.server_container(live["spec"]["template"]).get("image", ""))
+
+
 def is_takeover(state: InstanceState, deployed: WorkloadState) -> bool:
     """Whether another operator was the last to deploy this instance."""
     live, status = _workload(state, deployed), state.instance.status

@@ -366,6 +366,10 @@ spec:
           value: Europe/Berlin
         - name: CIMD_URL_ALLOWLIST
           value: '["https://apps.example.org/*"]'
+        - name: EMAIL_LOGIN_NOTIFICATION_MODE
+          value: browserRecognition
+        - name: EMAIL_VERIFICATION
+          value: optional
         - name: OTEL_METRICS_EXPORTER
           value: prometheus
         - name: OTEL_EXPORTER_PROMETHEUS_PORT

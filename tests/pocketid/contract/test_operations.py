@@ -1,0 +1,150 @@
+"""The behavior that Moorage relies on. These tests run on the fake, and with `make contract` on a real Pocket-ID."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime, timedelta
+
+import aiohttp
+import pytest
+from tests.pocketid.contract.clients import WHOLE
+
+from moorage.core.secret import SecretText
+from moorage.http.client import Calls
+from moorage.pocketid.rest.client import Access, AlreadyExists, Claim, Forbidden, NotFound, Permission, PocketID, Server
+
+
+async def test_version_is_supported(pocketid: PocketID) -> None:
+    assert (await pocketid.get_current_version()).is_supported
+    assert (await pocketid.get_issuer()).startswith("http")
+
+
+async def test_writing_back_a_client_changes_nothing(pocketid: PocketID) -> None:
+    await pocketid.create_oidc_client({**WHOLE, "credentials": {}})
+    await pocketid.create_oidc_client_secret("whole")
+    before = await pocketid.get_oidc_client("whole")
+    await pocketid.update_oidc_client("whole", before.body())
+    after = await pocketid.get_oidc_client("whole")
+    assert (after.body(), after.secrets) == (before.body(), before.secrets)
+    assert after.body()["callbackURLs"] == WHOLE["callbackURLs"]
+
+
+async def authenticates(pocketid: PocketID, secret: SecretText) -> bool:
+    form = {"grant_type": "client_credentials", "client_id": "app", "client_secret": secret.reveal()}
+    async with (
+        aiohttp.ClientSession() as session,
+        session.post(f"{pocketid.url}/api/oidc/token", data=form) as response,
+    ):
+        return response.status == 200
+
+
+async def test_secrets_overlap_until_one_is_deleted(pocketid: PocketID) -> None:
+    await pocketid.create_oidc_client({"id": "app", "name": "app"})
+    old = await pocketid.create_oidc_client_secret("app")
+    new = await pocketid.create_oidc_client_secret("app", SecretText("a-supplied-secret-value"))
+    assert [await authenticates(pocketid, item.value) for item in (old, new)] == [True, True]
+    await pocketid.delete_oidc_client_secret("app", old.secret.id)
+    assert [await authenticates(pocketid, item.value) for item in (old, new)] == [False, True]
+
+
+async def test_client_is_created_updated_and_deleted(pocketid: PocketID) -> None:
+    created = await pocketid.create_oidc_client({"name": "app"})
+    assert (await pocketid.get_oidc_client(created.client.id)).name == "app"
+    changed = await pocketid.update_oidc_client(created.client.id, created.client.body({"description": "new"}))
+    assert changed.raw["description"] == "new"
+    await pocketid.delete_oidc_client(created.client.id)
+    with pytest.raises(NotFound):
+        await pocketid.get_oidc_client(created.client.id)
+    with pytest.raises(NotFound):
+        await pocketid.delete_oidc_client(created.client.id)
+
+
+async def test_groups_are_set_and_read_back(pocketid: PocketID) -> None:
+    client = (await pocketid.create_oidc_client({"id": "app", "name": "app"})).client
+    groups = [await pocketid.create_user_group(name, name) for name in ("aa", "bb")]
+    await pocketid.update_oidc_client_allowed_groups("app", [group.id for group in groups] + ["nope"])
+    assert (await pocketid.get_oidc_client(client.id)).group_ids == {group.id for group in groups}
+    listed = (await pocketid.list_oidc_clients())[0]
+    assert (listed.groups, listed.group_count) == (None, 2)
+    await pocketid.update_oidc_client_allowed_groups("app", [])
+    assert (await pocketid.get_oidc_client(client.id)).group_ids == frozenset()
+
+
+async def test_scim_provider_is_created_updated_and_deleted(pocketid: PocketID) -> None:
+    await pocketid.create_oidc_client({"id": "app", "name": "app"})
+    assert await pocketid.get_oidc_client_scim_service_provider("app") is None
+    created = await pocketid.create_scim_service_provider("app", "https://s.example/scim", SecretText("scim-token"))
+    assert await pocketid.get_oidc_client_scim_service_provider("app") == created
+    cleared = await pocketid.update_scim_service_provider(created.id, "app", created.endpoint, SecretText(""))
+    assert not cleared.token
+    await pocketid.delete_scim_service_provider(created.id)
+    assert await pocketid.get_oidc_client_scim_service_provider("app") is None
+
+
+async def test_api_permission_and_grant_operations(pocketid: PocketID) -> None:
+    await pocketid.create_oidc_client({"id": "app", "name": "app"})
+    api = await pocketid.create_api("Orders", "https://orders.example/")
+    assert api.resource == "https://orders.example"
+    assert (await pocketid.find_api_of("https://orders.example//")) == await pocketid.get_api(api.id)
+    api = await pocketid.update_api_permissions(
+        api.id, [Permission("read", "Read", "may read"), Permission("write", "Write")]
+    )
+    assert [item.key for item in api.permissions] == ["read", "write"]
+    ids = api.permission_ids()
+    wanted = Access(client=True, client_permissions=frozenset(ids.values()))
+    assert await pocketid.set_api_client_grant(api.id, "app", wanted) == wanted
+    assert [(row.api.id, row.access) for row in await pocketid.list_api_client_grants("app")] == [(api.id, wanted)]
+    assert [(row.id, row.name, row.access) for row in await pocketid.list_api_holders(api.id)] == [
+        ("app", "app", wanted)
+    ]
+    narrowed = await pocketid.set_api_client_grant(
+        api.id, "app", Access(client=True, client_permissions=frozenset({ids["read"], "nope"}))
+    )
+    assert narrowed.client_permissions == {ids["read"]}
+    opened = await pocketid.set_api_cimd_access(api.id, True, [ids["read"]])
+    assert (opened.allow_cimd, [item.key for item in opened.permissions if item.allowed_for_cimd]) == (True, ["read"])
+    await pocketid.remove_api_client_grant(api.id, "app")
+    await pocketid.remove_api_client_grant(api.id, "app")
+    assert await pocketid.list_api_client_grants("app") == ()
+    assert await pocketid.list_api_holders(api.id) == ()
+    assert (await pocketid.update_api(api.id, "Orders 2")).name == "Orders 2"
+    await pocketid.delete_api(api.id)
+    assert await pocketid.find_api_of("https://orders.example") is None
+
+
+async def test_group_member_and_claim_operations(pocketid: PocketID) -> None:
+    user = await pocketid.create_user({"username": "ann", "email": "ann@example.com", "firstName": "Ann"})
+    group = await pocketid.create_user_group("devs", "Developers")
+    assert (await pocketid.update_user_group_users(group.id, [user.id, "nope"])).users == {user.id}
+    claims = (Claim("team", "a"), Claim("level", "1"))
+    assert await pocketid.update_user_group_custom_claims(group.id, claims) == claims
+    read = await pocketid.get_user_group(group.id)
+    assert (read.claims, read.user_count, read.client_ids) == (claims, 1, frozenset())
+    with pytest.raises(AlreadyExists) as taken:
+        await pocketid.create_user_group("devs", "Others")
+    assert taken.value.property == "name"
+    assert (await pocketid.update_user_group(group.id, "engineers", "Engineers")).name == "engineers"
+    assert [(row.id, row.user_count, row.users) for row in await pocketid.list_user_groups()] == [(group.id, 1, None)]
+    await pocketid.delete_user_group(group.id)
+    assert await pocketid.find_user_group_named("engineers") is None
+
+
+async def test_user_login_code_and_api_key_operations(pocketid: PocketID, http: Calls) -> None:
+    user = await pocketid.create_user({"username": "Ann", "email": "ann@example.com", "isAdmin": True})
+    assert await pocketid.find_user_named("aNN") == user
+    assert await pocketid.update_user_custom_claims(user.id, [Claim("k", "v")]) == (Claim("k", "v"),)
+    code = await pocketid.create_one_time_access_token(user.id, timedelta(hours=1))
+    assert len(code.reveal()) == 12
+    created = await pocketid.create_api_key_for_user(
+        user.id, "automation", datetime.now(UTC) + timedelta(days=1), "for CI"
+    )
+    own = PocketID(http, Server(pocketid.url, created.token))
+    assert user.id in {item.id for item in await own.list_users()}
+    await pocketid.delete_api_key(user.id, created.key.id)
+    with pytest.raises(NotFound):
+        await pocketid.delete_api_key(user.id, created.key.id)
+    changed = await pocketid.update_user(user.id, (await pocketid.get_user(user.id)).body({"disabled": True}))
+    assert (changed.disabled, changed.is_admin, changed.email) == (True, True, "ann@example.com")
+    with pytest.raises(Forbidden):
+        await pocketid.create_api_key_for_user(user.id, "again", datetime.now(UTC) + timedelta(days=1))
+    await pocketid.delete_user(user.id)
+    assert await pocketid.find_user_named("ann") is None
