@@ -18,6 +18,12 @@ from tests.keystone.external import federated
 from moorage.core.meta import JsonObject
 
 LAYOUTS = ("plain", "kolla-ansible", "openstack-helm", "rhoso")
+HORIZON_FILES = {
+    "plain": "etc/openstack-dashboard/local_settings.d/_9999_moorage.py",
+    "kolla-ansible": "add-to-horizon-settings.py",
+    "openstack-helm": "horizon-values.yaml",
+    "rhoso": "add-to-control-plane.yaml",
+}
 TEMPLATE_TEXT = "{{ 7*7 }} {% endraw %} {# x #} {{{ .Values }} %s $suffix \\$ ${HOME} 'é\""
 """Jinja, Go templates, oslo.config or Keystone's API would each change this text."""
 BIND_PASSWORD = f"bind-password {TEMPLATE_TEXT}"

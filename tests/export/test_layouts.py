@@ -10,6 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 from tests.export.manifests import (
     BIND_PASSWORD,
+    HORIZON_FILES,
     TEMPLATE_TEXT,
     ceph_key,
     cloud,
@@ -87,8 +88,9 @@ def test_plain_steps_name_the_backends_to_enable(tmp_path):
 @pytest.mark.parametrize("layout", ["plain", "kolla-ansible", "rhoso"])
 def test_api_domain_becomes_a_request_body(tmp_path, layout):
     files = export(tmp_path, [cloud(domainConfig="API"), *ldap(password="a$b%c")], layout).files
-    assert files.keys() == {"secrets/api/keystone.planetexpress.json"}
-    assert json.loads(*files.values())["config"]["ldap"]["password"] == "a$$b%c"
+    request = "secrets/api/keystone.planetexpress.json"
+    assert files.keys() == {request, HORIZON_FILES[layout]}
+    assert json.loads(files[request])["config"]["ldap"]["password"] == "a$$b%c"
 
 
 @given(st.lists(st.sampled_from(["{", "}", "%", "#", "-", " ", "\n", "'", "raw", "endraw"])).map("".join))
@@ -195,7 +197,8 @@ def test_rhoso_mounts_the_plain_files(tmp_path):
     expected = plain_files(tmp_path, everything(), "/etc/keystone/domains", "/etc/keystone/moorage-f", "/etc/ceph")
     result = export(tmp_path, everything(), "rhoso")
     secrets = list(yaml.safe_load_all(result.files["secrets/secrets.yaml"]))
-    keystone, cinder = (item["template"] for item in result.yaml("add-to-control-plane.yaml")["spec"].values())
+    spec = result.yaml("add-to-control-plane.yaml")["spec"]
+    keystone, cinder = spec["keystone"]["template"], spec["cinder"]["template"]
     files, pods = {}, []
     for template in (keystone, cinder):
         [extra] = template["extraMounts"][0]["extraVol"]

@@ -1,4 +1,4 @@
-"""Render the backends of an ExternalKeystone for `moorage export`. Unlike `offline`, this uses no placeholders."""
+"""Render identity backends for `moorage export`. Unlike `offline`, this uses no placeholders."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from dataclasses import dataclass, field
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
-from moorage.keystone.backend.federation.sidecar import PASSPHRASE_SUFFIX
+from moorage.keystone.backend.federation.sidecar import PASSPHRASE_SUFFIX, federated, provider_name
 from moorage.keystone.backend.ldap.api_config import api_config
 from moorage.keystone.backend.ldap.variant import conf_key, validated_section
-from moorage.keystone.backend.reference import is_external, keystone_key
+from moorage.keystone.backend.reference import is_external, keystone_key, keystone_type
 from moorage.keystone.external import web_server
 from moorage.keystone.external.manifests import passphrase_of
 from moorage.keystone.external.web_server import WebServer
@@ -20,7 +20,9 @@ from moorage.keystone.service.domains import project_all
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.external import ExternalKeystone
-from moorage.openstack.offline import References, Skipped, namespaced_key
+from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.keystone.types.service import Keystone
+from moorage.openstack.offline import References, Skipped, identified, namespaced_key
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +49,40 @@ class Identity:
 
     def refusal(self, why: str) -> Skipped:
         return Skipped(EXTERNAL.kind, self.keystone.key, why)
+
+
+@dataclass(frozen=True, slots=True)
+class Logins:
+    """The logins that a dashboard offers for one Keystone's backends."""
+
+    keystone: Keystone | ExternalKeystone
+    backends: frozenset[Key]
+    domains: tuple[str, ...]
+    """The LDAP domains, whose users log in with a password."""
+    providers: tuple[tuple[str, str], ...]
+    """The identity provider and protocol of each OIDC and SAML backend."""
+
+
+def logins(objects: Sequence[JsonObject]) -> Logins | None:
+    """Return the logins of the only ExternalKeystone with backends, or else of the only Keystone with backends."""
+    found = [*_logins_of(objects, EXTERNAL.kind)] or [*_logins_of(objects, KEYSTONE.kind)]
+    return found[0] if len(found) == 1 else None
+
+
+def _logins_of(objects: Sequence[JsonObject], kind: str) -> Iterator[Logins]:
+    attached = [obj for obj in objects if obj["kind"] == BACKEND.kind and keystone_type(obj).kind == kind]
+    for parent in (identified(obj) for obj in objects if obj["kind"] == kind):
+        parsed = (BACKEND.parse(identified(obj)) for obj in attached)
+        key = namespaced_key(parent)
+        if backends := [item for item in parsed if Key(item.metadata.namespace, item.spec.keystone_ref.name) == key]:
+            yield Logins(
+                EXTERNAL.parse(parent) if kind == EXTERNAL.kind else KEYSTONE.parse(parent).resolved(),
+                frozenset(item.key for item in backends),
+                tuple(sorted(item.spec.domain.name for item in backends if item.spec.ldap)),
+                tuple(
+                    sorted((provider_name(item), block.protocol_id) for item in backends if (block := federated(item)))
+                ),
+            )
 
 
 def identity(

@@ -12,10 +12,10 @@ from typing import Final
 from moorage.cinder.export import CephFiles, VolumeBackend
 from moorage.core.meta import JsonObject
 from moorage.keystone.backend.render_inputs import HOST_DIRECTORY
-from moorage.keystone.export import Identity
+from moorage.keystone.export import Identity, Logins
 from moorage.render.ini import encode, render_ini
 
-from . import identity_parts, volume_parts
+from . import horizon_parts, identity_parts, volume_parts
 from .manifests import to_yaml
 from .model import Cloud, File, Output, Step
 
@@ -34,11 +34,13 @@ _MERGE_GLOBALS: Final = "Merge into globals.yml. Append to each list: this file 
 def layout(cloud: Cloud) -> Output:
     if cloud.identity:
         yield from _keystone(cloud.identity)
+    if cloud.logins:
+        yield from _horizon(cloud.logins)
     yield from _cinder(cloud.volumes)
     if variables := _variables(cloud):
         yield File("add-to-globals.yml", to_yaml(_MERGE_GLOBALS, variables), _MERGE_GLOBALS)
     tags = ["keystone"] * bool(cloud.identity) + ["cinder"] * bool(cloud.volumes)
-    tags += ["nova"] * ("enable_shared_var_lib_nova_mnt" in variables)
+    tags += ["nova"] * ("enable_shared_var_lib_nova_mnt" in variables) + ["horizon"] * bool(cloud.logins)
     yield Step(f"Run `kolla-ansible reconfigure --tags {','.join(tags)}`.")
     yield from volume_parts.volume_steps(cloud.volumes)
 
@@ -65,6 +67,13 @@ def _keystone(identity: Identity) -> Output:
         yield _merged("keystone.conf", render_ini(identity.federation.settings))
     yield from identity_parts.create_domains(identity)
     yield from identity_parts.identity_steps(identity)
+
+
+def _horizon(logins: Logins) -> Output:
+    """The file is outside `config`, so that copying that tree cannot replace the cloud's only custom settings file."""
+    instruction = f"Append to {_CONFIG}/horizon/_9999-custom-settings.py, in place of the lines of an earlier export."
+    yield File("add-to-horizon-settings.py", jinja_literal(horizon_parts.settings(logins)), instruction)
+    yield from horizon_parts.steps(logins)
 
 
 def _cinder(backends: Sequence[VolumeBackend]) -> Output:

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from typing import Final, TypeAlias
 
 from moorage.cinder.export import VolumeBackend
-from moorage.keystone.export import Identity
+from moorage.keystone.export import Identity, Logins
 from moorage.openstack.offline import Skipped
 
 SECRETS: Final = "secrets"
@@ -20,6 +20,7 @@ class Cloud:
 
     identity: Identity | None
     volumes: tuple[VolumeBackend, ...]
+    logins: Logins | None = None
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,10 +11,10 @@ from typing import Final
 from moorage.cinder.ceph import CONFIG_DIR as CEPH_DIR
 from moorage.cinder.export import VolumeBackend
 from moorage.core.meta import JsonObject
-from moorage.keystone.export import Identity
+from moorage.keystone.export import Identity, Logins
 from moorage.render.ini import render_ini
 
-from . import identity_parts, volume_parts
+from . import horizon_parts, identity_parts, volume_parts
 from .manifests import federation_objects, mount, revision, secret, to_yaml, volume
 from .model import Cloud, File, Output, Step
 
@@ -34,6 +34,8 @@ def layout(cloud: Cloud) -> Output:
         yield from identity_parts.identity_steps(cloud.identity)
         if cloud.identity.federation:
             yield Step("Make sure that the keystone_api image loads mod_auth_openidc, or mod_auth_mellon for SAML.")
+    if cloud.logins:
+        yield from _horizon(cloud.logins)
     if cloud.volumes:
         yield _values_file("cinder", _cinder_values(cloud.volumes))
         names = ",".join(backend.name for backend in cloud.volumes)
@@ -47,6 +49,13 @@ def _values_file(chart: str, values: JsonObject) -> File:
         " those under `pod` that you also set."
     )
     return File(f"{chart}-values.yaml", to_yaml(instruction, values), instruction, secret=True)
+
+
+def _horizon(logins: Logins) -> Output:
+    values = {"conf": {"horizon": {"local_settings_d": {horizon_parts.MODULE: horizon_parts.settings(logins)}}}}
+    instruction = "Pass it with --values to `helm upgrade` of the horizon chart, after your own."
+    yield File("horizon-values.yaml", to_yaml(instruction, values), instruction)
+    yield from horizon_parts.steps(logins)
 
 
 def _keystone_values(identity: Identity) -> JsonObject:

@@ -7,19 +7,22 @@ from typing import Final
 from moorage.cinder.ceph import CONFIG_DIR as CEPH_DIR
 from moorage.cinder.export import CephFiles, VolumeBackend
 from moorage.keystone.backend.render_inputs import HOST_DIRECTORY
-from moorage.keystone.export import Identity
+from moorage.keystone.export import Identity, Logins
 from moorage.render.ini import render_ini
 
-from . import identity_parts, volume_parts
+from . import horizon_parts, identity_parts, volume_parts
 from .model import Cloud, File, Output, Step
 
 _KEYSTONE_SETTINGS: Final = "/etc/keystone/keystone.conf.d/moorage.conf"
+_HORIZON_SETTINGS: Final = f"/etc/openstack-dashboard/local_settings.d/{horizon_parts.MODULE}.py"
 _CINDER_DIR: Final = "/etc/cinder"
 
 
 def layout(cloud: Cloud) -> Output:
     if cloud.identity:
         yield from _keystone(cloud.identity)
+    if cloud.logins:
+        yield from _horizon(cloud.logins)
     for backend in cloud.volumes:
         yield from _volume_backend(backend)
     if names := ",".join(backend.name for backend in cloud.volumes):
@@ -44,6 +47,15 @@ def _keystone(identity: Identity) -> Output:
         yield Step(f"Add `{identity_parts.INCLUDE}` at the end of Keystone's <VirtualHost>, and restart Apache.")
     if settings:
         yield Step("Restart Keystone.")
+
+
+def _horizon(logins: Logins) -> Output:
+    instruction = (
+        "Install in openstack_dashboard/local/local_settings.d on each Horizon host, readable by Horizon's user."
+    )
+    yield File(_HORIZON_SETTINGS.removeprefix("/"), horizon_parts.settings(logins).encode(), instruction)
+    yield from horizon_parts.steps(logins)
+    yield Step("Restart Horizon.")
 
 
 def _volume_backend(backend: VolumeBackend) -> Output:

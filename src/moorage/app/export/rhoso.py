@@ -13,7 +13,7 @@ from moorage.keystone.export import Identity
 from moorage.openstack.offline import Skipped
 from moorage.render.ini import render_ini
 
-from . import identity_parts, volume_parts
+from . import horizon_parts, identity_parts, volume_parts
 from .manifests import federation_objects, mount, secret, to_yaml, volume
 from .model import Cloud, File, Output, Step
 
@@ -36,6 +36,9 @@ def layout(cloud: Cloud) -> Output:
         yield from identity_parts.domain_requests(cloud.identity)
         yield from identity_parts.create_domains(cloud.identity)
         yield from identity_parts.identity_steps(cloud.identity)
+    if cloud.logins:
+        spec["horizon"] = {"template": {"customServiceConfig": horizon_parts.settings(cloud.logins)}}
+        yield from horizon_parts.steps(cloud.logins)
     if cloud.volumes:
         yield from _refusals(cloud.volumes)
         spec["cinder"] = {"template": _cinder_template(cloud.volumes, secrets)}

@@ -16,7 +16,7 @@ from moorage.cinder.export import VolumeBackend, volume_backends
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, Key
 from moorage.keystone.backend.reference import is_external
-from moorage.keystone.export import Identity, identity
+from moorage.keystone.export import Identity, Logins, identity, logins
 from moorage.keystone.offline import Documents
 from moorage.keystone.types.backend import KIND as IDENTITY_BACKEND
 from moorage.openstack.offline import References, Skipped, namespaced_key
@@ -57,15 +57,16 @@ def export_files(paths: Sequence[str], out: Path, layout: str, document: Sequenc
     cloud = Cloud(
         next((part for part in parts if isinstance(part, Identity)), None),
         tuple(part for part in parts if isinstance(part, VolumeBackend)),
+        logins(found.admitted),
     )
     output = [*check_keyrings(cloud.volumes), *LAYOUTS[layout](cloud)]
     refused = [*_invalid(found.findings), *(item for item in (*parts, *output) if isinstance(item, Skipped))]
     warnings = [finding for finding in found.findings if finding.severity == "warning"]
-    notes = [*found.notes, *_left_out(found.admitted)]
+    notes = [*found.notes, *_left_out(found.admitted, cloud.logins)]
     if refused:  # a partial export would delete the files of the refused backends
         return ExportSummary((), (), refused, warnings, notes)
-    if not parts:
-        fix = "Include a CinderBackend, or an ExternalKeystone and a backend whose keystoneRef.kind names it"
+    if not parts and not cloud.logins:
+        fix = "Include a CinderBackend, or one Keystone or ExternalKeystone and the backends whose keystoneRef names it"
         raise InputError(", ".join(paths), "has nothing to export", fix)
     if cloud.identity and cloud.identity.fallback_used:
         instruction = "Keep it here. The next export reuses it, so that OIDC sessions stay valid."
@@ -97,8 +98,12 @@ def _invalid(findings: Iterable[Finding]) -> Iterator[Skipped]:
             yield Skipped(finding.kind, Key(finding.namespace, finding.name), finding.message)
 
 
-def _left_out(objects: Iterable[JsonObject]) -> Iterator[Note]:
+def _left_out(objects: Iterable[JsonObject], exported: Logins | None) -> Iterator[Note]:
+    included = exported.backends if exported else ()
     for obj in objects:
-        if obj["kind"] == IDENTITY_BACKEND.kind and not is_external(obj):
-            why = "is left out, because spec.keystoneRef.kind is not ExternalKeystone"
+        if obj["kind"] == IDENTITY_BACKEND.kind and not is_external(obj) and namespaced_key(obj) not in included:
+            why = (
+                "is left out, because spec.keystoneRef.kind is not ExternalKeystone and its Keystone is missing or not the"
+                " only one; for Horizon's settings, export that Keystone and its backends to their own folder"
+            )
             yield Note(f"{obj['kind']} {namespaced_key(obj)}", why)
