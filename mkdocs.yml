@@ -35,6 +35,7 @@ nav:
       - guides/ldap-detach.md
       - guides/oidc.md
       - guides/saml.md
+      - guides/horizon.md
       - guides/providers.md
       - guides/import-keystone.md
       - guides/keystone-switch.md

@@ -81,6 +81,7 @@ def horizon(
     variables = _create_site(folder, venv, keystone_url, files)
     (folder / "application.py").write_text(APPLICATION)
     argv = [str(venv / "bin" / "gunicorn"), "--bind", f"{host}:{port}", "--preload", "--threads", "8"]
+    argv.append("--forwarded-allow-ips=")  # like mod_wsgi, leave X-Forwarded-Proto to Horizon's settings
     if authority:
         certificate, key = authority.issue(folder, "horizon", (host,))
         argv += ["--certfile", str(certificate), "--keyfile", str(key)]

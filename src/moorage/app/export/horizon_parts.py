@@ -67,7 +67,10 @@ def _literal(value: str | list[str] | list[tuple[str, str]]) -> str:
 
 
 def steps(logins: Logins) -> Iterator[Step]:
-    """The steps that make Keystone accept the `origin` that Horizon sends."""
+    if logins.domains:
+        yield Step(
+            "To keep the domains' names off Horizon's login page, set OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT = True yourself."
+        )
     if not logins.providers:
         return
     if isinstance(logins.keystone, Keystone):  # `identity_steps` covers an ExternalKeystone
