@@ -192,7 +192,7 @@ async def test_federated_user_without_a_role_is_refused(page: Page) -> None:
 async def test_domain_role_gives_no_project(page: Page) -> None:
     await sign_on(page, BETA)
     assert (await page.inner_text(".user-name")).strip() == USERS[BETA]
-    assert await page.locator("#sidebar").get_by_text("API Access").count() == 0
+    assert "API Access" not in await page.inner_html("#sidebar")
 
 
 @pytest.mark.parametrize(
