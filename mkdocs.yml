@@ -7,13 +7,13 @@ theme:
 markdown_extensions:
   - sane_lists
   - pymdownx.superfences
-  - toc: {permalink: true}
+  - toc: {permalink: true, toc_depth: 3}
 validation:
   omitted_files: warn
   unrecognized_links: warn
   anchors: warn
 not_in_nav: /adr/0*.md
-nav:
+nav:  # tools/mkdocs_hooks.py adds the section Examples
   - Overview: index.md
   - Get started:
       - guides/demo.md
@@ -88,6 +88,7 @@ nav:
       - guides/target-clusters.md
   - Reference:
       - reference/commands.md
+      - reference/helm-values.md
       - reference/keystone.md
       - keystone-objects.md
       - reference/externalkeystone.md

@@ -1,7 +1,7 @@
 """MkDocs hooks that build the site from the pages as they are written for a Git host.
 
-The README becomes the home page, and the other top-level pages join the site. Links to source files, which the site
-does not contain, become their paths.
+The README becomes the home page, and the other top-level pages join the site, as do the examples and the chart's
+values. Links to other source files, which the site does not contain, become their paths.
 """
 
 from __future__ import annotations
@@ -22,14 +22,50 @@ TOP_LEVEL = {
     "SECURITY.md": "security.md",
 }
 """The site's name for each page outside docs/."""
-_SOURCES = {name: path for path, name in TOP_LEVEL.items()}
-_FENCE_OR_LINK = re.compile(r"^ *```.*?^ *```$|\[([^\]\n]+)\]\((?![a-z]+:|#)([^)\s#]+)(#[^)\s]*)?\)", re.M | re.S)
+VALUES = "deploy/values.yaml"
+VALUES_PAGE = "reference/helm-values.md"
+EXAMPLES = {f"examples/{folder.name}.md": folder for folder in sorted((ROOT / "examples").iterdir()) if folder.is_dir()}
+_SOURCES = {name: path for path, name in TOP_LEVEL.items()} | {
+    name: f"examples/{folder.name}/README.md" for name, folder in EXAMPLES.items()
+}
+_CODE_OR_LINK = re.compile(
+    r"^ *```.*?^ *```$|`[^`\n]+`|\[([^\]\n]+)\]\((?![a-z]+:|#)([^)\s#]+)(#[^)\s]*)?\)", re.M | re.S
+)
+
+
+def on_config(config: Any) -> Any:
+    section = {"Examples": [{folder.name: name} for name, folder in EXAMPLES.items()]}
+    position = next(index for index, entry in enumerate(config.nav) if "Reference" in entry)
+    config.nav.insert(position, section)
+    return config
 
 
 def on_files(files: Any, config: Any) -> Any:
     for path, name in TOP_LEVEL.items():
         files.append(File.generated(config, name, abs_src_path=str(ROOT / path)))
+    for name, folder in EXAMPLES.items():
+        files.append(File.generated(config, name, content=_example_page(folder)))
+    values = f"# Helm values\n\nThe chart's defaults, from `{VALUES}`.\n\n{_listing(ROOT / VALUES)}"
+    files.append(File.generated(config, VALUES_PAGE, content=values))
     return files
+
+
+def _example_page(folder: Path) -> str:
+    readme = folder / "README.md"
+    introduction = readme.read_text() if readme.exists() else f"# {folder.name}\n"
+    others = [path for path in sorted(folder.iterdir()) if path.is_file() and path != readme]
+    return "\n".join([introduction, *(f"## {path.name}\n\n{_listing(path)}" for path in others)])
+
+
+def _listing(path: Path) -> str:
+    return f"```{'yaml' if path.suffix == '.yaml' else 'text'}\n{path.read_text().rstrip()}\n```\n"
+
+
+def _page_of(path: str) -> str:
+    """Return the name that a path in the repository would have in the site."""
+    if path.startswith("examples/"):
+        return f"examples/{path.split('/')[1]}.md"
+    return VALUES_PAGE if path == VALUES else TOP_LEVEL.get(path, path.removeprefix("docs/"))
 
 
 def on_page_markdown(markdown: str, page: Any, files: Any, **_: Any) -> str:
@@ -41,9 +77,9 @@ def on_page_markdown(markdown: str, page: Any, files: Any, **_: Any) -> str:
         if not target:
             return match[0]
         path = posixpath.normpath(posixpath.join(posixpath.dirname(source), target))
-        in_site = TOP_LEVEL.get(path, path.removeprefix("docs/"))
+        in_site = _page_of(path)
         if files.get_file_from_path(in_site):
             return f"[{text}]({posixpath.relpath(in_site, posixpath.dirname(name) or '.')}{anchor})"
         return f"`{path}`" if path.endswith(text.strip("`")) else f"{text} (`{path}`)"
 
-    return _FENCE_OR_LINK.sub(rewrite, markdown)
+    return _CODE_OR_LINK.sub(rewrite, markdown)

@@ -31,11 +31,13 @@ def configuration() -> Iterator[str]:
     yield "The file is in INI format. Paths are relative to it, lists are comma-separated, and an empty value means unset. Quotes around a whole value are removed."
     for section, declared in Config.model_fields.items():
         model: Any = declared.annotation
-        yield f"\n## [{section}]\n"
-        yield "| option | default | allowed | meaning |\n|---|---|---|---|"
+        yield f"\n## [{section}]"
         for name, option in model.model_fields.items():
-            default = "required" if option.is_required() else _value(option.default)
-            yield f"| `{name}` | {default} | {_allowed(option)} | {' '.join(option.description.split())} |"
+            yield f"\n### `{name}`\n"
+            yield f"{' '.join(option.description.split())}\n"
+            yield "- **Required**" if option.is_required() else f"- Default: {_value(option.default) or 'unset'}"
+            if allowed := _allowed(option):
+                yield f"- Allowed: {allowed}"
 
 
 def _value(value: object) -> str:

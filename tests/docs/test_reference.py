@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import re
 from collections.abc import Iterator
 from importlib import import_module
 from pathlib import Path
@@ -10,6 +11,7 @@ from typing import Any
 
 import click
 import pytest
+import yaml
 
 from moorage.app.systems import CONTROLLERS, KINDS
 from moorage.cli import build
@@ -52,9 +54,15 @@ def test_every_field_is_described(kind: Any) -> None:
     schema, text = kind.schema(), page(f"{kind.kind.lower()}.md")
     fields = [path for part in ("spec", "status") for path in _fields(schema["properties"][part], part)]
     assert len(fields) > 20
-    rows = {line.split("`")[1]: line for line in text.splitlines() if line.startswith("| `")}
-    assert [path for path in fields if path not in rows] == []
-    assert [path for path in fields if rows[path].split("|")[-2].strip() == ""] == []
+    descriptions = dict(re.findall(r"(?m)^####? `(.+)`\n\n.+\n\n(.*)$", text))
+    assert [path for path in fields if not descriptions.get(path)] == []
+
+
+@pytest.mark.parametrize("kind", KINDS, ids=lambda kind: kind.kind)
+def test_page_starts_with_an_example(kind: Any) -> None:
+    first_section = page(f"{kind.kind.lower()}.md").split("\n## ")[1]
+    example = yaml.safe_load(first_section.split("```")[1].removeprefix("yaml"))
+    assert (example["apiVersion"], example["kind"]) == (kind.resource.api_version, kind.kind)
 
 
 def _reasons(folder: Path) -> Iterator[tuple[str, str]]:

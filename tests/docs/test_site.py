@@ -38,3 +38,17 @@ async def test_links_search_and_diagram_work(site):
         assert "Rotate a client's secret" in await page.locator("h1").inner_text()
 
     assert [url for url in requested if not url.startswith((site, "data:", "blob:"))] == []
+
+
+async def test_menu_leads_to_the_reference_examples_and_values(site):
+    async with chromium() as browser, profile(browser) as page:
+        await page.goto(site)
+        for title, text in (
+            ("PocketIDOIDCClient", "kind: PocketIDOIDCClient"),
+            ("PocketIDUser", "^[a-z0-9]([-a-z0-9]*[a-z0-9])?"),  # a pattern that looks like a link
+            ("keystone-ldap", "kind: KeystoneIdentityBackend"),
+            ("Helm values", "defaultPocketIdImage"),
+        ):
+            link = page.locator(".md-nav--primary a", has_text=re.compile(rf"^\s*{title}\s*$")).first
+            await page.goto(await link.evaluate("link => link.href"))
+            assert text in await page.locator("article").inner_text()
