@@ -26,13 +26,14 @@ DATABASES := mariadb-server postgresql
 APACHE_AUTH := libapache2-mod-auth-openidc libapache2-mod-auth-mellon
 JAVA = $(if $(shell command -v java),,default-jre-headless) $(if $(shell command -v mvn),,maven)
 TEST_SERVERS := $(PODS) slapd ldap-utils curl $(DATABASES) apache2-bin $(APACHE_AUTH) chromium rabbitmq-server memcached prometheus zstd $(CEPH)
-DEMO := $(if $(EXISTING),existing,$(if $(HEAT),heat,$(if $(GLANCE),glance,$(if $(POCKETID),pocketid,$(if $(FEDERATION),federation,$(if $(DELEGATION),delegation,$(if $(CINDER),cinder,ldap)))))))
+DEMO := $(if $(EXISTING),existing,$(if $(HORIZON),horizon,$(if $(HEAT),heat,$(if $(GLANCE),glance,$(if $(POCKETID),pocketid,$(if $(FEDERATION),federation,$(if $(DELEGATION),delegation,$(if $(CINDER),cinder,ldap))))))))
 DEMO_PACKAGES_ldap := $(PODS) slapd
 DEMO_PACKAGES_cinder := $(PODS) $(CEPH)
 DEMO_PACKAGES_delegation := $(PODS)
 DEMO_PACKAGES_existing := $(PODS) slapd mariadb-server memcached apache2-bin $(APACHE_AUTH)
 DEMO_PACKAGES_glance := $(PODS)
 DEMO_PACKAGES_heat := $(PODS) mariadb-server rabbitmq-server
+DEMO_PACKAGES_horizon := $(PODS) slapd chromium
 DEMO_PACKAGES_federation = $(PODS) apache2-bin chromium $(JAVA)
 DEMO_PACKAGES_pocketid :=
 
@@ -41,9 +42,9 @@ DEMO_PACKAGES_pocketid :=
 help:  ## list the targets
 	@grep -hE '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
 
-demo: .venv/.ready  ## run a demo from scratch (EXISTING=1, CINDER=1, DELEGATION=1, GLANCE=1, HEAT=1, FEDERATION=1 or POCKETID=1; KEEP=1, VERBOSE=1)
+demo: .venv/.ready  ## run a demo from scratch (EXISTING=1, CINDER=1, DELEGATION=1, GLANCE=1, HEAT=1, HORIZON=1, FEDERATION=1 or POCKETID=1; KEEP=1, VERBOSE=1)
 	@$(APT) $(DEMO_PACKAGES_$(DEMO))
-ifneq ($(EXISTING)$(HEAT)$(GLANCE)$(POCKETID)$(FEDERATION),)
+ifneq ($(EXISTING)$(HORIZON)$(HEAT)$(GLANCE)$(POCKETID)$(FEDERATION),)
 	@$(PY) tools/demo_$(DEMO).py
 else
 	@.venv/bin/moorage demo $(DEMO) $(if $(KEEP),--keep) $(if $(VERBOSE),--verbose)

@@ -65,6 +65,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
   - Service delegation:
       - delegation/quick-start.md
       - delegation/deployment.md
+      - delegation/horizon.md
       - delegation/helm.md
       - delegation/spire.md
       - delegation/kubernetes.md

@@ -46,6 +46,7 @@ def requested(*arguments):
         ("demo CINDER=1", {*PODS, "ceph-common", "ceph-mgr", "ceph-mon", "ceph-osd"}),
         ("demo DELEGATION=1", PODS),
         ("demo GLANCE=1", PODS),
+        ("demo HORIZON=1", {*PODS, "slapd", "chromium"}),
         ("demo FEDERATION=1 JAVA=", {*PODS, "apache2-bin", "chromium"}),
         ("demo POCKETID=1", set()),
         ("cluster LDAP=1", {"mmdebstrap", "slapd"}),

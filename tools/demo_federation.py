@@ -10,7 +10,6 @@ from __future__ import annotations
 import base64
 import contextlib
 import json
-import os
 import shutil
 import socket
 import sys
@@ -43,6 +42,7 @@ from tests.real.certificates import Authority  # noqa: E402
 from tests.real.chromium import chromium, fill_in, profile, send  # noqa: E402
 from tests.real.gateway import gateway  # noqa: E402
 from tests.real.keycloak import Keycloak, keycloak, oidc_client, realm, saml_client, users  # noqa: E402
+from tools.demo_steps import screenshot_folder  # noqa: E402
 
 CONSOLE = Console(verbose=True)
 log = CONSOLE.log
@@ -192,14 +192,6 @@ async def run_steps(env: Environment, client: Client) -> None:
         containers = [item["name"] for item in live["spec"]["template"]["spec"]["containers"]]
         works = "works" if env.admin_token() else "fails"
         log(f"  containers of Keystone: {', '.join(containers)}; the administrator's login {works}")
-
-
-def screenshot_folder() -> Path:
-    """Create and return the directory for screenshots."""
-    named = os.environ.get("SHOTS")
-    folder = Path(named).resolve() if named else Path(tempfile.mkdtemp(prefix="moorage-demo-screenshots-"))
-    folder.mkdir(parents=True, exist_ok=True)
-    return folder
 
 
 async def main() -> None:

@@ -24,6 +24,14 @@ def expect(condition: object, outcome: str) -> None:
     log(f"  {outcome}")
 
 
+def screenshot_folder() -> Path:
+    """Create and return the directory for screenshots."""
+    named = os.environ.get("SHOTS")
+    folder = Path(named).resolve() if named else Path(tempfile.mkdtemp(prefix="moorage-demo-screenshots-"))
+    folder.mkdir(parents=True, exist_ok=True)
+    return folder
+
+
 def show_audit_trail(demo: Deployment) -> None:
     log(f"The audit trail for Alice ({demo.alice.id})")
     trail = demo.run(f"moorage delegation audit --user {demo.alice.id}")

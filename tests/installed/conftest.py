@@ -36,7 +36,8 @@ def install_lowest(name, wheels, venv):
     """Install one distribution and its extras, with each direct dependency at its lower bound."""
     run(find_uv_bin(), "venv", "--python", sys.executable, venv)
     install = (find_uv_bin(), "pip", "install", "--compile-bytecode", "--python", venv)
-    run(*install, "--resolution", "lowest-direct", "--all-extras", "-r", PROJECTS[name] / "pyproject.toml")
+    extras = [f"--extra={extra}" for extra in EXTRAS] if name == "moorage-auth" else ["--all-extras"]
+    run(*install, "--resolution", "lowest-direct", *extras, "-r", PROJECTS[name] / "pyproject.toml")
     run(*install, "--no-deps", wheels[name])
     return venv
 

@@ -8,12 +8,12 @@ from uv import find_uv_bin
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
-# The scripts run in the services' images, with their libraries, and the Heat adapter runs in Heat.
+# The scripts run in the services' images, with their libraries, the Heat adapter in Heat, and the panel in Horizon.
 IMPORT_ALL = """
 import importlib, pkgutil, sys
 package = importlib.import_module(sys.argv[1])
 for module in pkgutil.walk_packages(package.__path__, f"{package.__name__}."):
-    if not module.name.endswith(".__main__") and ".scripts." not in module.name and ".heat." not in module.name:
+    if not any(part in module.name for part in (".__main__", ".scripts.", ".heat.", "moorage_auth.horizon.")):
         importlib.import_module(module.name)
 """
 

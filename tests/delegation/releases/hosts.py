@@ -23,7 +23,9 @@ from moorage.node.images.store import default_cache
 HERE = Path(__file__).parent
 ROOT = HERE.parents[2]
 AUTH = ROOT / "packages/moorage-auth"
-EXTRAS = tuple(tomllib.loads((AUTH / "pyproject.toml").read_text())["project"]["optional-dependencies"])
+_ALL_EXTRAS = tomllib.loads((AUTH / "pyproject.toml").read_text())["project"]["optional-dependencies"]
+EXTRAS = tuple(name for name in _ALL_EXTRAS if name != "horizon")
+"""The extras for API services. The panel is installed only beside Horizon, and tests/delegation/horizon covers it."""
 AUTH_TESTS = ROOT / "tests/delegation/integrations"
 SELF_CONTAINED_TESTS = (
     "test_plugins.py",

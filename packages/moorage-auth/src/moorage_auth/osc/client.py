@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from urllib.parse import parse_qsl, quote, urlsplit
 
+from keystoneauth1.exceptions import InvalidResponse
 from keystoneauth1.session import Session
+from requests import Response
 
 from moorage_auth.transport import Json
 
@@ -21,6 +23,11 @@ class Client:
     def grants(self, **filters: str | None) -> Iterator[Json]:
         return self._list("service-grants", filters)
 
+    def grant_page(self, **query: str | None) -> Json:
+        """Return one page of grants, with its `links`."""
+        parameters = {name: value for name, value in query.items() if value is not None}
+        return dict(self.session.get(f"{self._base}/service-grants", params=parameters).json())
+
     def create_grant(self, **fields: object) -> Json:
         body = {"service_grant": {name: value for name, value in fields.items() if value is not None}}
         return dict(self.session.post(f"{self._base}/service-grants", json=body).json()["service_grant"])
@@ -29,11 +36,11 @@ class Client:
         return dict(self.session.get(self._grant_url(grant_id)).json()["service_grant"])
 
     def delete_grant(self, grant_id: str) -> None:
-        self.session.delete(self._grant_url(grant_id))
+        _confirm(self.session.delete(self._grant_url(grant_id)))
 
     def revoke_operations(self, **fields: str | None) -> None:
         body = {"operation_revocation": {name: value for name, value in fields.items() if value is not None}}
-        self.session.post(f"{self._base}/operation-revocations", json=body)
+        _confirm(self.session.post(f"{self._base}/operation-revocations", json=body))
 
     def _grant_url(self, grant_id: str) -> str:
         return f"{self._base}/service-grants/{quote(grant_id, safe='')}"
@@ -47,3 +54,9 @@ class Client:
                 return
             # Only the query is followed, so the token is sent to no other host than the one the user chose.
             query.update(parse_qsl(urlsplit(link).query))
+
+
+def _confirm(response: Response) -> None:
+    """A proxy's redirect or maintenance page must not pass for a revocation."""
+    if response.status_code != 204:
+        raise InvalidResponse(response)

@@ -1,0 +1,1 @@
+"""The Horizon panel Identity > Service Grants."""

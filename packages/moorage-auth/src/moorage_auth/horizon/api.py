@@ -1,0 +1,85 @@
+"""Call the delegation service with the token of the user who is logged in."""
+
+from __future__ import annotations
+
+import logging
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from typing import Final
+
+from django.conf import settings
+from django.http import HttpRequest
+from django.utils.translation import gettext as _
+from horizon.exceptions import ServiceCatalogException
+from keystoneauth1.exceptions import ClientException, HttpError
+from keystoneauth1.session import Session
+from keystoneauth1.token_endpoint import Token
+from openstack_dashboard.api.base import url_for
+
+from moorage_auth.osc.client import Client
+
+_TIMEOUT: Final = 15
+_DOMAIN_ROLES: Final = frozenset({"admin", "manager"})
+_log = logging.getLogger(__name__)
+
+
+class RequestFailed(Exception):
+    """The message is meant for the user."""
+
+
+def endpoint(request: HttpRequest) -> str:
+    """Return the service's URL, or "" if this cloud has none."""
+    if url := getattr(settings, "MOORAGE_DELEGATION_URL", ""):
+        return str(url)
+    for interface in (settings.OPENSTACK_ENDPOINT_TYPE, "publicURL"):
+        with suppress(ServiceCatalogException):
+            return str(url_for(request, "delegation", interface))
+    return ""
+
+
+def domain_token(request: HttpRequest) -> str:
+    """Return the domain-scoped token that Horizon obtained at login, or "" unless the user administers the domain."""
+    access = request.session.get("domain_token")
+    return str(access.auth_token) if access and _DOMAIN_ROLES & {name.lower() for name in access.role_names} else ""
+
+
+@contextmanager
+def client(request: HttpRequest, *, for_domain: bool = False) -> Iterator[Client]:
+    """Yield a client, and turn its failures into RequestFailed."""
+    url = endpoint(request)
+    token = domain_token(request) if for_domain else request.user.token.id
+    if not token:
+        raise RequestFailed(_("You do not administer your domain."))
+    verify = False if settings.OPENSTACK_SSL_NO_VERIFY else settings.OPENSTACK_SSL_CACERT or True
+    session = Session(Token(url, token), verify=verify, timeout=_TIMEOUT, redirect=False)
+    try:
+        yield Client(session, url)
+    except (ClientException, LookupError, TypeError, ValueError) as error:  # a proxy may send any body
+        _log.warning("A request to the delegation service at %s failed: %s", url, error)
+        raise RequestFailed(_describe(error)) from error
+    finally:
+        session.session.close()
+
+
+def _describe(error: Exception) -> str:
+    if not isinstance(error, HttpError) or error.http_status >= 500:
+        return str(_("The delegation service is unavailable. Try again later."))
+    if error.http_status == 401:
+        return str(_("The delegation service did not accept your session. Log in again."))
+    return str(error.message).partition(" (HTTP ")[0]
+
+
+def service_names(delegation: Client, feature: str = "") -> dict[str, str]:
+    """Return the names of the services by client ID, or only of those that have `feature` turned on.
+
+    Services can choose the same name, so an ambiguous one includes the ID.
+    """
+    services = list(delegation.services())
+    uses = Counter(service["display_name"] for service in services)
+    names = {}
+    for service in services:
+        if not feature or service[feature]:
+            client_id, name = service["client_id"], service["display_name"]
+            names[client_id] = name if name and uses[name] == 1 else f"{name or ''} ({client_id})".strip()
+    return names

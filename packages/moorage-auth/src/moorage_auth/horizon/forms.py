@@ -1,0 +1,81 @@
+"""The forms that create a grant and end a service's operations."""
+
+from __future__ import annotations
+
+from datetime import datetime, time
+from typing import Any
+
+from django.http import HttpRequest
+from django.utils import timezone
+from django.utils.translation import gettext_lazy as _
+from horizon import forms, messages
+
+from moorage_auth.osc.client import Client
+
+from . import api
+
+
+class ServiceForm(forms.SelfHandlingForm):
+    """Offers the services that have `feature` turned on, and shows the API's refusal in the form."""
+
+    feature = ""
+    service = forms.ChoiceField(label=_("Service"))
+
+    def __init__(self, request: HttpRequest, *args: Any, **kwargs: Any) -> None:
+        super().__init__(request, *args, **kwargs)
+        with api.client(request) as delegation:
+            self.names = api.service_names(delegation, self.feature)
+        prompt = _("Select a service") if self.names else _("No service is available")
+        self.fields["service"].choices = [("", prompt), *self.names.items()]
+
+    def handle(self, request: HttpRequest, data: dict[str, Any]) -> bool:
+        try:
+            with api.client(request) as delegation:
+                message = self.submit(delegation, data)
+        except api.RequestFailed as error:
+            self.api_error(str(error))
+            return False
+        messages.success(request, message % self.names[data["service"]])
+        return True
+
+    def submit(self, delegation: Client, data: dict[str, Any]) -> str:
+        """Return the success message, with a placeholder for the service's name."""
+        raise NotImplementedError
+
+
+class CreateGrantForm(ServiceForm):
+    feature = "service_grants"
+    roles = forms.MultipleChoiceField(label=_("Roles"), widget=forms.CheckboxSelectMultiple)
+    expires_on = forms.DateField(
+        label=_("Expiration Date"),
+        widget=forms.DateInput(attrs={"type": "date"}, format="%Y-%m-%d"),
+        required=False,
+        help_text=_("The grant ends when this day begins. Without a date, it lasts as long as the service allows."),
+    )
+    description = forms.CharField(label=_("Description"), max_length=255, required=False)
+    # The API refuses the form if the user has switched to another project since it was shown.
+    project_id = forms.CharField(widget=forms.HiddenInput)
+
+    def __init__(self, request: HttpRequest, *args: Any, **kwargs: Any) -> None:
+        super().__init__(request, *args, **kwargs)
+        self.fields["roles"].choices = sorted((role["name"], role["name"]) for role in request.user.roles)
+        self.fields["project_id"].initial = request.user.project_id
+
+    def submit(self, delegation: Client, data: dict[str, Any]) -> str:
+        day = data["expires_on"]
+        delegation.create_grant(
+            grantee_client_id=data["service"],
+            project_id=data["project_id"],
+            roles=[{"name": name} for name in data["roles"]],
+            expires_at=day and timezone.make_aware(datetime.combine(day, time())).isoformat(),
+            description=data["description"] or None,
+        )
+        return str(_("Created a grant for %s."))
+
+
+class EndOperationsForm(ServiceForm):
+    feature = "on_behalf_of"
+
+    def submit(self, delegation: Client, data: dict[str, Any]) -> str:
+        delegation.revoke_operations(client_id=data["service"])
+        return str(_("Ended the operations of %s. Log in again before you use it."))

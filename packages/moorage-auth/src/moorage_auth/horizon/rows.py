@@ -1,0 +1,68 @@
+"""A grant as the table shows it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Final
+
+from django.utils import timezone
+from django.utils.dateparse import parse_datetime
+from django.utils.translation import gettext_lazy as _
+
+from moorage_auth.transport import Json
+
+_REASONS: Final = {
+    "expired": _("Expired"),
+    "role_lost": _("Disabled: the user lost these roles, or the project was deleted"),
+    "grantor_disabled": _("Disabled: the user or their domain was disabled or deleted"),
+    "grantee_removed": _("Disabled: the service was removed"),
+    "revoked": _("Disabled: the application credential that created it was deleted"),
+    "client_disabled": _("Paused: the service is disabled"),
+    "service_grants_off": _("Paused: the service may not use grants"),
+    "cross_domain_off": _("Paused: the service no longer serves this domain"),
+    "role_above_ceiling": _("Paused: the service may hold none of these roles"),
+}
+
+
+@dataclass(frozen=True)
+class GrantRow:
+    id: str
+    service: str
+    project: str
+    user: str
+    roles: str
+    description: str | None
+    expires_at: datetime | None
+    last_used_at: datetime | None
+    status: str
+
+    @classmethod
+    def of(cls, grant: Json, names: Mapping[str, str]) -> GrantRow:
+        """`names` has the known names of services, projects and users. The others are shown by ID."""
+        grantee, project = grant["grantee"], grant["target"]["project_id"]
+        expires_at = parse_datetime(grant["expires_at"] or "")
+        reason = grant["disabled_reason"] or grant.get("paused_reason")
+        if expires_at and expires_at <= timezone.now() and not grant["disabled_reason"]:
+            reason = "expired"  # the service marks it a little later
+        if client_id := grantee.get("client_id"):
+            service = names.get(client_id, client_id)
+        else:
+            service = _("User %s") % grantee["user_id"]
+        return cls(
+            id=grant["id"],
+            service=service,
+            project=names.get(project, project),
+            user=names.get(grant["grantor_user_id"], grant["grantor_user_id"]),
+            roles=", ".join(role["name"] for role in grant["roles"]),
+            description=grant["description"],
+            expires_at=expires_at,
+            last_used_at=parse_datetime(grant["last_redeemed_at"] or ""),
+            status=str(_REASONS.get(reason, reason) if reason else _("Active")),
+        )
+
+    @property
+    def name(self) -> str:
+        """How Horizon's confirmation and messages refer to the grant."""
+        return str(_("%(service)s on %(project)s") % {"service": self.service, "project": self.project})

@@ -1,0 +1,123 @@
+"""The table of grants and its actions."""
+
+from __future__ import annotations
+
+from datetime import datetime
+from urllib.parse import quote_plus
+
+from django.http import HttpRequest
+from django.utils import timezone
+from django.utils.translation import gettext_lazy as _
+from django.utils.translation import ngettext_lazy
+from horizon import messages, tables
+
+from . import api
+
+URLS = "horizon:identity:service_grants"
+
+
+class FilterGrants(tables.FilterAction):
+    filter_type = "server"
+    filter_choices = (("project_id", _("Project ID ="), True), ("grantor_user_id", _("User ID ="), True))
+
+
+class CreateGrant(tables.LinkAction):
+    name = "create"
+    verbose_name = _("Create Grant")
+    url = f"{URLS}:create"
+    classes = ("ajax-modal",)
+    icon = "plus"
+
+    def allowed(self, request: HttpRequest, _row: object) -> bool:
+        return bool(request.user.project_id)
+
+
+class EndOperations(tables.LinkAction):
+    name = "end_operations"
+    verbose_name = _("End Operations")
+    url = f"{URLS}:end_operations"
+    classes = ("ajax-modal",)
+    icon = "stop"
+
+    def allowed(self, request: HttpRequest, _row: object) -> bool:
+        return not request.user.system_scoped
+
+
+class ShowDomainGrants(tables.LinkAction):
+    name = "domain"
+    verbose_name = _("Domain's Grants")
+    url = f"{URLS}:domain"
+    icon = "users"
+
+    def allowed(self, request: HttpRequest, _row: object) -> bool:
+        return bool(api.domain_token(request))
+
+
+class RevokeGrant(tables.DeleteAction):
+    name = "revoke"
+    help_text = _("The service can no longer act under a revoked grant. This cannot be undone.")
+
+    @staticmethod
+    def action_present(count: int) -> object:
+        return ngettext_lazy("Revoke Grant", "Revoke Grants", count)
+
+    @staticmethod
+    def action_past(count: int) -> object:
+        return ngettext_lazy("Revoked Grant", "Revoked Grants", count)
+
+    def delete(self, request: HttpRequest, grant_id: str) -> None:
+        try:
+            with api.client(request, for_domain=self.table.for_domain) as delegation:
+                delegation.delete_grant(grant_id)
+        except api.RequestFailed as error:
+            messages.error(request, str(error))
+            raise
+
+    def get_success_url(self, request: HttpRequest) -> str:
+        return str(request.path)  # the first page, because the current one may now be empty
+
+
+def _time(moment: datetime | None) -> str:
+    return f"{timezone.localtime(moment):%Y-%m-%d %H:%M %Z}" if moment else str(_("Never"))
+
+
+class GrantsTable(tables.DataTable):
+    """The view sets `previous` and `following`, the markers of the adjacent pages, and `failed`."""
+
+    for_domain = False
+    failed = False
+    previous = following = ""
+
+    service = tables.Column("service", verbose_name=_("Service"))
+    project = tables.Column("project", verbose_name=_("Project"))
+    user = tables.Column("user", verbose_name=_("Acts For"))
+    roles = tables.Column("roles", verbose_name=_("Roles"))
+    description = tables.Column("description", verbose_name=_("Description"))
+    expires = tables.Column(lambda row: _time(row.expires_at), verbose_name=_("Expires"))
+    last_used = tables.Column(lambda row: _time(row.last_used_at), verbose_name=_("Last Used"))
+    state = tables.Column("status", verbose_name=_("Status"))
+
+    def get_prev_marker(self) -> str:
+        return quote_plus(self.previous)
+
+    def get_marker(self) -> str:
+        return quote_plus(self.following)
+
+    def get_empty_message(self) -> object:
+        return _("The grants could not be loaded.") if self.failed else super().get_empty_message()
+
+    class Meta:
+        name = "grants"
+        verbose_name = _("Service Grants")
+        table_actions = (FilterGrants, CreateGrant, EndOperations, ShowDomainGrants, RevokeGrant)
+        row_actions = (RevokeGrant,)
+
+
+class DomainGrantsTable(GrantsTable):
+    for_domain = True
+
+    class Meta:
+        name = "domain_grants"
+        verbose_name = _("Domain's Grants")
+        table_actions = (FilterGrants, RevokeGrant)
+        row_actions = (RevokeGrant,)

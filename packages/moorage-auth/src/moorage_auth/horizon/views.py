@@ -1,0 +1,98 @@
+"""The pages of the panel."""
+
+from __future__ import annotations
+
+from typing import Any
+from urllib.parse import parse_qs, urlsplit
+
+from django.http import HttpRequest, HttpResponse
+from django.shortcuts import redirect
+from django.urls import reverse_lazy
+from django.utils.translation import gettext_lazy as _
+from horizon import forms, messages, tables
+from horizon.utils.functions import get_page_size
+
+from . import api
+from .forms import CreateGrantForm, EndOperationsForm
+from .rows import GrantRow
+from .tables import URLS, DomainGrantsTable, GrantsTable
+
+_MAX_PAGE_SIZE = 1000
+
+
+class GrantsView(tables.DataTableView):
+    """Reads one page of grants, so the number of requests does not depend on how many there are."""
+
+    table_class = GrantsTable
+    page_title = _("Service Grants")
+
+    def get_data(self) -> list[GrantRow]:
+        table, user = self.get_table(), self.request.user
+        names = {project.id: project.name for project in user.authorized_tenants} | {user.id: user.username}
+        try:
+            with api.client(self.request, for_domain=table.for_domain) as delegation:
+                page = delegation.grant_page(**self._query())
+                names |= api.service_names(delegation)
+                table.previous, table.following = (_marker(page["links"][name]) for name in ("previous", "next"))
+                return [GrantRow.of(grant, names) for grant in page["service_grants"]]
+        except api.RequestFailed as error:
+            messages.error(self.request, str(error))
+            table.failed = True
+            return []
+
+    def _query(self) -> dict[str, str | None]:
+        before = self.request.GET.get(self.table_class._meta.prev_pagination_param)
+        after = self.request.GET.get(self.table_class._meta.pagination_param)
+        limit = max(1, min(get_page_size(self.request), _MAX_PAGE_SIZE))
+        paging = {"limit": str(limit), "marker": before or after or None, "page_reverse": "true" if before else None}
+        return {**self.get_filters(), **paging}
+
+    def has_prev_data(self, table: GrantsTable) -> bool:
+        return bool(table.previous)
+
+    def has_more_data(self, table: GrantsTable) -> bool:
+        return bool(table.following)
+
+
+def _marker(link: str | None) -> str:
+    return parse_qs(urlsplit(link or "").query).get("marker", [""])[0]
+
+
+class DomainGrantsView(GrantsView):
+    table_class = DomainGrantsTable
+    page_title = _("Domain's Grants")
+
+
+class ServiceFormView(forms.ModalFormView):
+    template_name = "identity/service_grants/form.html"
+    success_url = reverse_lazy(f"{URLS}:index")
+    explanation = ""
+
+    def dispatch(self, request: HttpRequest, *args: Any, **kwargs: Any) -> HttpResponse:
+        try:
+            return super().dispatch(request, *args, **kwargs)
+        except api.RequestFailed as error:  # the form could not list the services
+            messages.error(request, str(error))
+            return redirect(self.success_url)
+
+    def get_context_data(self, **kwargs: Any) -> dict[str, Any]:
+        explanation = self.explanation % {"project": self.request.user.project_name}
+        return {**super().get_context_data(**kwargs), "explanation": explanation, "submit_url": self.request.path}
+
+
+class CreateGrantView(ServiceFormView):
+    form_class = CreateGrantForm
+    page_title = modal_header = submit_label = _("Create Grant")
+    explanation = _(
+        "The service can act for you on the project %(project)s with these roles and those that they imply, even while"
+        " you are logged out. It never gets a role that you have lost, and you can revoke the grant at any time."
+    )
+
+
+class EndOperationsView(ServiceFormView):
+    form_class = EndOperationsForm
+    page_title = modal_header = submit_label = _("End Operations")
+    explanation = _(
+        "A service can continue an operation that you started, such as an upload, after your session has expired. This"
+        " ends all of your operations with one service, in every project. Its grants remain."
+    )

@@ -1,0 +1,73 @@
+"""The panel in a real Horizon, and a user's steps in it."""
+
+from contextlib import contextmanager
+
+from tests.real import environments
+from tests.real.horizon import LOCK, environment, horizon
+
+PATH = "/identity/service_grants/"
+ENABLED = {"enabled/_3100_service_grants.py": "from moorage_auth.horizon.enabled import *\n"}
+
+
+@contextmanager
+def horizon_with_panel(folder, keystone_url, files, lock=LOCK):
+    environments.install_moorage_auth(environment(lock), folder)
+    with horizon(folder, keystone_url, ENABLED | files, lock=lock) as url:
+        yield url
+
+
+class Panel:
+    def __init__(self, page, url):
+        self.page, self.url = page, url
+
+    async def log_in(self, name, password, domain=None):
+        await self.page.goto(f"{self.url}/auth/login/?next={PATH}")
+        if domain:
+            field = self.page.locator("#id_domain")
+            is_list = await field.evaluate("field => field.tagName == 'SELECT'")
+            await (field.select_option(domain) if is_list else field.fill(domain))
+        await self.page.fill("#id_username", name)
+        await self.page.fill("#id_password", password)
+        await self.follow(self.page.locator("#loginBtn"))
+
+    async def follow(self, control):
+        async with self.page.expect_navigation():
+            await control.click()
+
+    async def open(self):
+        return await self.page.goto(self.url + PATH)
+
+    async def rows(self):
+        """The text of each row's cells, by grant ID and column title."""
+        return await self.page.evaluate(
+            """() => {
+                const titles = [...document.querySelectorAll("tr.table_column_header th")].map(th => th.innerText.trim());
+                return Object.fromEntries([...document.querySelectorAll("tr[data-object-id]")].map(row => [
+                    row.dataset.objectId,
+                    Object.fromEntries([...row.cells].map((cell, at) => [titles[at], cell.innerText.trim()])),
+                ]));
+            }"""
+        )
+
+    async def messages(self, level):
+        """`level` is `success` or `danger`."""
+        return " ".join(await self.page.locator(f".alert-{level}").all_text_contents())
+
+    async def fill_form(self, action, service, *roles, **fields):
+        await self.page.get_by_role("link", name=action).click()
+        await self.page.select_option(".modal #id_service", label=service)
+        for role in roles:
+            await self.page.locator(".modal").get_by_text(role, exact=True).click()
+        for name, value in fields.items():
+            await self.page.fill(f".modal #id_{name}", value)
+
+    @property
+    def submit_button(self):
+        return self.page.locator(".modal input[type=submit]")
+
+    async def revoke(self, grant_id):
+        """Return the text of the confirmation."""
+        await self.page.locator(f'tr[data-object-id="{grant_id}"]').get_by_role("button", name="Revoke Grant").click()
+        question = await self.page.locator(".modal .modal-body").text_content()
+        await self.follow(self.page.locator(".modal .btn-danger"))
+        return question

@@ -1,0 +1,188 @@
+"""The panel in real Horizon and Chromium. The first test runs in CI, on the newest Horizon."""
+
+from contextlib import AsyncExitStack, ExitStack
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from aiohttp import web
+from aiohttp.test_utils import RawTestServer
+from tests.delegation.harness import KeystoneProxy
+from tests.delegation.horizon.panel import PATH, Panel, horizon_with_panel
+from tests.real.chromium import chromium, profile
+from tests.real.horizon import LOCK
+from tests.real.keystone import PASSWORD
+
+pytestmark = pytest.mark.e2e
+OLDEST = LOCK.with_name("horizon-oldest.txt")
+MARKUP = "<b>bold</b> &amp; {$ 6*7 $}"
+AS_TEXT = "<b>bold</b> &amp; {% 6*7 %}"
+"""Horizon replaces the delimiters of AngularJS expressions."""
+PAGE_SIZE = 5
+SETTINGS = """\
+MOORAGE_DELEGATION_URL = {url!r}
+OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT = True
+API_RESULT_PAGE_SIZE = {page_size}
+"""
+
+
+def on_releases(newest_marks=pytest.mark.acceptance):
+    newest = pytest.param(LOCK, id="newest", marks=newest_marks)
+    return pytest.mark.parametrize("lock", [newest, pytest.param(OLDEST, id="oldest", marks=pytest.mark.acceptance)])
+
+
+@pytest.fixture
+async def api(service):
+    """Stands between Horizon and the service, to record requests and to simulate failures."""
+    proxy = KeystoneProxy(service.public, service.session)
+    async with RawTestServer(proxy.handle) as server:
+        proxy.url = str(server.make_url(""))
+        yield proxy
+
+
+@pytest.fixture
+async def log_in(cloud, api, lock, tmp_path):
+    files = {"local_settings.d/_50_test.py": SETTINGS.format(url=api.url, page_size=PAGE_SIZE)}
+    with ExitStack() as servers:
+        url = servers.enter_context(horizon_with_panel(tmp_path / "horizon", cloud.url, files, lock))
+        async with chromium() as browser, AsyncExitStack() as profiles:
+
+            async def log_in(user, domain="Default"):
+                panel = Panel(await profiles.enter_async_context(profile(browser)), url)
+                await panel.page.set_viewport_size({"width": 1400, "height": 900})
+                await panel.log_in(user.name, PASSWORD, domain)
+                return panel
+
+            yield log_in
+
+
+@on_releases(newest_marks=())
+async def test_a_user_creates_sees_and_revokes_a_grant(service, cloud, log_in):
+    await service.set_policy(display_name=MARKUP)
+    user = cloud.user("member", "operator", project_id=cloud.create("project", name=MARKUP))
+    await service.grant(cloud.bob)
+    day = f"{datetime.now(UTC) + timedelta(days=3):%Y-%m-%d}"
+    panel = await log_in(user)
+    assert await panel.rows() == {}
+
+    await panel.fill_form("Create Grant", AS_TEXT, "member", description=MARKUP, expires_on=day)
+    assert AS_TEXT in await panel.page.locator(".modal p").inner_text()
+    await panel.follow(panel.submit_button)
+
+    [(grant_id, row)] = (await panel.rows()).items()
+    expected = {
+        "Service": AS_TEXT,
+        "Project": AS_TEXT,
+        "Description": AS_TEXT,
+        "Acts For": user.name,
+        "Roles": "member",
+    }
+    expected |= {"Expires": f"{day} 00:00 UTC", "Last Used": "Never", "Status": "Active"}
+    assert expected.items() <= row.items()
+    assert AS_TEXT in await panel.messages("success")
+    grant = {"id": grant_id, "domain_id": "default"}
+    assert (await service.redeem(grant))["scope"] == "member reader"
+
+    assert AS_TEXT in await panel.revoke(grant_id)
+
+    assert await panel.rows() == {}
+    assert (await service.redeem(grant)).error == (400, "invalid_grant")
+
+
+@on_releases()
+async def test_the_status_explains_why_a_grant_does_not_work(service, cloud, log_in):
+    user = cloud.user("member", "operator")
+    used = await service.grant(user, roles=[{"name": "member"}])
+    lost = await service.grant(user, roles=[{"name": "operator"}])
+    user.unassign("operator")
+    assert [(await service.redeem(grant)).status for grant in (used, lost)] == [200, 403]
+    await service.update(enabled=False)
+
+    rows = await (await log_in(user)).rows()
+
+    assert rows[used["id"]]["Status"].startswith("Paused")
+    assert rows[used["id"]]["Last Used"] != "Never"
+    assert "lost these roles" in rows[lost["id"]]["Status"]
+
+
+@on_releases()
+async def test_a_refusal_is_shown_in_the_form(service, cloud, log_in):
+    await service.set_policy(max_roles=[{"name": "member"}])
+    panel = await log_in(cloud.user("member", "operator"))
+
+    await panel.fill_form("Create Grant", "heat", "operator")
+    await panel.submit_button.click()
+
+    assert "roles: " in await panel.page.locator(".modal .alert-danger").inner_text()
+
+
+@on_releases()
+async def test_a_user_ends_the_operations_of_a_service(service, cloud, log_in):
+    user = cloud.user("member")
+    chain = await service.exchange(user.token)
+    panel = await log_in(user)
+
+    await panel.fill_form("End Operations", "heat")
+    await panel.follow(panel.submit_button)
+
+    assert (await service.renew(chain.token)).error == (400, "invalid_grant")
+
+
+@on_releases()
+async def test_administrators_see_and_revoke_the_grants_in_their_scope(service, cloud, log_in):
+    name = f"corp-{service.client_ids['heat']}"
+    domain = cloud.create("domain", name=name)
+    first, second, domain_admin = (cloud.user("member", domain_id=domain) for _ in range(3))
+    project_admin = cloud.user("manager", domain_id=domain, project_id=first.project_id)
+    domain_admin.assign("manager", on=f"domains/{domain}")
+    in_project, in_domain, _ = [(await service.grant(user))["id"] for user in (first, second, cloud.bob)]
+
+    panel = await log_in(project_admin, name)
+    assert set(await panel.rows()) == {in_project}
+    await panel.page.goto(f"{panel.url}{PATH}domain/")
+    assert await panel.rows() == {}
+    await panel.open()
+    await panel.revoke(in_project)
+
+    panel = await log_in(domain_admin, name)
+    await panel.follow(panel.page.get_by_role("link", name="Domain's Grants"))
+    assert set(await panel.rows()) == {in_domain}
+    await panel.revoke(in_domain)
+
+    assert await service.ctx.grants.get_many([in_project, in_domain]) == []
+
+
+@on_releases()
+async def test_every_page_takes_two_requests(service, cloud, api, log_in):
+    user = cloud.user("member")
+    created = [(await service.grant(user))["id"] for _ in range(2 * PAGE_SIZE + 1)]
+    panel = await log_in(user)
+    pages = [list(await panel.rows())]
+    for link in ("Next", "Next", "Prev"):
+        await panel.follow(panel.page.get_by_role("link", name=link).first)
+        pages.append(list(await panel.rows()))
+
+    assert sorted(pages[0] + pages[1] + pages[2]) == sorted(created)
+    assert pages[3] == pages[1]
+    assert api.paths == ["/v4/service-grants", "/v4/delegatable-services"] * len(pages)
+
+
+@on_releases()
+async def test_an_outage_gives_a_message(service, cloud, api, log_in):
+    async def maintenance_page():
+        return web.Response(text="<h1>Maintenance</h1>", content_type="text/html")
+
+    user = cloud.user("member")
+    grant = await service.grant(user)
+    panel = await log_in(user)
+
+    api.hooks[grant["id"]] = maintenance_page
+    await panel.revoke(grant["id"])
+    assert "unavailable" in await panel.messages("danger")
+    assert await panel.messages("success") == ""
+
+    for fail in (lambda: api.hooks.update({"/v4": maintenance_page}), lambda: api.respond("/v4", 503, {})):
+        fail()
+        for path in ("", "create/", "end_operations/"):
+            assert (await panel.page.goto(panel.url + PATH + path)).status == 200
+            assert "unavailable" in await panel.messages("danger")
+            assert "could not be loaded" in await panel.page.locator("table").inner_text()
