@@ -127,7 +127,7 @@ dist: .venv/.ready  ## build both wheels and the chart package in dist/
 	@ls "$(DIST)"
 
 bench: .venv/.ready  ## measure speed and memory as ratios against other tools
-	@$(APT) $(PODS) apache2-bin $(DATABASES) rabbitmq-server
+	@$(APT) $(PODS) apache2-bin $(DATABASES) rabbitmq-server chromium
 	@$(UV) pip install -q --compile-bytecode --python .venv --require-hashes -r locks/bench.txt
 	@$(PY) tools/conformance.py etcd reference hydra
 	@$(PY) -m bench

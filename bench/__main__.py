@@ -33,6 +33,7 @@ BENCHMARKS = {
     "render": "CPU to render the sidecar's files for 50 backends",
     "federation": "protected requests through the sidecar, against unprotected ones",
     "delegation": "redemptions against trusts, application credentials and Hydra; validation; 100,000 grants",
+    "panel": "API requests and time for the Horizon panel's list, with 10 and 10,000 grants",
     "heat": "a scale-up by real Heat under a grant, compared with a trust",
 }
 """Benchmark name -> summary. Each is a module of this package with a `measure` function."""

@@ -42,6 +42,7 @@ SECTIONS = {
                 "RSS with",
             ],
             "heat": ["Heat scale-up, against"],
+            "panel": ["API requests"],
         },
     ),
     "Sizing a delegation service": (sizing.EXAMPLE, {"delegation": [sizing.PREFIX]}),

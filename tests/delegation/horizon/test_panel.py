@@ -1,5 +1,6 @@
 """The panel in real Horizon and Chromium. The first test runs in CI, on the newest Horizon."""
 
+import html
 from contextlib import AsyncExitStack, ExitStack
 from datetime import UTC, datetime, timedelta
 
@@ -82,7 +83,8 @@ async def test_a_user_creates_sees_and_revokes_a_grant(service, cloud, log_in):
     grant = {"id": grant_id, "domain_id": "default"}
     assert (await service.redeem(grant))["scope"] == "member reader"
 
-    assert AS_TEXT in await panel.revoke(grant_id)
+    question = await panel.revoke(grant_id)
+    assert AS_TEXT in question or AS_TEXT in html.unescape(question)  # Horizon 24 escapes it twice
 
     assert await panel.rows() == {}
     assert (await service.redeem(grant)).error == (400, "invalid_grant")
