@@ -50,7 +50,9 @@ def export(folder: Path, cloud: Cloud, directory_url: str) -> Path:
     }
     (folder / "cloud.yaml").write_text(yaml.safe_dump_all([keystone, backend]))
     command = [Path(sys.executable).with_name("moorage"), "export", "cloud.yaml", EXAMPLE / "10-secrets.yaml"]
-    subprocess.run([*command, "--out", "exported"], cwd=folder, check=True, stdout=subprocess.DEVNULL)
+    result = subprocess.run([*command, "--out", "exported"], cwd=folder, capture_output=True, text=True)
+    if result.returncode:
+        raise SystemExit(result.stderr)
     return folder / "exported"
 
 

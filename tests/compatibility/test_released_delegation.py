@@ -52,7 +52,9 @@ def without(records, *fields):
 async def assert_serves(service, expected, *changed):
     """Compare every record with the one that the release served, apart from the `changed` fields of grants."""
     grants = (await service.request("GET", "/v4/service-grants", token="system"))["service_grants"]
-    assert without(grants, "links", "paused_reason", *changed) == without(expected["grants"], "links", *changed)
+    assert without(grants, "links", "paused_reason", "grantee_name", *changed) == without(
+        expected["grants"], "links", *changed
+    )
     assert (await service.admin("GET", "clients"))["oauth2_clients"] == expected["clients"]
     results = {}
     for name, id in expected["grant_ids"].items():

@@ -102,6 +102,7 @@ async def test_the_status_explains_why_a_grant_does_not_work(service, cloud, log
     rows = await (await log_in(user)).rows()
 
     assert rows[used["id"]]["Status"].startswith("Paused")
+    assert rows[used["id"]]["Service"] == "heat"
     assert rows[used["id"]]["Last Used"] != "Never"
     assert "lost these roles" in rows[lost["id"]]["Status"]
 
@@ -148,6 +149,10 @@ async def test_administrators_see_and_revoke_the_grants_in_their_scope(service, 
     panel = await log_in(domain_admin, name)
     await panel.follow(panel.page.get_by_role("link", name="Domain's Grants"))
     assert set(await panel.rows()) == {in_domain}
+    for project_id, expected in ((first.project_id, set()), (second.project_id, {in_domain})):
+        await panel.page.fill(".table_search input[type=text]", project_id)
+        await panel.follow(panel.page.get_by_role("button", name="Filter"))
+        assert set(await panel.rows()) == expected
     await panel.revoke(in_domain)
 
     assert await service.ctx.grants.get_many([in_project, in_domain]) == []

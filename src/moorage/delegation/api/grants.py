@@ -22,6 +22,8 @@ class Grant(models.Grant):
 
     paused_reason: PausedReason | None = None
     """The service's setting that keeps an enabled grant from working. The grant resumes once that is reverted."""
+    grantee_name: str | None = None
+    """The service's current display name, even if it is disabled. The ETag does not cover it."""
 
 
 async def create_grant(ctx: Context, request: web.Request) -> web.Response:
@@ -64,7 +66,14 @@ async def delete_grant(ctx: Context, request: web.Request) -> web.Response:
 
 async def _views(ctx: Context, request: web.Request, grants: Sequence[models.Grant]) -> list[JsonObject]:
     url, paused = f"{request.app[LISTENER].endpoint}/v4/service-grants", await operations.paused_reasons(ctx, grants)
+    clients = await operations.grantee_clients(ctx, grants)
+    names = {id: client.policy.display_name for id, client in clients.items() if client}
     return [
-        grant.model_dump(mode="json") | {"paused_reason": paused.get(grant.id), "links": {"self": f"{url}/{grant.id}"}}
+        grant.model_dump(mode="json")
+        | {
+            "paused_reason": paused.get(grant.id),
+            "grantee_name": names.get(grant.grantee_client_id or ""),
+            "links": {"self": f"{url}/{grant.id}"},
+        }
         for grant in grants
     ]

@@ -8,6 +8,7 @@ from typing import Final
 
 from moorage.core.meta import JsonObject
 from moorage.delegation.audit.events import Event
+from moorage.delegation.clients.models import Client
 from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError, Unavailable, forbidden, not_found
 from moorage.delegation.identity.caller import AuthType, Caller
@@ -31,9 +32,13 @@ async def show_grant(ctx: Context, caller: Caller, grant_id: str) -> Grant:
     return await _require_visible(ctx, caller, grant)
 
 
+async def grantee_clients(ctx: Context, grants: Sequence[Grant]) -> dict[str, Client | None]:
+    return {id: await ctx.clients.get(id) for id in {grant.grantee_client_id for grant in grants} if id}
+
+
 async def paused_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
     """Say by grant ID why a grant's service cannot redeem it. This is never stored, so it follows every edit."""
-    clients = {id: await ctx.clients.get(id) for id in {grant.grantee_client_id for grant in grants} if id}
+    clients = await grantee_clients(ctx, grants)
     held = [
         (grant, client) for grant in grants if grant.enabled and (client := clients.get(grant.grantee_client_id or ""))
     ]

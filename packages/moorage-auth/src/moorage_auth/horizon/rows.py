@@ -47,7 +47,7 @@ class GrantRow:
         if expires_at and expires_at <= timezone.now() and not grant["disabled_reason"]:
             reason = "expired"  # the service marks it a little later
         if client_id := grantee.get("client_id"):
-            service = names.get(client_id, client_id)
+            service = names.get(client_id) or grant.get("grantee_name") or client_id
         else:
             service = _("User %s") % grantee["user_id"]
         return cls(
