@@ -100,6 +100,7 @@ def logged_traceback(last):
         ("    run()\nDataError: too long\n[SQL: INSERT]\n[parameters: ('secret',)]\nmore", "DataError: too long"),
         (f"{OSLO} ERROR cinder.cmd [-] No driver\n{OSLO} INFO oslo_service [-] Stopping\n", "No driver"),
         ('10.0.0.1 "GET /v3 HTTP/1.1" 200 253 2ms\n', ""),
+        ('10.0.0.1 [02/Jan/2026:10:00:00 +0000] "GET /v3 HTTP/1.1" 500 253 2ms\n', ""),
         (
             "(98)Address already in use: AH00072: make_sock\nAH00015: Unable to open logs",
             "(98)Address already in use: AH00072: make_sock",

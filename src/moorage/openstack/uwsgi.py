@@ -6,6 +6,7 @@ connections to finish. A node that sets POD_DRAINED has already removed the endp
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 from .listening import listening
@@ -36,7 +37,7 @@ while asked() and time.monotonic() < end:
     time.sleep(0.1)
 """
 """Waits while the port has connections in ESTABLISHED or CLOSE_WAIT, including queued ones."""
-_LOG_FORMAT: Final = '"%(method) %(uri) %(proto)" %(status) %(size) %(msecs)ms'
+_LOG_FORMAT: Final = '[%(ltime)] "%(method) %(uri) %(proto)" %(status) %(size) %(msecs)ms'
 
 
 def command(profile: ServiceProfile, server: Uwsgi, pods: Deployment, *, socket: str = "") -> list[str]:
@@ -56,9 +57,16 @@ def command(profile: ServiceProfile, server: Uwsgi, pods: Deployment, *, socket:
     argv += ["--skip-atexit-teardown"]  # Python's teardown hangs until the worker is killed
     argv += ["--worker-reload-mercy", str(min(WORKER_GRACE_SECONDS, max(1, pods.grace - pods.pre_stop)))]
     argv += ["--log-master", "--log-format", f"{client} {_LOG_FORMAT}", "--add-header", "Connection: close"]
+    # A uWSGI built without PCRE exits on --log-drain, but ignores it in this form.
+    argv += ["--set", f"log-drain={_successful_probe(profile)}"]
     argv += ["--harakiri", str(server.harakiri or DEFAULT_HARAKIRI)]
     argv += [f"--pyargv=--config-dir={profile.config_dir}"]
     return argv if socket else listening(argv, f'--http-socket "$POD_IP:{profile.port}"')
+
+
+def _successful_probe(profile: ServiceProfile) -> str:
+    """Match the whole access line. No header counts, because a client could send it to hide any request."""
+    return rf'^\S+ \[[^]]+\] "GET {re.escape(profile.health_path)} HTTP/1\.[01]" 200 \d+ \d+ms$'
 
 
 def memory_mib(profile: ServiceProfile, processes: int) -> int:

@@ -15,7 +15,7 @@ _CHATTER: Final = re.compile(
     \d{4}-\d\d-\d\d\ [\d:.]+\ \d+\ (?:DEBUG|INFO|WARNING)\s  # oslo.log
     | .{0,32}\b(?:DBG|INF|WRN|level=(?:DEBUG|INFO|WARN))\s  # Go
     | \{.*"level(?:name)?":\ ?"(?:DEBUG|INFO|WARN|WARNING)"
-    | \S+\ "[A-Z]+\ \S+\ HTTP/[\d.]+"\ \d{3}\s  # access log
+    | \S+\ (?:\[[^\]]+\]\ )?"[A-Z]+\ \S+\ HTTP/[\d.]+"\ \d{3}\s  # access log
     | \[[^\]]+\]\ \[\w*:(?:notice|info|warn)\] | AH00015:  # Apache
     | \*\*\*\s | OOPS\ ! | VACUUM: | goodbye\ to\ uWSGI | unable\ to\ load\ app\ \d | SIGINT/SIG  # uWSGI
     | (?:spawned|Respawned)\ uWSGI | worker\ \d+\ buried | [Gg]racefully\ | \.\.\.gracefully | WSGI\ app\ \d

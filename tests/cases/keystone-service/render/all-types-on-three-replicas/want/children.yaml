@@ -284,9 +284,11 @@ spec:
         - '2'
         - --log-master
         - --log-format
-        - '%(var.HTTP_X_FORWARDED_FOR) "%(method) %(uri) %(proto)" %(status) %(size) %(msecs)ms'
+        - '%(var.HTTP_X_FORWARDED_FOR) [%(ltime)] "%(method) %(uri) %(proto)" %(status) %(size) %(msecs)ms'
         - --add-header
         - 'Connection: close'
+        - --set
+        - log-drain=^\S+ \[[^]]+\] "GET /v3 HTTP/1\.[01]" 200 \d+ \d+ms$
         - --harakiri
         - '60'
         - --pyargv=--config-dir=/etc/keystone/keystone.conf.d/
@@ -644,9 +646,11 @@ spec:
         - '2'
         - --log-master
         - --log-format
-        - '%(var.HTTP_X_FORWARDED_FOR) "%(method) %(uri) %(proto)" %(status) %(size) %(msecs)ms'
+        - '%(var.HTTP_X_FORWARDED_FOR) [%(ltime)] "%(method) %(uri) %(proto)" %(status) %(size) %(msecs)ms'
         - --add-header
         - 'Connection: close'
+        - --set
+        - log-drain=^\S+ \[[^]]+\] "GET /v3 HTTP/1\.[01]" 200 \d+ \d+ms$
         - --harakiri
         - '60'
         - --pyargv=--config-dir=/etc/keystone/keystone.conf.d/

@@ -210,9 +210,11 @@ spec:
         - '2'
         - --log-master
         - --log-format
-        - '%(addr) "%(method) %(uri) %(proto)" %(status) %(size) %(msecs)ms'
+        - '%(addr) [%(ltime)] "%(method) %(uri) %(proto)" %(status) %(size) %(msecs)ms'
         - --add-header
         - 'Connection: close'
+        - --set
+        - log-drain=^\S+ \[[^]]+\] "GET /v3 HTTP/1\.[01]" 200 \d+ \d+ms$
         - --harakiri
         - '60'
         - --pyargv=--config-dir=/etc/keystone/keystone.conf.d/

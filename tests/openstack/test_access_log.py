@@ -1,0 +1,51 @@
+"""The access log of a real uWSGI, started with the pods' command."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import re
+import shutil
+from contextlib import closing
+
+import pytest
+from tests.waiting import until
+
+from moorage.cinder.types.service import PROFILE as CINDER
+from moorage.keystone.types.service import PROFILE as KEYSTONE
+from moorage.openstack import uwsgi
+from moorage.openstack.types import Deployment, Uwsgi
+
+APPLICATION = """
+def application(environ, respond):
+    respond(environ["HTTP_X_STATUS"] + " Status", [])
+    return [b"body"]
+"""
+
+
+@pytest.mark.skipif(not shutil.which("uwsgi"), reason="needs uWSGI")
+@pytest.mark.parametrize("profile", [KEYSTONE, CINDER], ids=["keystone", "cinder"])
+async def test_only_successful_probes_are_left_out(profile, tmp_path):
+    (tmp_path / "stub.py").write_text(APPLICATION)
+    socket, log, health = tmp_path / "s", tmp_path / "log", profile.health_path
+    argv = uwsgi.command(profile, Uwsgi(processes=1, threads=1), Deployment(), socket=str(socket))
+    argv[argv.index("--module") + 1] = "stub"
+    logged = [("GET", health, 503), ("POST", health, 200), ("GET", f"{health}?a", 200), ("GET", f"{health}/users", 200)]
+    with log.open("w") as output:
+        env = os.environ | {"UWSGI_PLUGIN": "python3"}
+        server = await asyncio.create_subprocess_exec(*argv, cwd=tmp_path, env=env, stdout=output, stderr=output)
+    try:
+        await until(lambda: "WSGI app 0" in log.read_text())
+        for method, path, status in [("GET", health, 200), *logged]:
+            reader, writer = await asyncio.open_unix_connection(socket)
+            with closing(writer):
+                headers = f"User-Agent: kube-probe/1.31\r\nX-Forwarded-For: 192.0.2.1\r\nX-Status: {status}"
+                writer.write(f"{method} {path} HTTP/1.1\r\n{headers}\r\n\r\n".encode())
+                await reader.read()
+        await until(lambda: "/users" in log.read_text())
+    finally:
+        server.terminate()
+        await server.wait()
+
+    line = r'^192\.0\.2\.1 \[\d\d/\w{3}/\d{4}:[\d:]{8} [+-]\d{4}\] "(\w+) (\S+) HTTP/1.1" (\d+) '
+    assert [(*found[:2], int(found[2])) for found in re.findall(line, log.read_text(), re.MULTILINE)] == logged
