@@ -167,7 +167,8 @@ class Registry:
                 else NoSuchPage()
             )
         scoped = served.resource.namespaced
-        if (scoped and target.name and not target.namespace) or (
+        one_object = target.name and target.verb not in ("list", "watch")  # a field selector also sets the name
+        if (scoped and one_object and not target.namespace) or (
             not scoped and target.namespace and target.resource != "namespaces"
         ):
             raise NoSuchPage() if served.custom else no_such_resource()
