@@ -118,3 +118,10 @@ async def test_a_later_service_is_reached_over_ipv6(tmp_path):
             await site.client.create(SERVICES, {**meta, "kind": "Service", "spec": {"ports": PORTS}})
             await site.until(SERVICES, "web", lambda item: published_address(item, 5000) == f"[::1]:{port}", 30)
             assert await read() == b"hello"
+
+
+def test_the_start_names_a_missing_service(tmp_path):
+    port = free_port()
+    with up(tmp_path, "--publish", f"openstack/keystoen={port}") as (_, process):
+        line = next(line for line in process.stderr if line.startswith("published: "))
+    assert f"openstack/keystoen on 127.0.0.1:{port}, but this Service does not exist" in line

@@ -47,7 +47,10 @@ def import_files(files: Sequence[str], options: ImportOptions, notes: list[str] 
         if settings is not None and len(sources) > 1 and not ldap.is_ldap(settings):
             has_ldap = any(section == "ldap" for section, _ in settings)
             effect = "Keystone does not use its [ldap] options" if has_ldap else "the domain needs no LDAP backend"
-            notes.append(f"{source.label}: skipped: [identity] driver is not ldap, so {effect}")
+            why = f"[identity] driver is not ldap, so {effect}"
+            notes.append(
+                f"{source.label}: skipped: {why}" + (f" ({ldap.describe_driver(settings)})" if has_ldap else "")
+            )
             continue
         result = _import_mapping(source, options) if settings is None else _import_domain(source, settings, options)
         if other := next((name for name, found in results.items() if found.key == result.key), None):

@@ -217,6 +217,8 @@ async def _until_stopped(stop: asyncio.Event, operator: Operator, node: Node, ku
 
     def announce() -> None:
         click.echo(f"kubeconfig: {kubeconfig}")
+        for line in node.traffic.describe_publications():
+            click.echo(line, err=True)
         if sys.stdout.isatty():
             click.echo(
                 f"next: export KUBECONFIG={kubeconfig} in another terminal; Ctrl-C here stops everything in order"

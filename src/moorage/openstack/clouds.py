@@ -63,4 +63,6 @@ def _check_syntax() -> None:
         except yaml.YAMLError as error:
             mark = getattr(error, "problem_mark", None)
             where = f"{file}:{mark.line + 1}" if mark else file
+            if "character '\\t'" in (getattr(error, "problem", None) or ""):  # other problems quote the file
+                raise InputError(where, "is not valid YAML: it has a tab", "Indent with spaces") from None
             raise InputError(where, "is not valid YAML", "Correct the syntax there") from None

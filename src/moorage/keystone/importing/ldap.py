@@ -37,6 +37,18 @@ def is_ldap(settings: Settings) -> bool:
     return driver is not None and driver.value in LDAP_DRIVERS
 
 
+def describe_driver(settings: Settings) -> str:
+    """Show the driver as Keystone reads it, except for continuation lines, which may have a password."""
+    driver = settings.get(("identity", "driver"))
+    if driver is None:
+        return "it is not set"
+    if "\n" in driver.value:
+        return "the next line is indented, so Keystone reads it as part of the value"
+    if re.search(r"[#;]", driver.value):
+        return f"it is {driver.value!r}; Keystone reads a comment only on a line of its own"
+    return f"it is {driver.value!r}"
+
+
 def certificates_in(text: str) -> str:
     """Keep only the certificates of a PEM file, which may also contain a private key."""
     return "".join(f"{found}\n" for found in _CERTIFICATE.findall(text.replace("\r\n", "\n")))
@@ -46,7 +58,7 @@ def convert(file: str, settings: Settings, result: Imported, read_file: ReadFile
     """Fill in `result`, or raise InputError if Keystone would not use the file as an LDAP domain."""
     if not is_ldap(settings):
         fix = "Only LDAP domains can be imported. Without this option, Keystone uses its SQL database"
-        raise InputError(file, "[identity] driver is not ldap", fix)
+        raise InputError(file, f"[identity] driver is not ldap ({describe_driver(settings)})", fix)
     values = _known_values(settings, result)
     for name, expected in unreadable(values):
         raise InputError(settings["ldap", name].place(file), f"Keystone cannot read {name}", f"It expects {expected}")

@@ -6,6 +6,7 @@ Backends are read from the same cache as pod workers use, so a terminating pod g
 from __future__ import annotations
 
 import asyncio
+import difflib
 import errno
 import itertools
 from collections.abc import Callable, Sequence
@@ -107,6 +108,18 @@ class ServiceProxy:
             except OSError as error:
                 why, fix = _PUBLISH_ERRORS.get(error.errno or 0, (f"cannot be bound: {error.strerror or error}", ""))
                 raise ExternalError(f"--publish {item}", f"{item.address} {why}", fix) from error
+
+    def describe_publications(self) -> list[str]:
+        """Return a line per published address. A Service may be created later, so a missing one is only reported."""
+        existing = [str(key_of(service)) for service in self.api.list(SERVICES)]
+        lines = []
+        for item in self.publications:
+            line = f"published: {item.service} on {item.address}"
+            if str(item.service) not in existing:
+                similar = difflib.get_close_matches(str(item.service), existing, n=1, cutoff=0.8)
+                line += ", but this Service does not exist yet" + (f"; did you mean {similar[0]}?" if similar else "")
+            lines.append(line)
+        return lines
 
     async def resume(self) -> None:
         """Start proxying to the pods that a previous node left running, without writing to the API."""
