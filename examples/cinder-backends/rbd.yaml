@@ -1,6 +1,6 @@
 # First store the key:
 #   ceph auth get-key client.cinder |
-#     kubectl -n openstack create secret generic ceph-client-cinder --from-file=userKey=/dev/stdin
+#     moorage secret create ceph-client-cinder -n openstack --from-file userKey=-
 apiVersion: cinder.openstack.c5c3.io/v1alpha1
 kind: CinderBackend
 metadata:

@@ -10,7 +10,6 @@ from tests.docs.commands import CINDER, ROOT, commands
 from tests.docs.reader import Reader, copy
 from tests.e2e.one_machine.machine import machine
 from tests.real.glance import OpenStackClient, environment
-from tests.real.kubectl import MACHINE
 from tests.real.volumes import VolumeClient
 
 from moorage.cinder.backend.report import REASONS, SERVICE_UP
@@ -19,7 +18,6 @@ from moorage.demo.servers.ceph import ceph
 
 @pytest.mark.e2e
 @pytest.mark.timeout(1200)
-@pytest.mark.skipif(not MACHINE.exists(), reason="the pages need kubectl")
 def test_page_commands_succeed(tmp_path):
     export, checkout = tmp_path / "export", copy(tmp_path)
     export.mkdir()

@@ -94,11 +94,11 @@ async def _manual_steps(command: str, running: FederatedMachine, on: Cloud) -> N
             if name == CORP:
                 await running.register(on)
             assert await running.federated_keystone.token_of(name)
-        case [*_, "moorage.internal/saml-sp-rollover=stage", "--overwrite"]:
+        case [*_, "--step", "stage"]:
             await on.until(resources.SECRETS, SP_METADATA, lambda obj: _certificates(obj) == 2)
             await running.register(on)
             assert await running.federated_keystone.token_of(CORP)
-        case [*_, "moorage.internal/saml-sp-rollover=switch", "--overwrite"]:
+        case [*_, "--step", "switch"]:
             await on.until(resources.SECRETS, SP_METADATA, lambda obj: _certificates(obj) == 1)
             await on.until(BACKEND, CORP, holds("Ready"))
             await running.register(on)

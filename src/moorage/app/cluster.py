@@ -70,6 +70,12 @@ def kind_named(name: str) -> Kind[Any]:
     raise InputError(name, "not a Moorage kind", f"Use one of {known}")
 
 
+def moorage_kinds() -> tuple[str, ...]:
+    from moorage.app.systems import KINDS
+
+    return tuple(kind.kind for kind in KINDS)
+
+
 def resource_named(name: str) -> ResourceType:
     """Find a Moorage kind or a common built-in one, or raise InputError."""
     from moorage.kube import resources

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from moorage.app.cluster import label_of
+from moorage.app.selection import Named, read
 from moorage.app.tree import read_tree
 from moorage.app.waiting import objects, retrying
 from moorage.core import selectors
@@ -15,12 +16,13 @@ from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 from moorage.keystone.backend.reference import is_external
 from moorage.kube.client import Client
-from moorage.kube.errors import ApiError, ConnectionFailed, Forbidden, NotFound
+from moorage.kube.errors import ApiError, ConnectionFailed, Forbidden
 from moorage.kube.resources import DEPLOYMENTS, JOBS, PODS, STATEFUL_SETS
 from moorage.runtime.parsing import text_at
 
 _WITH_SELECTOR: Final = (DEPLOYMENTS, STATEFUL_SETS, JOBS)
 _WITH_PODS: Final = ("Keystone", "Cinder", "CinderBackend", "PocketIDInstance")
+KINDS_WITH_LOGS: Final = (*_WITH_PODS, "KeystoneIdentityBackend", *(item.kind for item in (*_WITH_SELECTOR, PODS)))
 
 
 class Source(NamedTuple):
@@ -141,10 +143,7 @@ class LogReader:
         if resource.kind not in (*_WITH_PODS, "KeystoneIdentityBackend") and resource not in (*_WITH_SELECTOR, PODS):
             kinds = ", ".join((*_WITH_PODS, "KeystoneIdentityBackend", "deployment", "statefulset", "job"))
             raise InputError(resource.kind, "this kind has no pods", f"Use {kinds} or pod")
-        try:
-            root = await self.client.get(resource, key)
-        except NotFound as error:
-            raise RefusedError(f"{resource.kind} {key}", "does not exist", "Name another namespace with -n") from error
+        root = await read(self.client, Named(resource, key))
         if resource == PODS:
             return [root]
         if resource in _WITH_SELECTOR:

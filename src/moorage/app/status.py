@@ -78,6 +78,21 @@ def state_of(obj: JsonObject) -> State:
     return State(obj["kind"], key.namespace, key.name, is_ready, reason, message, since, stored, service)
 
 
+def with_rollout_condition(deployment: JsonObject) -> JsonObject:
+    """Give a Deployment one condition, Ready, which is True once only updated and available pods are left."""
+    status, desired = deployment.get("status") or {}, deployment["spec"].get("replicas", 1)
+    updated, available, total = (status.get(name, 0) for name in ("updatedReplicas", "availableReplicas", "replicas"))
+    done = updated == available == total == desired
+    ready = {
+        "type": "Ready",
+        "status": str(done),
+        "reason": "RolledOut" if done else "RollingOut",
+        "message": f"{updated} of {desired} pods updated, {available} of {total} available",
+        "lastTransitionTime": deployment["metadata"]["creationTimestamp"],
+    }
+    return {**deployment, "status": {**status, "conditions": [ready]}}
+
+
 def explanation(state: State) -> tuple[str, str]:
     """Return the reason and message to show, including a failed probe or the figures of a healthy volume service."""
     probe = next((item for item in state.conditions if item["type"] in _PROBES), None)

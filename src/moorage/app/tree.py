@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from moorage.app.selection import Named, read
 from moorage.app.status import explanation, state_of
 from moorage.cinder.types.backend import KIND as CINDER_BACKEND
 from moorage.cinder.types.backup_backend import KIND as BACKUP_BACKEND
 from moorage.cinder.workload.names import backend_label, bounded
-from moorage.core.errors import RefusedError
 from moorage.core.meta import JsonObject, Key, key_of, owners_of
 from moorage.keystone.backend.reference import EXTERNAL_KEYSTONES, is_external, keystone_key
 from moorage.keystone.service.retention import keystones_named_by, retention_of
@@ -37,11 +37,7 @@ async def read_tree(client: Client, resource: Any, key: Key) -> JsonObject:
         resources.NETWORK_POLICIES,
     )
 
-    try:
-        root = await client.get(resource, key)
-    except NotFound as error:
-        fix = "Name another namespace with -n; `moorage status -A` lists all resources"
-        raise RefusedError(f"{resource.kind} {key}", "does not exist", fix) from error
+    root = await read(client, Named(resource, key))
     candidates = await _bound(client, resource, key.namespace)
     for child_type in owned:
         candidates += await _listed(client, child_type, key.namespace)

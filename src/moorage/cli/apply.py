@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 import click
 
 from moorage.app.cluster import Target, with_client
-from moorage.cli.manifest_input import filename_option, read_manifests
+from moorage.cli.manifest_input import filename_option, optional_paths_argument, read_manifests
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option
 from moorage.core.printable import printable
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 @click.command("apply")
-@click.argument("paths", nargs=-1, help="Files, directories, or - for standard input.")
+@optional_paths_argument
 @filename_option
 @click.option("--dry-run", is_flag=True, help="Validate and show the outcome, but change nothing.")
 @namespace_option

@@ -5,26 +5,32 @@ from __future__ import annotations
 import click
 
 from moorage.app.cluster import Target, with_client
+from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument
 from moorage.cli.options import (
     Output,
     context_option,
     kubeconfig_option,
     namespace_option,
     output_option,
-    paths_argument,
 )
 from moorage.cli.output import print_json
 from moorage.core.printable import printable
 
 
 @click.command("diff")
-@paths_argument
+@optional_paths_argument
+@filename_option
 @output_option
 @namespace_option
 @kubeconfig_option
 @context_option
 def command(
-    paths: tuple[str, ...], output: Output, namespace: str | None, kubeconfig: str | None, context: str | None
+    paths: tuple[str, ...],
+    filenames: tuple[str, ...],
+    output: Output,
+    namespace: str | None,
+    kubeconfig: str | None,
+    context: str | None,
 ) -> None:
     """Show what applying manifests would change.
 
@@ -37,7 +43,7 @@ def command(
     from moorage.runtime import manifests
 
     notes: list[manifests.Note] = []
-    found = manifests.read(paths, notes)
+    found = manifests.read(all_paths(filenames, paths), notes)
     for note in notes:
         click.echo(printable(str(note)), err=True)
     lines, refused, warnings = with_client(

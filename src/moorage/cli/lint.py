@@ -6,10 +6,10 @@ import json
 
 import click
 
+from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument
 from moorage.cli.options import (
     Output,
     output_option,
-    paths_argument,
 )
 from moorage.cli.output import check_summary
 from moorage.core.errors import InputError
@@ -17,11 +17,14 @@ from moorage.core.printable import printable
 
 
 @click.command("lint")
-@paths_argument
+@optional_paths_argument
+@filename_option
 @click.option("--old", multiple=True, help="Stored objects. A manifest with the same name is checked as an update.")
 @click.option("--strict", is_flag=True, help="Treat warnings as errors.")
 @output_option
-def command(paths: tuple[str, ...], old: tuple[str, ...], strict: bool, output: Output) -> None:
+def command(
+    paths: tuple[str, ...], filenames: tuple[str, ...], old: tuple[str, ...], strict: bool, output: Output
+) -> None:
     """Validate manifests without a server.
 
     Applies the schema, defaults, CEL rules and admission rules, including conflicts between resources, and the API
@@ -34,7 +37,7 @@ def command(paths: tuple[str, ...], old: tuple[str, ...], strict: bool, output: 
     from moorage.runtime.offline import unreadable
 
     try:
-        result = lint_files(paths, old)
+        result = lint_files(all_paths(filenames, paths), old)
     except InputError as error:
         if output is Output.json:
             click.echo(json.dumps(unreadable(str(error)), ensure_ascii=False))

@@ -6,8 +6,10 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import Target, key_named, resource_named, with_client
-from moorage.cli.options import context_option, kind_argument, kubeconfig_option, name_argument, namespace_option
+from moorage.app.cluster import resource_named, with_client
+from moorage.app.selection import Selection
+from moorage.cli.output import print_note
+from moorage.cli.selection import resource_arguments
 from moorage.core.printable import printable
 
 if TYPE_CHECKING:
@@ -15,24 +17,11 @@ if TYPE_CHECKING:
 
 
 @click.command("logs")
-@kind_argument
-@name_argument
+@resource_arguments(short_filename=False)
 @click.option("--container", "-c", help="Show only this container. Default: all.")
 @click.option("--tail", type=click.IntRange(min=0), metavar="N", help="Show only the last N lines of each container.")
 @click.option("--follow", "-f", is_flag=True, help="Keep printing new lines, including those of new pods.")
-@namespace_option
-@kubeconfig_option
-@context_option
-def command(
-    kind: str,
-    name: str,
-    container: str | None,
-    tail: int | None,
-    follow: bool,
-    namespace: str | None,
-    kubeconfig: str | None,
-    context: str | None,
-) -> None:
+def command(selection: Selection, container: str | None, tail: int | None, follow: bool) -> None:
     """Print the logs of a resource's pods.
 
     KIND is Keystone, KeystoneIdentityBackend, Cinder, CinderBackend, PocketIDInstance, deployment, statefulset, job or
@@ -41,23 +30,17 @@ def command(
 
     Example:  moorage logs Keystone keystone -n openstack --tail 20
     """
-    from moorage.app.logs import LogReader
+    from moorage.app.logs import KINDS_WITH_LOGS, LogReader
 
-    resource = resource_named(kind)
+    if selection.kind:
+        resource_named(selection.kind)
 
     async def work(client: Client, where: str) -> None:
-        reader = LogReader(
-            client,
-            resource,
-            key_named(resource, where, name),
-            container,
-            tail,
-            line=_print_line,
-            note=lambda text: click.echo(printable(f"note: {text}"), err=True),
-        )
+        named = await selection.one(client, where, kinds=KINDS_WITH_LOGS if selection.manifests else None, search=True)
+        reader = LogReader(client, *named, container, tail, line=_print_line, note=print_note)
         await (reader.follow() if follow else reader.read())
 
-    with_client(Target(kubeconfig, context, namespace), work)
+    with_client(selection.target, work)
 
 
 def _print_line(text: str) -> None:

@@ -1,9 +1,9 @@
-"""The manifests that `apply` and `delete` read."""
+"""The manifests that commands read."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 import click
 
@@ -13,15 +13,23 @@ from moorage.core.printable import printable
 if TYPE_CHECKING:
     from moorage.runtime.manifests import Manifest
 
-filename_option = click.option(
-    "--filename",
-    "-f",
-    "filenames",
-    multiple=True,
-    metavar="PATH",
-    type=click.Path(readable=False),
-    help="A file, a directory, or - for standard input. Can be repeated.",
-)
+_FILENAME: dict[str, Any] = {
+    "multiple": True,
+    "metavar": "PATH",
+    "type": click.Path(readable=False),
+    "help": "A file, a directory, or - for standard input. Can be repeated.",
+}
+filename_option = click.option("--filename", "-f", "filenames", **_FILENAME)
+long_filename_option = click.option("--filename", "filenames", **_FILENAME)
+"""For `logs`, where -f means --follow."""
+optional_paths_argument = click.argument("paths", nargs=-1, help="Files, directories, or - for standard input.")
+
+
+def all_paths(filenames: tuple[str, ...], paths: tuple[str, ...]) -> tuple[str, ...]:
+    """Join the paths given with and without -f, or raise UsageError if there is none."""
+    if not filenames and not paths:
+        raise click.MissingParameter(param_hint="'PATHS...'", param_type="argument")
+    return (*filenames, *paths)
 
 
 def read_manifests(paths: Sequence[str]) -> list[Manifest]:

@@ -47,8 +47,6 @@ class Output(enum.StrEnum):
 
 
 paths_argument = click.argument("paths", nargs=-1, required=True, help="Files, directories, or - for standard input.")
-kind_argument = click.argument("kind", help="Kind of the resource, such as Keystone.")
-name_argument = click.argument("name", help="Name of the resource.")
 output_option = click.option("--output", "-o", type=click.Choice(Output), default=Output.text, help="Output format.")
 data_option = click.option(
     "--data", default="~/.local/share/moorage", help="Directory for the database, keys, volumes and logs."

@@ -3,6 +3,10 @@
 from __future__ import annotations
 
 import json
+import os
+import shutil
+import sys
+import textwrap
 from collections.abc import Sequence
 from datetime import UTC, datetime
 from typing import Any
@@ -12,12 +16,46 @@ import click
 from moorage.core.durations import format_age
 from moorage.core.printable import printable
 
+_MESSAGE_WIDTH = 40
+
 
 def print_table(header: tuple[str, ...], rows: Sequence[tuple[str, ...]]) -> None:
     widths = [max(len(row[i]) for row in [header, *rows]) for i in range(len(header))]
     for row in [header, *rows]:
         line = "  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True))
         click.echo(printable(line).rstrip())
+
+
+def print_wrapped_table(header: tuple[str, ...], rows: Sequence[tuple[str, ...]], colours: Sequence[str]) -> None:
+    """Print a table whose last column is a message.
+
+    On a terminal, each row has its colour, and messages wrap at words. They go below the row if the column is narrow.
+    """
+    if not sys.stdout.isatty():
+        print_table(header, rows)
+        return
+    rows = [tuple(map(printable, row)) for row in rows]
+    widths = [max(len(row[i]) for row in [header, *rows]) for i in range(len(header) - 1)]
+    start, columns = sum(widths) + 2 * len(widths), shutil.get_terminal_size().columns
+    beside = columns - start >= _MESSAGE_WIDTH
+    indent = " " * (start if beside else 2)
+    plain = bool(os.environ.get("NO_COLOR")) or os.environ.get("TERM") == "dumb"
+    for (*cells, message), colour in zip([header, *rows], ["", *colours], strict=True):
+        lead = "  ".join(cell.ljust(width) for cell, width in zip(cells, widths, strict=True))
+        lines = textwrap.wrap(message, max(1, columns - len(indent)), break_long_words=False, break_on_hyphens=False)
+        first = f"  {lines.pop(0)}" if beside and lines else ""
+        lead = lead if first else lead.rstrip()
+        click.echo((click.style(lead, fg=colour) if colour and not plain else lead) + first)
+        for line in lines if colour else ():
+            click.echo(indent + line)
+
+
+def print_note(text: str) -> None:
+    click.echo(printable(f"note: {text}"), err=True)
+
+
+def print_warning(text: str) -> None:
+    click.echo(printable(f"warning: {text}"), err=True)
 
 
 def print_json(value: Any) -> None:

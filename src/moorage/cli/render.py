@@ -6,21 +6,24 @@ from pathlib import Path
 
 import click
 
+from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument
 from moorage.cli.options import (
     Output,
     output_option,
-    paths_argument,
 )
 from moorage.cli.output import print_json
 from moorage.core.printable import printable
 
 
 @click.command("render")
-@paths_argument
+@optional_paths_argument
+@filename_option
 @click.option("--out", type=click.Path(path_type=Path), required=True, help="Directory to write to.")
 @click.option("--document", multiple=True, metavar="URL=FILE", help="Use FILE in place of the metadata at URL.")
 @output_option
-def command(paths: tuple[str, ...], out: Path, document: tuple[str, ...], output: Output) -> None:
+def command(
+    paths: tuple[str, ...], filenames: tuple[str, ...], out: Path, document: tuple[str, ...], output: Output
+) -> None:
     """Write the objects and files that manifests produce.
 
     Needs no server. Objects go to OUT/<namespace>/<kind>/<name>.yaml, and the files in their ConfigMaps and Secrets to
@@ -37,7 +40,7 @@ def command(paths: tuple[str, ...], out: Path, document: tuple[str, ...], output
     from moorage.app.render import render_files
     from moorage.core.meta import key_of
 
-    result = render_files(paths, out, document)
+    result = render_files(all_paths(filenames, paths), out, document)
     for note in result.notes:
         click.echo(printable(str(note)), err=True)
     for finding in result.warnings:

@@ -6,62 +6,76 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import Target, with_client
-from moorage.app.status import State, explanation, idle_since, nothing_declared, states
+from moorage.app.cluster import kind_named, moorage_kinds, with_client
+from moorage.app.selection import Selection, read
+from moorage.app.status import State, explanation, idle_since, nothing_declared, state_of, states
 from moorage.cli.options import (
     Output,
     all_namespaces_option,
-    context_option,
-    kubeconfig_option,
-    namespace_option,
     output_option,
 )
-from moorage.cli.output import age, print_json, print_table
+from moorage.cli.output import age, print_json, print_wrapped_table
+from moorage.cli.selection import resource_arguments
 
 if TYPE_CHECKING:
+    from collections.abc import Awaitable, Callable
+
     from moorage.kube.client import Client
 
 
 @click.command("status")
+@resource_arguments(required=False)
 @click.option(
     "--watch", "-w", is_flag=True, help="Print again whenever something changes. Reconnects if the server restarts."
 )
 @output_option
-@namespace_option
 @all_namespaces_option
-@kubeconfig_option
-@context_option
-def command(
-    watch: bool, output: Output, namespace: str | None, everywhere: bool, kubeconfig: str | None, context: str | None
-) -> None:
+def command(selection: Selection, watch: bool, output: Output) -> None:
     """Show whether each resource is ready and, if not, why.
 
-    Exits with status 1 if a resource is not ready, or if the disk is full in one-machine mode.
+    Shows the whole namespace, unless you give a kind, one resource or manifests. Exits with status 1 if a resource
+    is not ready, or if the disk is full in one-machine mode.
 
     Example:  moorage status -A
     """
-    target = Target(kubeconfig, context, namespace, everywhere)
+    if selection.target.everywhere and (selection.name is not None or selection.manifests):
+        raise click.UsageError("-A shows whole kinds, so give no name and no -f")
+    kind = kind_named(selection.kind).kind if selection.kind else ""
 
     async def show(client: Client, where: str) -> list[State]:
-        found = await states(client, where)
-        _print(found, output, "" if found else await nothing_declared(client, where))
+        named = []
+        if selection.name is not None or selection.manifests:
+            named = await selection.resolve(client, where, kinds=moorage_kinds(), search=True)
+            namespaces = {item.key.namespace for item in named}
+            where = namespaces.pop() if len(namespaces) == 1 else ""
+
+        async def current() -> list[State]:
+            if named:
+                return [state_of(await read(client, item)) for item in named]
+            return [state for state in await states(client, where) if kind in ("", state.kind)]
+
+        found = await current()
+        nothing = f"no {kind} is declared here" if kind else "" if found else await nothing_declared(client, where)
+        _print(found, output, nothing)
         if found and (since := await idle_since(client)):
             stale = f"the operator in moorage-system last renewed its Lease {age(since)} ago"
             click.echo(f"warning: {stale}, so these statuses may be out of date; check its pods", err=True)
         if watch:
-            await _watch(client, where, found, output)
+            await _watch(client, where, current, found, output)
         return found
 
     async def look(client: Client, where: str) -> tuple[list[State], str]:
         return await show(client, where), await _full_disk(client)
 
-    found, full = with_client(target, look)
+    found, full = with_client(selection.target, look)
     if full:
         click.echo(f"warning: {full}", err=True)
     raise click.exceptions.Exit(0 if not full and all(state.ready for state in found) else 1)
 
 
-async def _watch(client: Client, namespace: str, shown: list[State], output: Output) -> None:
+async def _watch(
+    client: Client, namespace: str, current: Callable[[], Awaitable[list[State]]], shown: list[State], output: Output
+) -> None:
     from moorage.app.waiting import changes, retrying
 
     connected = True
@@ -73,7 +87,7 @@ async def _watch(client: Client, namespace: str, shown: list[State], output: Out
         connected = False
 
     async for _ in changes(client, namespace, lost):
-        fresh = await retrying(lambda: states(client, namespace), lost)
+        fresh = await retrying(current, lost)
         if not connected:
             click.echo("reconnected", err=True)
         connected = True
@@ -102,4 +116,5 @@ def _print(found: list[State], output: Output, nothing: str = "") -> None:
         click.echo(nothing or "nothing is declared here any more")
         return
     rows = [(s.kind, s.namespace, s.name, "yes" if s.ready else "no", age(s.since), *explanation(s)) for s in found]
-    print_table(("KIND", "NAMESPACE", "NAME", "READY", "SINCE", "REASON", "MESSAGE"), rows)
+    colours = ["red" if not s.ready else "yellow" if explanation(s)[0] != s.reason else "green" for s in found]
+    print_wrapped_table(("KIND", "NAMESPACE", "NAME", "READY", "SINCE", "REASON", "MESSAGE"), rows, colours)

@@ -6,33 +6,24 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import Target, kind_named, with_client
+from moorage.app.cluster import kind_named, moorage_kinds, with_client
+from moorage.app.selection import Selection
 from moorage.cli.options import (
     Output,
-    context_option,
-    kind_argument,
-    kubeconfig_option,
-    name_argument,
-    namespace_option,
     output_option,
 )
 from moorage.cli.output import age, print_json
-from moorage.core.meta import JsonObject, Key
+from moorage.cli.selection import resource_arguments
+from moorage.core.meta import JsonObject
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
 
 
 @click.command("tree")
-@kind_argument
-@name_argument
+@resource_arguments()
 @output_option
-@namespace_option
-@kubeconfig_option
-@context_option
-def command(
-    kind: str, name: str, output: Output, namespace: str | None, kubeconfig: str | None, context: str | None
-) -> None:
+def command(selection: Selection, output: Output) -> None:
     """Show a resource's conditions, children and events.
 
     The backends of a Cinder and the resources bound to a PocketIDInstance are shown too.
@@ -41,16 +32,19 @@ def command(
     """
     from moorage.app.tree import read_tree
 
-    resolved = kind_named(kind)
+    if selection.kind:
+        kind_named(selection.kind)
 
-    async def gather(client: Client, where: str) -> JsonObject:
-        return await read_tree(client, resolved.resource, Key(where, name))
+    async def gather(client: Client, where: str) -> list[JsonObject]:
+        found = await selection.resolve(client, where, kinds=moorage_kinds(), search=True)
+        return [await read_tree(client, *named) for named in found]
 
-    found = with_client(Target(kubeconfig, context, namespace), gather)
+    trees = with_client(selection.target, gather)
     if output is Output.json:
-        print_json(found)
+        print_json(trees if selection.manifests else trees[0])
         return
-    _print(found)
+    for tree in trees:
+        _print(tree)
 
 
 def _print(root: JsonObject) -> None:

@@ -7,21 +7,18 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.app.cluster import Target, condition_named, kind_named, with_client
-from moorage.app.status import explanation, state_of, unmet_probes
+from moorage.app.cluster import condition_named, kind_named, moorage_kinds, with_client
+from moorage.app.selection import Named, Selection, namespace_hint
+from moorage.app.status import explanation, state_of, unmet_probes, with_rollout_condition
 from moorage.cli.options import (
     Output,
-    context_option,
-    kind_argument,
-    kubeconfig_option,
-    name_argument,
-    namespace_option,
     output_option,
     positive_seconds,
 )
-from moorage.cli.output import print_json
+from moorage.cli.output import print_json, print_note
+from moorage.cli.selection import resource_arguments
 from moorage.core import conditions
-from moorage.core.errors import RefusedError
+from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.core.printable import printable
 
@@ -30,49 +27,57 @@ if TYPE_CHECKING:
 
 
 @click.command("wait")
-@kind_argument
-@name_argument
+@resource_arguments()
 @click.option("--for", "condition", default="Ready", help="Condition that must become True.")
 @click.option("--timeout", default="5m", help="How long to wait, such as 90s or 5m.")
 @output_option
-@namespace_option
-@kubeconfig_option
-@context_option
-def command(
-    kind: str,
-    name: str,
-    condition: str,
-    timeout: str,
-    output: Output,
-    namespace: str | None,
-    kubeconfig: str | None,
-    context: str | None,
-) -> None:
+def command(selection: Selection, condition: str, timeout: str, output: Output) -> None:
     """Wait for a condition and show the progress.
 
-    Reconnects if the server restarts.
+    With -f, waits for every Moorage resource in the manifests that has the condition. A Deployment is Ready once its
+    rollout has finished. Reconnects if the server restarts.
 
     Example:  moorage wait KeystoneIdentityBackend planetexpress -n openstack --timeout 5m
     """
     import asyncio
 
     seconds = positive_seconds("--timeout", timeout)
-    resolved = kind_named(kind)
-    condition = condition_named(resolved, condition)
-    progress = Progress(f"{condition} did not become True within {timeout}", quiet=output is Output.json)
+    awaited = _awaited(selection.kind, condition)
 
-    async def follow(client: Client, where: str) -> None:
+    async def follow(client: Client, where: str) -> list[JsonObject]:
+        deadline, states = asyncio.get_running_loop().time() + seconds, []
+        for named in await selection.resolve(client, where, kinds=awaited):
+            type_ = awaited[named.resource.kind]
+            progress = Progress(f"{type_} did not become True within {timeout}", quiet=output is Output.json)
+            try:
+                async with asyncio.timeout_at(deadline):
+                    await _follow(client, *named, type_, progress)
+            except TimeoutError as error:
+                fix = "`moorage status` and `moorage tree` show more"
+                message = progress.message.removeprefix(f"{named.key}: ").rstrip("?")
+                raise RefusedError(f"gave up after {timeout}: {named}", message, fix) from error
+            states += [state_of(progress.last).to_wire()] if progress.last else []
+        return states
+
+    states = with_client(selection.target, follow)
+    if output is Output.json:
+        print_json(states if selection.manifests else states[0])
+
+
+def _awaited(kind: str, condition: str) -> dict[str, str]:
+    """Map each kind to wait for to its spelling of the condition, or raise InputError."""
+    if kind.lower() in ("deploy", "deployment", "deployments") and condition.lower() == "ready":
+        return {"Deployment": "Ready"}
+    found = {}
+    for candidate in map(kind_named, [kind] if kind else moorage_kinds()):
         try:
-            async with asyncio.timeout(seconds):
-                await _follow(client, resolved.resource, Key(where, name), condition, progress)
-        except TimeoutError as error:
-            fix = "`moorage status` and `moorage tree` show more"
-            message = progress.message.removeprefix(f"{where}/{name}: ").rstrip("?")
-            raise RefusedError(f"gave up after {timeout}: {resolved.kind} {where}/{name}", message, fix) from error
-
-    with_client(Target(kubeconfig, context, namespace), follow)
-    if output is Output.json and progress.last is not None:
-        print_json(state_of(progress.last).to_wire())
+            found[candidate.kind] = condition_named(candidate, condition)
+        except InputError:
+            if kind:
+                raise
+    if not found:
+        raise InputError(f"--for {condition}", "no kind has this condition", "`moorage tree` lists the conditions")
+    return found
 
 
 @dataclass
@@ -97,9 +102,12 @@ async def _follow(client: Client, resource: ResourceType, key: Key, condition: s
     def lost(error: Exception) -> None:
         progress.report(f"{key}: reconnecting: {getattr(error, 'why', '') or error}")
 
-    async for obj in until(client, resource, key, lost):
-        progress.last = obj
+    async for stored in until(client, resource, key, lost):
+        progress.last = obj = with_rollout_condition(stored) if stored and resource.kind == "Deployment" else stored
         progress.report(f"{key}: does not exist" if obj is None else _line(obj, condition))
+        # The object may still be created here, so one in another namespace must not end the wait.
+        if obj is None and (hint := await namespace_hint(client, Named(resource, key))):
+            print_note(hint)
         if obj is not None and _holds(obj, condition):
             return
 

@@ -278,10 +278,11 @@ class Client:
         path: str,
         *,
         body: JsonObject | None = None,
+        accept: str = "application/json",
     ) -> Any:
         """Send a request to any path, such as `/version`, and return the decoded response."""
         named = self._managed if method in ("POST", "PUT", "PATCH") else {}
-        request = Request(method, path, path, named, body)
+        request = Request(method, path, path, named, body, accept=accept)
         return await (self._call(request) if method == "GET" else self._write(request))
 
     async def logs(

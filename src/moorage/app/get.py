@@ -1,0 +1,78 @@
+"""Read stored objects for display, without their secret values."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from moorage.app.redaction import HIDDEN, without_secrets
+from moorage.core.errors import InputError, RefusedError
+from moorage.core.meta import JsonObject, Key, ResourceType, key_of
+
+if TYPE_CHECKING:
+    from moorage.kube.client import Client
+
+_AS_TABLE: Final = "application/json;as=Table;v=v1;g=meta.k8s.io"
+
+
+class Table(NamedTuple):
+    header: tuple[str, ...]
+    rows: list[tuple[str, ...]]
+
+
+async def read_table(client: Client, resource: ResourceType, keys: Sequence[Key], *, wide: bool) -> Table:
+    """Read the server's own columns. A key without a name is a namespace, or all of them if that is empty too."""
+    tables = [await client.raw("GET", resource.path(*key), accept=_AS_TABLE) for key in keys]
+    columns = tables[0]["columnDefinitions"]
+    shown = [index for index, column in enumerate(columns) if wide or not column.get("priority")]
+    rows = [
+        (key_of(row["object"]).namespace, *(_cell(row["cells"][index]) for index in shown))
+        for table in tables
+        for row in table["rows"] or ()
+    ]
+    header = ("NAMESPACE", *(columns[index]["name"].upper() for index in shown))
+    namespaces = {key.namespace for key in keys}
+    start = 0 if resource.namespaced and ("" in namespaces or len(namespaces) > 1) else 1
+    return Table(header[start:], [row[start:] for row in rows])
+
+
+def _cell(value: object) -> str:
+    return "" if value is None else str(value)
+
+
+def without_managed_fields(obj: JsonObject) -> JsonObject:
+    return {**obj, "metadata": {name: value for name, value in obj["metadata"].items() if name != "managedFields"}}
+
+
+def with_secrets_hidden(obj: JsonObject) -> JsonObject:
+    """Hide a Secret's values, and whatever looks like a secret in another object.
+
+    Tools copy a Secret's current and earlier values into annotations, some of them compressed, so all are hidden.
+    """
+    meta = dict(obj["metadata"])
+    if (obj["apiVersion"], obj["kind"]) == ("v1", "Secret"):
+        if "annotations" in meta:
+            meta["annotations"] = dict.fromkeys(meta["annotations"], HIDDEN)
+        data = {"data": dict.fromkeys(obj["data"], HIDDEN)} if obj.get("data") else {}
+        return {**obj, "metadata": meta, **data}
+    hidden: JsonObject = without_secrets(obj)
+    if "annotations" in meta:
+        meta["annotations"] = hidden["metadata"]["annotations"]
+    if isinstance(status := obj.get("status"), dict) and "conditions" in status:  # `moorage status` prints them too
+        hidden["status"]["conditions"] = status["conditions"]
+    return hidden | {"metadata": meta}
+
+
+def value_of(obj: JsonObject, key: str) -> bytes:
+    """Return one decoded value of a Secret or ConfigMap, or raise an error that lists the keys."""
+    if obj["kind"] not in ("Secret", "ConfigMap"):
+        raise InputError("--key", f"a {obj['kind']} has no keys", "Name a Secret or a ConfigMap, or use -o yaml")
+    plain = (obj.get("data") or {}) if obj["kind"] == "ConfigMap" else {}
+    encoded = obj.get("binaryData" if obj["kind"] == "ConfigMap" else "data") or {}
+    if key in plain:
+        return str(plain[key]).encode()
+    if key in encoded:
+        return base64.b64decode(encoded[key] or "")
+    known = ", ".join(sorted({*plain, *encoded})) or "none"
+    raise RefusedError(f"{obj['kind']} {key_of(obj)}", f"has no key {key}", f"Its keys: {known}")

@@ -1,0 +1,98 @@
+"""Ask controllers for a reconcile, a rotation or a forced rollout, through the annotations that they watch."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from datetime import UTC, datetime
+from typing import Final, NamedTuple
+
+from moorage.app.keystone_lookup import find_keystone
+from moorage.app.selection import Named, read
+from moorage.core import conditions
+from moorage.core.edits import FORCE_ROLLOUT
+from moorage.core.errors import InputError, RefusedError
+from moorage.core.meta import JsonObject, Key
+from moorage.keystone.backend.ldap.probe import PROBE_AT
+from moorage.keystone.service.keys.repository import ROTATED_AT, WRITTEN_AT
+from moorage.keystone.types.backend import ROLLOVER, STAGE, SWITCH
+from moorage.kube.client import Client
+from moorage.kube.resources import SECRETS
+from moorage.pocketid.types.oidcclient import REFRESH, REGENERATE
+from moorage.runtime.parsing import text_at
+
+_REVISION: Final = re.compile(rf"{re.escape(FORCE_ROLLOUT)}=([\w-]+)")
+_LONG_AGO: Final = "2000-01-01T00:00:00Z"
+
+
+async def annotate(client: Client, named: Named, obj: JsonObject, changes: Mapping[str, str | None]) -> None:
+    """Set annotations on `obj`, and not on a later object of its name. None removes one."""
+    await client.patch(*named, {"metadata": {"uid": obj["metadata"]["uid"], "annotations": dict(changes)}})
+
+
+def _annotations(obj: JsonObject) -> Mapping[str, str]:
+    return obj["metadata"].get("annotations") or {}
+
+
+async def request_reconcile(client: Client, named: Named) -> None:
+    """Any changed annotation starts a reconcile. This one also repeats probes, logins and metadata requests."""
+    obj = await read(client, named)
+    changes = {PROBE_AT: datetime.now(UTC).isoformat()}
+    if named.resource.kind == "PocketIDOIDCClient" and text_at(obj, "spec", "clientID").startswith("https://"):
+        changes[REFRESH] = "true"
+    await annotate(client, named, obj, changes)
+
+
+class Held(NamedTuple):
+    """A change that is held back, as the resource's condition describes it."""
+
+    revision: str
+    message: str
+
+
+def held_change(named: Named, obj: JsonObject) -> Held:
+    """Return the change that is held back now, or raise RefusedError."""
+    status = obj.get("status") or {}
+    if status.get("observedGeneration", 0) < obj["metadata"].get("generation", 0):
+        raise RefusedError(str(named), "its latest change has not been reconciled yet", "Try again in a moment")
+    failing = [item for item in conditions.from_wire(status.get("conditions")) if not item.is_true]
+    for item in sorted(failing, key=lambda item: item.type == "Ready"):  # Ready only repeats its cause
+        # The controller's sentence comes last, after any text from a directory or a manifest.
+        if revisions := _REVISION.findall(item.message):
+            return Held(revisions[-1], item.message)
+    raise RefusedError(str(named), "no change is held back", "`moorage status` shows its state")
+
+
+async def rotate_client_secret(client: Client, named: Named) -> str:
+    obj = await read(client, named)
+    if _annotations(obj).get(REGENERATE, "").startswith("true"):  # the value records the progress of that rotation
+        return "a rotation is already in progress"
+    await annotate(client, named, obj, {REGENERATE: "true"})
+    return "rotation requested; status.lastRotatedAt shows when it is done"
+
+
+async def rotate_keys(client: Client, named: Named, keys: str) -> str:
+    """Backdate the last rotation of a Keystone's `fernet` or `credential` keys."""
+    await read(client, named)
+    spec = (await find_keystone(client, *named.key)).spec
+    field, settings = ("fernet", spec.fernet) if keys == "fernet" else ("credentialKeys", spec.credential_keys)
+    if settings.suspend:
+        raise RefusedError(str(named), "rotation is suspended", f"Remove spec.{field}.suspend first")
+    secret = Named(SECRETS, Key(named.key.namespace, f"{named.key.name}-{keys}-keys"))
+    obj = await read(client, secret)
+    changes, before = {ROTATED_AT: _LONG_AGO}, _annotations(obj)
+    if WRITTEN_AT not in before and ROTATED_AT in before:  # the only record of when pods were last given new keys
+        changes[WRITTEN_AT] = before[ROTATED_AT]
+    await annotate(client, secret, obj, changes)
+    return f"rotation of the {keys} keys requested; two rotations are at least five minutes apart"
+
+
+async def roll_over_saml_key(client: Client, named: Named, step: str) -> str:
+    """Take one step, `stage`, `switch` or `cancel`, in replacing the service provider's key pair."""
+    obj = await read(client, named)
+    if text_at(obj, "spec", "type") != "SAML":
+        raise InputError(str(named), "is not a SAML backend", "To change its credentials, use `moorage secret update`")
+    if step != STAGE and _annotations(obj).get(ROLLOVER) != STAGE:
+        raise RefusedError(str(named), "has no staged key pair", "Start with --step stage")
+    await annotate(client, named, obj, {ROLLOVER: step if step in (STAGE, SWITCH) else None})
+    return f"{step} requested; register the output of `moorage keystone saml-metadata` again once it has changed"

@@ -1,0 +1,43 @@
+"""The `moorage annotate` command."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from moorage.app.cluster import with_client
+from moorage.app.selection import Selection, read
+from moorage.cli.output import print_warning
+from moorage.cli.selection import resource_arguments
+
+if TYPE_CHECKING:
+    from moorage.kube.client import Client
+
+
+@click.command("annotate")
+@resource_arguments()
+@click.option("--set", "pairs", multiple=True, metavar="KEY=VALUE", help="Set an annotation. Can be repeated.")
+@click.option("--remove", multiple=True, metavar="KEY", help="Remove an annotation. Can be repeated.")
+def command(selection: Selection, pairs: tuple[str, ...], remove: tuple[str, ...]) -> None:
+    """Set or remove annotations of one object.
+
+    Use it for the consent that a condition asks for, such as adopting existing objects. `moorage apply` keeps these
+    annotations.
+
+    Example:  moorage annotate PocketIDInstance/main -n pocket-id --set pocketid.internal/leave-objects=true
+    """
+    from moorage.app.triggers import annotate
+
+    if not (pairs or remove) or not all("=" in pair for pair in pairs):
+        raise click.UsageError("Give --set KEY=VALUE or --remove KEY")
+    changes: dict[str, str | None] = dict.fromkeys(remove)
+    changes |= {key: value for key, _, value in (pair.partition("=") for pair in pairs)}
+
+    async def work(client: Client, where: str) -> None:
+        client.observe_warnings(print_warning)
+        named = await selection.one(client, where)
+        await annotate(client, named, await read(client, named), changes)
+        click.echo(f"{named.label} annotated")
+
+    with_client(selection.target, work)

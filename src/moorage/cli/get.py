@@ -1,0 +1,108 @@
+"""The `moorage get` command."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from moorage.app.cluster import key_named, with_client
+from moorage.app.get import read_table, value_of, with_secrets_hidden, without_managed_fields
+from moorage.app.selection import Named, Selection, read, served_resource
+from moorage.cli.options import all_namespaces_option
+from moorage.cli.output import print_json, print_note, print_table
+from moorage.cli.selection import resource_arguments
+from moorage.core.meta import JsonObject, Key
+
+if TYPE_CHECKING:
+    from moorage.kube.client import Client
+
+
+@click.command("get")
+@resource_arguments(required=False)
+@all_namespaces_option
+@click.option(
+    "--output", "-o", type=click.Choice(["table", "wide", "yaml", "json"]), default="table", help="Output format."
+)
+@click.option("--show-secrets", is_flag=True, help="Include secret values in YAML and JSON.")
+@click.option("--key", help="Print only this value of a Secret or ConfigMap, decoded.")
+def command(selection: Selection, output: str, show_secrets: bool, key: str | None) -> None:
+    """Print one object, or all objects of a kind.
+
+    KIND is any kind that the server has. Without --show-secrets, YAML and JSON have `***` in place of the values and
+    annotations of Secrets, and of whatever looks like a password in other objects.
+
+    Example:  moorage get secret/keystone-admin -n openstack --key password
+    """
+    is_list = selection.name is None and not selection.manifests
+    if is_list and not selection.kind:
+        raise click.UsageError("Give KIND, KIND NAME or -f PATH")
+    if is_list and key is not None:
+        raise click.UsageError("--key needs the name of a Secret or ConfigMap")
+    if selection.target.everywhere and not is_list:
+        raise click.UsageError("-A lists a whole kind, so give only KIND")
+
+    async def work(client: Client, where: str) -> None:
+        if key is not None:
+            named = await selection.one(client, where, kinds=("Secret", "ConfigMap"), search=True)
+            click.echo(value_of(await read(client, named), key), nl=False)
+            return
+        found = (
+            [await _whole_kind(client, selection, where)]
+            if is_list
+            else await selection.resolve(client, where, search=True)
+        )
+        if output in ("table", "wide"):
+            await _print_tables(client, found, wide=output == "wide")
+            return
+        objects = [obj for named in found for obj in await _objects(client, named)]
+        _print_objects(objects, output, as_list=selection.name is None, show_secrets=show_secrets)
+
+    with_client(selection.target, work)
+
+
+async def _whole_kind(client: Client, selection: Selection, namespace: str) -> Named:
+    resource = await served_resource(client, selection.kind)
+    if namespace:
+        namespace = key_named(resource, namespace, "any").namespace
+    return Named(resource, Key(namespace, ""))
+
+
+async def _objects(client: Client, named: Named) -> list[JsonObject]:
+    if named.key.name:
+        return [await read(client, named)]
+    return list((await client.list(named.resource, named.key.namespace)).items)
+
+
+async def _print_tables(client: Client, found: list[Named], *, wide: bool) -> None:
+    from moorage.kube.errors import NotFound
+
+    for position, resource in enumerate(dict.fromkeys(named.resource for named in found)):
+        keys = [named.key for named in found if named.resource == resource]
+        try:
+            table = await read_table(client, resource, keys, wide=wide)
+        except NotFound:
+            for key in keys:
+                await _objects(client, Named(resource, key))  # names the missing one
+            raise
+        if position:
+            click.echo()
+        if table.rows:
+            print_table(*table)
+        else:
+            namespace = keys[0].namespace
+            print_note(f"no {resource.plural}" + (f" in namespace {namespace}; -A shows all" if namespace else ""))
+
+
+def _print_objects(objects: list[JsonObject], output: str, *, as_list: bool, show_secrets: bool) -> None:
+    from moorage.core.yamlwrite import dump_all
+
+    stored = [without_managed_fields(obj) for obj in objects]
+    shown = stored if show_secrets else [with_secrets_hidden(obj) for obj in stored]
+    if shown != stored:
+        print_note("values are hidden, so do not apply this output; --show-secrets includes them")
+    document = {"apiVersion": "v1", "kind": "List", "items": shown} if as_list else shown[0]
+    if output == "json":
+        print_json(document)
+    else:
+        click.echo(dump_all([document]), nl=False)

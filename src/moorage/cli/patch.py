@@ -1,0 +1,48 @@
+"""The `moorage patch` command."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING
+
+import click
+
+from moorage.app.cluster import with_client
+from moorage.app.selection import Selection, read
+from moorage.cli.output import print_warning
+from moorage.cli.selection import resource_arguments
+from moorage.core.errors import InputError
+
+if TYPE_CHECKING:
+    from moorage.kube.client import Client
+
+_FIX = """Write it like '{"spec": {"field": "value"}}'"""
+
+
+@click.command("patch")
+@resource_arguments()
+@click.option("--patch", "-p", "text", required=True, metavar="JSON", help="The fields to change; null removes one.")
+@click.option("--status", is_flag=True, help="Patch the status, to repair an ID that it records.")
+def command(selection: Selection, text: str, status: bool) -> None:
+    """Change fields of one object with a JSON merge patch.
+
+    If you keep a manifest of the object, change it too. Other users of this host can see the patch, so use
+    `moorage secret update` for passwords.
+
+    Example:  moorage patch Cinder/cinder -n openstack -p '{"spec": {"volume": {"migrateTo": ["NFS"]}}}'
+    """
+    try:
+        patch = json.loads(text)
+    except json.JSONDecodeError as error:
+        raise InputError("--patch", f"is not JSON at character {error.pos + 1}", _FIX) from None
+    if not isinstance(patch, dict):
+        raise InputError("--patch", "is not a JSON object", _FIX)
+
+    async def work(client: Client, where: str) -> None:
+        client.observe_warnings(print_warning)
+        named = await selection.one(client, where)
+        before = await read(client, named)
+        after = await client.patch(*named, patch, subresource="status" if status else "")
+        click.echo(f"{named.label} {'unchanged' if after == before else 'patched'}")
+
+    with_client(selection.target, work)

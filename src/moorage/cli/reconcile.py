@@ -1,0 +1,35 @@
+"""The `moorage reconcile` command."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from moorage.app.cluster import moorage_kinds, with_client
+from moorage.app.selection import Selection
+from moorage.cli.selection import resource_arguments
+
+if TYPE_CHECKING:
+    from moorage.kube.client import Client
+
+
+@click.command("reconcile")
+@resource_arguments()
+def command(selection: Selection) -> None:
+    """Reconcile a resource now.
+
+    An identity backend also probes its directory or fetches its provider's metadata again, and a Pocket-ID client its
+    metadata document. A password that was rejected is tried once more, which counts towards an account lockout. The
+    command does not wait for the result.
+
+    Example:  moorage reconcile KeystoneIdentityBackend/planetexpress -n openstack
+    """
+    from moorage.app.triggers import request_reconcile
+
+    async def work(client: Client, where: str) -> None:
+        for named in await selection.resolve(client, where, kinds=moorage_kinds()):
+            await request_reconcile(client, named)
+            click.echo(f"{named.label}: reconcile requested")
+
+    with_client(selection.target, work)

@@ -1,0 +1,107 @@
+"""The `moorage secret` commands."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import click
+
+from moorage.app.cluster import Target, key_named, resource_named, with_client
+from moorage.app.selection import Named
+from moorage.cli.options import context_option, kubeconfig_option, namespace_option
+
+if TYPE_CHECKING:
+    from moorage.kube.client import Client
+
+_name_argument = click.argument("name", help="Name of the Secret.")
+_files_option = click.option(
+    "--from-file",
+    "files",
+    multiple=True,
+    metavar="[KEY=]PATH",
+    help="A file, a directory with one file per key, or KEY=- for standard input. Can be repeated.",
+)
+_literals_option = click.option(
+    "--from-literal",
+    "literals",
+    multiple=True,
+    metavar="KEY=VALUE",
+    help="A value that other users of this host may see. Can be repeated.",
+)
+
+
+@click.group("secret", no_args_is_help=True)
+def command() -> None:
+    """Create or update a Secret from files.
+
+    Example:  moorage secret create api-key -n pocket-id --from-file token=./key
+    """
+
+
+@command.command("create")
+@_name_argument
+@_files_option
+@_literals_option
+@click.option("--create-namespace", is_flag=True, help="Create the namespace if it does not exist.")
+@namespace_option
+@kubeconfig_option
+@context_option
+def create(
+    name: str,
+    files: tuple[str, ...],
+    literals: tuple[str, ...],
+    create_namespace: bool,
+    namespace: str | None,
+    kubeconfig: str | None,
+    context: str | None,
+) -> None:
+    """Create a Secret that does not exist yet.
+
+    Example:  moorage secret create api-key -n pocket-id --from-file token=./key
+    """
+    from moorage.app.secret_files import create_secret, read_values
+
+    data = read_values(files, literals)
+
+    async def work(client: Client, where: str) -> None:
+        await create_secret(client, _secret(where, name), data, create_namespace=create_namespace)
+
+    with_client(Target(kubeconfig, context, namespace), work)
+    click.echo(f"secret/{name} created")
+
+
+@command.command("update")
+@_name_argument
+@_files_option
+@_literals_option
+@click.option("--prune", is_flag=True, help="Remove the keys that are not given.")
+@namespace_option
+@kubeconfig_option
+@context_option
+def update(
+    name: str,
+    files: tuple[str, ...],
+    literals: tuple[str, ...],
+    prune: bool,
+    namespace: str | None,
+    kubeconfig: str | None,
+    context: str | None,
+) -> None:
+    """Change values of an existing Secret.
+
+    Example:  moorage secret update api-key -n pocket-id --from-file token=./new-key
+    """
+    from moorage.app.secret_files import read_values, update_secret
+
+    data = read_values(files, literals)
+
+    async def work(client: Client, where: str) -> None:
+        await update_secret(client, _secret(where, name), data, prune=prune)
+
+    with_client(Target(kubeconfig, context, namespace), work)
+    click.echo(f"secret/{name} updated")
+
+
+def _secret(namespace: str, name: str) -> Named:
+    resource = resource_named("secret")
+    return Named(resource, key_named(resource, namespace, name))

@@ -1,0 +1,56 @@
+"""The arguments with which commands name resources: KIND NAME, KIND/NAME or -f PATH."""
+
+from __future__ import annotations
+
+import functools
+from collections.abc import Callable
+from typing import Any
+
+import click
+
+from moorage.app.cluster import Target
+from moorage.app.selection import Selection
+from moorage.cli.manifest_input import filename_option, long_filename_option, read_manifests
+from moorage.cli.options import context_option, kubeconfig_option, namespace_option
+from moorage.cli.output import print_note
+
+Callback = Callable[..., None]
+
+
+def selection_of(
+    kind: str | None, name: str | None, filenames: tuple[str, ...], target: Target, *, required: bool = True
+) -> Selection:
+    """Parse the arguments, or raise UsageError. Unless `required`, the kind and the name may be missing."""
+    if kind is not None and "/" in kind:
+        if name is not None:
+            raise click.UsageError("Give either KIND/NAME or KIND NAME")
+        kind, _, name = kind.partition("/")
+    if (kind is not None) if filenames else (required and kind is None):
+        raise click.UsageError("Give either KIND and NAME, or -f PATH")
+    if required and not filenames and name is None:
+        raise click.MissingParameter(param_hint="'NAME'", param_type="argument")
+    return Selection(target, kind or "", name, read_manifests(filenames) if filenames else (), print_note)
+
+
+def resource_arguments(*, required: bool = True, short_filename: bool = True) -> Callable[[Callback], Callback]:
+    """Add the arguments and options that name resources, and pass them to the command as `selection`."""
+
+    def decorate(callback: Callback) -> Callback:
+        @functools.wraps(callback)
+        def with_selection(kind: str | None, name: str | None, filenames: tuple[str, ...], **rest: Any) -> None:
+            target = Target(
+                rest.pop("kubeconfig"), rest.pop("context"), rest.pop("namespace"), rest.pop("everywhere", False)
+            )
+            callback(selection=selection_of(kind, name, filenames, target, required=required), **rest)
+
+        decorators = (
+            click.argument("kind", required=False, help="Kind of the resource, such as Keystone, or KIND/NAME."),
+            click.argument("name", required=False, help="Name of the resource."),
+            filename_option if short_filename else long_filename_option,
+            namespace_option,
+            kubeconfig_option,
+            context_option,
+        )
+        return functools.reduce(lambda inner, add: add(inner), reversed(decorators), with_selection)
+
+    return decorate

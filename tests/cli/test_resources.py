@@ -1,0 +1,263 @@
+"""The commands that name stored resources: get, secret, annotate, patch, reconcile, rotate and force-rollout."""
+
+from __future__ import annotations
+
+import asyncio
+import base64
+import json
+import os
+import pty
+import re
+import subprocess
+import sys
+from contextlib import suppress
+
+import pytest
+import yaml
+from tests.cli.conftest import EXAMPLE
+from tests.cli.harness import condition, declare
+from tests.cli.runner import run_moorage
+
+from moorage.app.status import state_of, with_rollout_condition
+from moorage.core.edits import FORCE_ROLLOUT, Edit, held_message, revision_of
+from moorage.keystone.backend.ldap.probe import PROBE_AT
+from moorage.keystone.service.keys.repository import ROTATED_AT, WRITTEN_AT
+from moorage.keystone.types.backend import ROLLOVER
+from moorage.kube import resources
+from moorage.kube.client import Client
+from moorage.kube.config import load_kubeconfig
+from moorage.pocketid.types import oidcclient
+
+BACKEND = "KeystoneIdentityBackend/planetexpress"
+HERE = ("-n", "openstack")
+READY = [condition("Ready", "True", "AllReady")]
+EDITS = [Edit("spec.ldap.users.idAttribute", "uid", f"{FORCE_ROLLOUT}=true", "users get new IDs")]
+
+
+@pytest.fixture(scope="module")
+def example(served):
+    declare(served, READY)
+
+
+@pytest.fixture
+def set_conditions(run):
+    """Give the backend other conditions during one test."""
+
+    def set_(conditions):
+        status = {"status": {"observedGeneration": 1, "conditions": conditions}}
+        run("patch", BACKEND, *HERE, "--status", "-p", json.dumps(status))
+
+    yield set_
+    set_(READY)
+
+
+@pytest.fixture
+def run(served, example, tmp_path):
+    def run(*words, given="", code=0):
+        done = run_moorage(words, tmp_path, given=given, env=os.environ | {"KUBECONFIG": str(served.kubeconfig)})
+        assert done.returncode == code, done.stdout + done.stderr
+        return done
+
+    return run
+
+
+def stored(run, name):
+    return json.loads(run("get", name, *HERE, "-o", "json", "--show-secrets").stdout)
+
+
+def annotations(run, name):
+    return stored(run, name)["metadata"].get("annotations", {})
+
+
+def apply(run, api_version, kind, name, namespace="openstack", annotations=None, **fields):
+    meta = {"name": name, "namespace": namespace, "annotations": annotations or {}}
+    run("apply", "-", given=json.dumps({"apiVersion": api_version, "kind": kind, "metadata": meta, **fields}))
+
+
+@pytest.mark.parametrize("command", ["get", "status", "tree", "wait", "reconcile", "delete --dry-run"])
+def test_three_ways_to_name_a_resource(run, command):
+    forms = [BACKEND.split("/"), [BACKEND], ["-f", EXAMPLE / "30-backend.yaml"]]
+    for words in forms:
+        assert "planetexpress" in run(*command.split(), *words, *HERE).stdout
+    run(*command.split(), BACKEND, "extra", code=2)
+    run(*command.split(), BACKEND, *forms[2], code=2)
+
+
+@pytest.mark.parametrize("command", ["lint", "diff"])
+def test_paths_work_with_and_without_the_option(run, command):
+    assert run(command, "-f", EXAMPLE).stdout == run(command, EXAMPLE).stdout
+    run(command, code=2)
+
+
+@pytest.mark.parametrize("command", ["get", "status", "tree"])
+def test_reading_finds_the_namespace(run, command):
+    assert "using namespace openstack" in run(command, BACKEND).stderr
+    assert "-n openstack" in run(command, BACKEND, "-n", "default", code=1).stderr
+
+
+@pytest.mark.parametrize(
+    "command", ["delete", "reconcile", "force-rollout", "annotate --set a=b", "patch -p {}", "wait --timeout 1s"]
+)
+def test_writing_and_waiting_never_guess_the_namespace(run, command):
+    before = stored(run, BACKEND)
+    assert "-n openstack" in run(*command.split(), BACKEND, code=1).stderr
+    assert stored(run, BACKEND) == before
+
+
+def test_ambiguous_name_is_not_guessed(run):
+    for namespace in ("openstack", "kube-system"):
+        apply(run, "v1", "ConfigMap", "twin", namespace, data={"where": namespace})
+    assert "-n kube-system or -n openstack" in run("get", "cm/twin", code=1).stderr
+    apply(run, "v1", "ConfigMap", "twin", "default", data={"where": "default"})
+    assert run("get", "cm/twin", "--key", "where").stdout == "default"
+
+
+def test_get_lists_any_served_kind(run):
+    assert "keystones.keystone" in run("get", "crd").stdout
+    assert run("get", "keystones", "-A").stdout.split()[:2] == ["NAMESPACE", "NAME"]
+    listed = yaml.safe_load(run("get", "events", *HERE, "-o", "yaml").stdout)
+    assert {item["kind"] for item in listed["items"]} == {"Event"}
+    assert run("get", "keystones").stdout == ""
+    run("get", "bananas", code=2)
+
+
+@pytest.mark.parametrize("output", ["table", "wide", "yaml", "json"])
+def test_get_hides_secret_values_and_their_copies(run, output):
+    copies = {"kubectl.kubernetes.io/last-applied-configuration": '{"stringData": {"a": "earlier"}}', "b": "current"}
+    apply(run, "v1", "Secret", "copied", annotations=copies, stringData={"a": "current"})
+    for words in (["secret/copied"], ["secrets"]):
+        printed = run("get", *words, *HERE, "-o", output).stdout
+        assert "copied" in printed
+        assert not re.search(f"earlier|current|{base64.b64encode(b'current').decode()}", printed)
+
+
+def test_get_hides_inline_secrets(run):
+    data = {"keystone.conf": "[ldap]\npassword = hunter2\n"}
+    apply(run, "v1", "ConfigMap", "inline", annotations={"copy": json.dumps({"data": data})}, data=data)
+    assert "hunter2" not in run("get", "cm/inline", *HERE, "-o", "yaml").stdout
+    assert stored(run, "cm/inline")["data"] == data
+
+
+def test_secret_is_created_once_and_updated_in_place(run, tmp_path):
+    (tmp_path / "keys").mkdir()
+    (tmp_path / "keys" / "0").write_text("zero\n")
+    run("secret", "create", "made", *HERE, "--from-file", "keys", "--from-file", "a=-", given="piped")
+    run("secret", "create", "made", *HERE, "--from-literal", "a=other", code=1)
+    run("secret", "update", "made", *HERE, "--from-file", "a=-", code=2)
+    assert run("get", "secret/made", *HERE, "--key", "a").stdout == "piped"
+    uid = stored(run, "secret/made")["metadata"]["uid"]
+
+    run("secret", "update", "made", *HERE, "--from-literal", "a=b=c")
+    assert [run("get", "secret/made", *HERE, "--key", key).stdout for key in "a0"] == ["b=c", "zero\n"]
+    run("secret", "update", "made", *HERE, "--from-file", "keys", "--prune")
+    assert "Its keys: 0" in run("get", "secret/made", *HERE, "--key", "a", code=1).stderr
+    assert stored(run, "secret/made")["metadata"]["uid"] == uid
+
+
+def test_secret_creates_its_namespace_only_on_request(run):
+    words = ("secret", "create", "first", "-n", "fresh", "--from-literal", "a=b")
+    assert "--create-namespace" in run(*words, code=1).stderr
+    run(*words, "--create-namespace")
+
+
+def test_annotation_survives_apply_until_removed(run):
+    run("annotate", BACKEND, *HERE, "--set", "example.org/a=b=c")
+    run("apply", "-f", EXAMPLE)
+    assert annotations(run, BACKEND)["example.org/a"] == "b=c"
+    run("annotate", BACKEND, *HERE, "--remove", "example.org/a")
+    assert "example.org/a" not in annotations(run, BACKEND)
+
+
+def test_every_reconcile_requests_a_new_probe(run):
+    values = set()
+    for _ in range(2):
+        run("reconcile", BACKEND, *HERE)
+        values.add(annotations(run, BACKEND)[PROBE_AT])
+    assert len(values) == 2
+
+
+def test_force_rollout_accepts_only_the_held_change(run, set_conditions):
+    assert "no change is held back" in run("force-rollout", BACKEND, *HERE, code=1).stderr
+    set_conditions([condition("ConfigProjected", "False", "ChangeHeldBack", held_message("Keystone", EDITS))])
+    assert EDITS[0].path in run("force-rollout", BACKEND, *HERE, "--dry-run").stdout
+    run("force-rollout", BACKEND, *HERE, "--revision", "ids-00000000", code=1)
+    run("patch", BACKEND, *HERE, "--status", "-p", '{"status": {"observedGeneration": 0}}')
+    assert "not been reconciled" in run("force-rollout", BACKEND, *HERE, code=1).stderr
+    assert FORCE_ROLLOUT not in annotations(run, BACKEND)
+
+    run("patch", BACKEND, *HERE, "--status", "-p", '{"status": {"observedGeneration": 1}}')
+    assert EDITS[0].path in run("force-rollout", BACKEND, *HERE).stdout
+    assert annotations(run, BACKEND)[FORCE_ROLLOUT] == revision_of(EDITS)
+
+
+def test_rotating_keys_keeps_the_time_of_the_last_write(run):
+    name, last = "keystone-fernet-keys", "2026-01-01T00:00:00Z"
+    apply(run, "v1", "Secret", name, annotations={ROTATED_AT: last})
+    run("rotate", "keystone/keystone", *HERE, code=2)
+    run("rotate", "keystone/keystone", *HERE, "--keys", "fernet")
+    found = annotations(run, f"secret/{name}")
+    assert found[ROTATED_AT] < found[WRITTEN_AT] == last
+
+
+def test_saml_key_is_staged_before_the_switch(run):
+    run("rotate", BACKEND, *HERE, "--step", "stage", code=2)
+    run("apply", "-f", next((EXAMPLE.parent / "keystone-saml").glob("*backend*.yaml")))
+    corp = "KeystoneIdentityBackend/corp"
+    run("rotate", corp, *HERE, "--step", "switch", code=1)
+    for step, value in (("stage", "stage"), ("cancel", None), ("stage", "stage"), ("switch", "switch")):
+        run("rotate", corp, *HERE, "--step", step)
+        assert annotations(run, corp).get(ROLLOVER) == value
+
+
+def test_client_rotation_in_progress_is_not_restarted(run, served):
+    async def install():
+        async with Client(load_kubeconfig(served.kubeconfig)) as client:
+            await client.apply(resources.CRDS, oidcclient.KIND.crd())
+
+    asyncio.run(install())
+    kind, name = oidcclient.KIND.resource, "PocketIDOIDCClient/app"
+    apply(run, kind.api_version, kind.kind, "app", spec={})
+    run("rotate", name, *HERE)
+    assert annotations(run, name)[oidcclient.REGENERATE] == "true"
+    run("annotate", name, *HERE, "--set", f"{oidcclient.REGENERATE}=true, replacing 1")
+    run("rotate", name, *HERE)
+    assert annotations(run, name)[oidcclient.REGENERATE] == "true, replacing 1"
+
+    apply(run, kind.api_version, kind.kind, "document", spec={"clientID": "https://app.example/client.json"})
+    for client, refreshed in ((name, None), ("PocketIDOIDCClient/document", "true")):
+        run("reconcile", client, *HERE)
+        assert annotations(run, client).get(oidcclient.REFRESH) == refreshed
+
+
+def test_saml_metadata_is_printed(run):
+    run("keystone", "saml-metadata", code=1)
+    apply(run, "v1", "Secret", "keystone-saml-sp-metadata", stringData={"sp-metadata.xml": "<a/>", "entityID": "id"})
+    assert run("keystone", "saml-metadata").stdout == "<a/>\n"
+    assert run("keystone", "saml-metadata", "--entity-id").stdout == "id\n"
+
+
+@pytest.mark.parametrize(
+    ("observed", "updated", "total", "ready"), [(2, 1, 1, True), (1, 1, 1, False), (2, 0, 1, False), (2, 1, 2, False)]
+)
+def test_deployment_is_ready_after_its_rollout(observed, updated, total, ready):
+    status = {"observedGeneration": observed, "updatedReplicas": updated, "replicas": total, "availableReplicas": 1}
+    meta = {"name": "a", "generation": 2, "creationTimestamp": "2026-01-01T00:00:00Z"}
+    deployment = {"kind": "Deployment", "metadata": meta, "spec": {}, "status": status}
+    assert state_of(with_rollout_condition(deployment)).ready is ready
+
+
+@pytest.mark.parametrize(("columns", "no_color"), [(100, ""), (160, "1")])
+def test_status_on_a_terminal_has_colour_and_whole_words(served, set_conditions, columns, no_color):
+    set_conditions([condition("Ready", "False", "Broken", "well-known " * 30)])
+    env = os.environ | {"COLUMNS": str(columns), "NO_COLOR": no_color, "TERM": "xterm"}
+    words = ["status", BACKEND, *HERE, "--kubeconfig", served.kubeconfig]
+    screen, terminal = pty.openpty()
+    subprocess.run([sys.executable, "-m", "moorage.cli", *words], stdout=terminal, env=env, check=False)
+    os.close(terminal)
+    printed = ""
+    with open(screen, "rb", buffering=0) as file, suppress(OSError):  # Linux reports the end as an error
+        while chunk := file.read(4096):
+            printed += chunk.decode()
+    assert ("\x1b[31m" in printed) is not bool(no_color)
+    assert printed.split().count("well-known") == 30
+    assert max(map(len, re.sub(r"\x1b\[\d+m", "", printed).splitlines())) <= columns
