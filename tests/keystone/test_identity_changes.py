@@ -8,6 +8,7 @@ from tests.keystone.backend.waiting import settle
 from tests.keystone.service import federated, given
 from tests.keystone.service.harness import api_server, keystone_harness
 
+from moorage.app.triggers import held_change
 from moorage.core.meta import Key
 from moorage.keystone.backend import KIND
 from moorage.keystone.service.conf import ConfigInputs, config_files, overridden
@@ -48,7 +49,7 @@ def revision_in(text):
 
 
 async def force(env):
-    await annotate(env, revision_in((await env.stored())["status"]["conditions"]))
+    await annotate(env, held_change(await env.stored()).revision)
     await roll_out(env)
 
 
@@ -216,7 +217,7 @@ async def test_the_pods_keep_their_id_generator_until_forced(tmp_path):
         await cluster.drive()
         assert (await cluster.conditions())["SecretsReady"] == ("False", "ConfigError")
         assert await client.get(DEPLOYMENT, cluster.key) == before
-        forced = {FORCE_ROLLOUT: revision_in((await cluster.keystone())["status"])}
+        forced = {FORCE_ROLLOUT: held_change(await cluster.keystone()).revision}
         await client.patch(KEYSTONE.resource, cluster.key, {"metadata": {"annotations": forced}})
         await cluster.drive()
         assert (await cluster.conditions())["Ready"] == ("True", "AllReady")

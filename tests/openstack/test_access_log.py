@@ -12,6 +12,7 @@ import pytest
 from tests.waiting import until
 
 from moorage.cinder.types.service import PROFILE as CINDER
+from moorage.keystone.service.federation.proxy import HEALTH_CHECK_PATH
 from moorage.keystone.types.service import PROFILE as KEYSTONE
 from moorage.openstack import uwsgi
 from moorage.openstack.types import Deployment, Uwsgi
@@ -24,19 +25,27 @@ def application(environ, respond):
 
 
 @pytest.mark.skipif(not shutil.which("uwsgi"), reason="needs uWSGI")
-@pytest.mark.parametrize("profile", [KEYSTONE, CINDER], ids=["keystone", "cinder"])
-async def test_only_successful_probes_are_left_out(profile, tmp_path):
+@pytest.mark.parametrize(
+    ("profile", "checks"), [(KEYSTONE, [("GET", HEALTH_CHECK_PATH, 404)]), (CINDER, [])], ids=["keystone", "cinder"]
+)
+async def test_only_successful_probes_are_left_out(profile, checks, tmp_path):
     (tmp_path / "stub.py").write_text(APPLICATION)
     socket, log, health = tmp_path / "s", tmp_path / "log", profile.health_path
     argv = uwsgi.command(profile, Uwsgi(processes=1, threads=1), Deployment(), socket=str(socket))
     argv[argv.index("--module") + 1] = "stub"
-    logged = [("GET", health, 503), ("POST", health, 200), ("GET", f"{health}?a", 200), ("GET", f"{health}/users", 200)]
+    logged = [
+        ("GET", health, 404),
+        ("GET", HEALTH_CHECK_PATH, 500),
+        ("POST", health, 200),
+        ("GET", f"{health}?a", 200),
+        ("GET", f"{health}/users", 200),
+    ]
     with log.open("w") as output:
         env = os.environ | {"UWSGI_PLUGIN": "python3"}
         server = await asyncio.create_subprocess_exec(*argv, cwd=tmp_path, env=env, stdout=output, stderr=output)
     try:
         await until(lambda: "WSGI app 0" in log.read_text())
-        for method, path, status in [("GET", health, 200), *logged]:
+        for method, path, status in [("GET", health, 200), *checks, *logged]:
             reader, writer = await asyncio.open_unix_connection(socket)
             with closing(writer):
                 headers = f"User-Agent: kube-probe/1.31\r\nX-Forwarded-For: 192.0.2.1\r\nX-Status: {status}"

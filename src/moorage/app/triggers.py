@@ -12,7 +12,7 @@ from moorage.app.selection import Named, read
 from moorage.core import conditions
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import InputError, RefusedError
-from moorage.core.meta import JsonObject, Key
+from moorage.core.meta import JsonObject, Key, key_of
 from moorage.keystone.backend.ldap.probe import PROBE_AT
 from moorage.keystone.service.keys.repository import ROTATED_AT, WRITTEN_AT
 from moorage.keystone.types.backend import ROLLOVER, STAGE, SWITCH
@@ -50,17 +50,17 @@ class Held(NamedTuple):
     message: str
 
 
-def held_change(named: Named, obj: JsonObject) -> Held:
+def held_change(obj: JsonObject) -> Held:
     """Return the change that is held back now, or raise RefusedError."""
-    status = obj.get("status") or {}
+    subject, status = f"{obj['kind']} {key_of(obj)}", obj.get("status") or {}
     if status.get("observedGeneration", 0) < obj["metadata"].get("generation", 0):
-        raise RefusedError(str(named), "its latest change has not been reconciled yet", "Try again in a moment")
+        raise RefusedError(subject, "its latest change has not been reconciled yet", "Try again in a moment")
     failing = [item for item in conditions.from_wire(status.get("conditions")) if not item.is_true]
     for item in sorted(failing, key=lambda item: item.type == "Ready"):  # Ready only repeats its cause
         # The controller's sentence comes last, after any text from a directory or a manifest.
         if revisions := _REVISION.findall(item.message):
             return Held(revisions[-1], item.message)
-    raise RefusedError(str(named), "no change is held back", "`moorage status` shows its state")
+    raise RefusedError(subject, "no change is held back", "`moorage status` shows its state")
 
 
 async def rotate_client_secret(client: Client, named: Named) -> str:

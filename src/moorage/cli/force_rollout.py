@@ -34,7 +34,7 @@ def command(selection: Selection, revision: str | None, dry_run: bool) -> None:
     async def work(client: Client, where: str) -> None:
         named = await selection.one(client, where, kinds=("KeystoneIdentityBackend", "Keystone", "PocketIDInstance"))
         obj = await read(client, named)
-        held = held_change(named, obj)
+        held = held_change(obj)
         click.echo(printable(f"held back: {held.message}"))
         if revision not in (None, held.revision):
             why = f"the held change has revision {held.revision}"

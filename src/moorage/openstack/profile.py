@@ -25,6 +25,7 @@ class ServiceProfile:
         base_mib: the measured memory of uWSGI without its workers.
         worker_mib: the measured memory of each uWSGI worker after light use.
         preload_mib: what the master needs in addition when it preloads for several workers.
+        database_check_path: a path whose 404 shows the operator that the database works.
     """
 
     name: str
@@ -38,6 +39,7 @@ class ServiceProfile:
     base_mib: int = 0
     worker_mib: int = 0
     preload_mib: int = 0
+    database_check_path: str = ""
 
     @property
     def config_dir(self) -> str:

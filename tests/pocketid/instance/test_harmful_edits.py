@@ -1,9 +1,8 @@
 """Partial security contexts keep the hardening, and another LDAP identifier is held back."""
 
-import re
-
 import pytest
 
+from moorage.app.triggers import held_change
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.kube.resources import DEPLOYMENTS
 from moorage.pocketid.instance.workload import ldap, pods
@@ -73,7 +72,8 @@ async def test_another_ldap_identifier_is_held_until_forced(env):
         await env.drive()
         reason, message = await env.ready_status()
         assert (reason, env.pod_env[ldap.USER_ID]) == ("False/ChangeHeldBack", before)
-        forced = {FORCE_ROLLOUT: re.search(rf"{FORCE_ROLLOUT}=(\S+)", message)[1]}
+        forced = {FORCE_ROLLOUT: held_change(await env.client.get(KIND.resource, env.key)).revision}
+        assert f"{FORCE_ROLLOUT}={forced[FORCE_ROLLOUT]}" in message
         await env.client.patch(KIND.resource, env.key, {"metadata": {"annotations": forced}})
         await env.drive()
         assert env.pod_env[ldap.USER_ID] == after

@@ -47,6 +47,7 @@ PROFILE: Final = ServiceProfile(
     base_mib=25,
     worker_mib=65,
     preload_mib=50,
+    database_check_path="/v3/OS-FEDERATION/identity_providers/moorage-health-check/protocols/mapped/auth",
 )
 MAX_SKIPPED: Final = 200
 MAX_CAUSE_LENGTH: Final = 1024

@@ -214,7 +214,8 @@ spec:
         - --add-header
         - 'Connection: close'
         - --set
-        - log-drain=^\S+ \[[^]]+\] "GET /v3 HTTP/1\.[01]" 200 \d+ \d+ms$
+        - log-drain=^\S+ \[[^]]+\] "GET (?:/v3 HTTP/1\.[01]" 200|/v3/OS\-FEDERATION/identity_providers/moorage\-health\-check/protocols/mapped/auth HTTP/1\.[01]"
+          404) \d+ \d+ms$
         - --harakiri
         - '60'
         - --pyargv=--config-dir=/etc/keystone/keystone.conf.d/
