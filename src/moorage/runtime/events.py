@@ -40,7 +40,6 @@ class Bounds:
         waiting: queued events.
         at_once: concurrent writes. A single writer cannot keep up with concurrent reconciles.
         burst: events that one object may emit at once. It gets another every `refill` seconds.
-        linger: seconds to wait for more events before writing a partial batch. Batches cost less CPU per event.
     """
 
     waiting: int = 1000
@@ -48,7 +47,6 @@ class Bounds:
     burst: int = 25
     refill: float = 30.0
     objects: int = 4096
-    linger: float = 0.1
 
 
 _BOUNDS = Bounds()
@@ -95,8 +93,6 @@ class Recorder:
             await self._queued.wait()
             self._queued.clear()
             while self._waiting:
-                if len(self._waiting) < self._bounds.at_once:
-                    await asyncio.sleep(self._bounds.linger)
                 await asyncio.gather(*starmap(self._write_all, self._oldest().items()))
             self._idle.set()
 
