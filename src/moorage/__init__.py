@@ -2,6 +2,6 @@
 
 from . import compat
 
-__version__ = "0.2.0"
+__version__ = "0.3.0"
 
 compat.install()
