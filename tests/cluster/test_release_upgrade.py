@@ -1,5 +1,6 @@
-"""Upgrade the chart of release 0.1.0, with a running Keystone, to this checkout."""
+"""Upgrade the chart of each release, with running services, to this checkout."""
 
+import configparser
 import os
 from pathlib import Path
 
@@ -7,47 +8,110 @@ import pytest
 import yaml
 from tests.cluster.clients import Keystone
 from tests.cluster.cluster import SYSTEM, eventually
+from tests.cluster.delegation import HOST, SPIFFE_FILES, WORKLOAD, Delegation
 
-RELEASE = "b078949"
 NAMESPACE = "moorage-test-released"
 BACKEND = "keystoneidentitybackend/planetexpress"
+DELEGATION_SERVICE = {
+    "enabled": True,
+    "config": {
+        "oauth2": {"public_endpoint": "https://delegation.example.com", "internal_endpoint": f"https://{HOST}:8444"},
+        "keystone": {"auth_url": f"http://keystone.{NAMESPACE}.svc:5000/v3", "timeout": 30},
+        **SPIFFE_FILES,
+    },
+}
 
 
-@pytest.fixture
-def released(cluster, directory):
-    """The release's chart, image and example. Its Jobs have no resources, so there is no quota yet."""
-    if ":" in cluster.get("default", "service/kubernetes")["spec"]["clusterIP"]:
-        pytest.skip("that release does not work on IPv6")
-    tree = Path(os.environ["CLUSTER_HOME"], RELEASE)
-    cluster.create_namespace(SYSTEM)
-    image = f"image.repository={cluster.registry}/moorage,image.tag={RELEASE}"
-    cluster.run("helm", "install", "moorage", tree / "deploy", "--namespace", SYSTEM, "--set", image, "--wait")
+def install_release(cluster, release, **values):
+    """Install or reconfigure a release's chart with its own image, and return the release's source tree."""
+    tree = Path(os.environ["CLUSTER_HOME"], release)
+    values["image"] = {"repository": f"{cluster.registry}/moorage", "tag": release}
+    helm = ("helm", "upgrade", "--install", "moorage", tree / "deploy", "--namespace", SYSTEM, "--wait")
+    cluster.run(*helm, "--values", "-", given=yaml.safe_dump(values))
+    return tree
+
+
+def deploy_example(cluster, tree, directory):
+    """Deploy a release's Keystone and LDAP backend. The Jobs of 0.1.0 have no resources, so there is no quota yet."""
     cluster.create_namespace(NAMESPACE, quota=None)
     for file in sorted((tree / "examples/keystone-ldap").glob("*.yaml")):
         text = file.read_text().replace("repository: ", f"repository: {cluster.registry}/")
         documents = yaml.safe_load_all(text.replace("ldap://127.0.0.1:10389", directory.url))
         wanted = [item for item in documents if item["kind"] != "Namespace"]
-        # That release reports ready before the API server trusts its webhook.
+        # 0.1.0 reports ready before the API server trusts its webhook.
         eventually(lambda wanted=wanted: cluster.apply(NAMESPACE, *wanted) is None)
     cluster.wait(NAMESPACE, BACKEND)
     cluster.wait(NAMESPACE, "keystone/keystone")
     return Keystone(cluster.url(NAMESPACE, "keystone", 5000))
 
 
-def test_users_and_tokens_survive_an_upgrade_from_the_first_release(cluster, released):
-    token, before = eventually(lambda: released.login("fry", "fry", "planetexpress"))
+def upgrade(cluster, **values):
+    """Follow the guide's upgrade, and wait until the new operator has rolled out the Keystone."""
     cluster.set_quota(NAMESPACE)
-
-    cluster.upgrade()
+    cluster.upgrade(**values)
     # Only the new operator is left to observe this generation.
     cluster.patch(NAMESPACE, "keystone/keystone", {"spec": {"logging": {"level": "WARNING"}}})
     cluster.wait(NAMESPACE, "keystone/keystone")
     cluster.wait(NAMESPACE, BACKEND)
     cluster.settle(NAMESPACE, "deployment/keystone")
 
-    assert eventually(lambda: released.validate(token), 30)["user"] == before["user"]
-    assert released.login("fry", "fry", "planetexpress")[1]["user"] == before["user"]
 
+@pytest.fixture
+def ipv4(cluster):
+    if ":" in cluster.get("default", "service/kubernetes")["spec"]["clusterIP"]:
+        pytest.skip("0.1.0 does not work on IPv6")
+
+
+@pytest.fixture
+def empty_cluster(cluster):
+    """Helm never replaces CRDs, so each test removes them for the next one to start from its own release's."""
+    cluster.create_namespace(SYSTEM)
+    yield
+    cluster.delete(NAMESPACE, "delegatableservices", "--all")
     cluster.delete(NAMESPACE, BACKEND, "keystone/keystone")
-    cluster.kubectl("delete", "namespace", NAMESPACE, "--wait=false")
     cluster.follow("Remove the chart")
+    cluster.delete(SYSTEM, "namespace", NAMESPACE, SYSTEM)
+    cluster.delete(SYSTEM, "--filename", "deploy/crds")
+
+
+@pytest.mark.usefixtures("ipv4", "empty_cluster")
+def test_users_and_tokens_survive_an_upgrade_from_the_first_release(cluster, directory):
+    keystone = deploy_example(cluster, install_release(cluster, "b078949"), directory)
+    token, before = eventually(lambda: keystone.login("fry", "fry", "planetexpress"))
+
+    upgrade(cluster)
+
+    assert eventually(lambda: keystone.validate(token), 30)["user"] == before["user"]
+    assert keystone.login("fry", "fry", "planetexpress")[1]["user"] == before["user"]
+
+
+@pytest.mark.usefixtures("empty_cluster")
+def test_tokens_grants_and_revocations_survive_an_upgrade_from_the_second_release(cluster, directory, tmp_path):
+    keystone = deploy_example(cluster, install_release(cluster, "1aa9512"), directory)
+    token, before = eventually(lambda: keystone.login("fry", "fry", "planetexpress"))
+    delegation = Delegation.prepare(cluster, keystone, tmp_path)
+    delegation.store_files()
+    install_release(cluster, "1aa9512", delegationService=DELEGATION_SERVICE | {"createStore": True})
+    client = delegation.register_heat(NAMESPACE)
+    revoked = delegation.grant(client)
+    delegation.revoke(revoked)
+    kept = delegation.grant(client)
+    assert eventually(lambda: delegation.redeem(delegation.service_ip, kept))["scope"] == "member reader"
+
+    upgrade(cluster, delegationService=DELEGATION_SERVICE)
+
+    assert eventually(lambda: keystone.validate(token), 30)["user"] == before["user"]
+    assert keystone.login("fry", "fry", "planetexpress")[1]["user"] == before["user"]
+
+    [pod] = cluster.settle(SYSTEM, WORKLOAD)
+    assert not pod["spec"]["containers"][0]["image"].endswith(":1aa9512")
+    assert cluster.wait(NAMESPACE, "delegatableservice/heat")["status"]["clientID"] == client
+    assert delegation.redeem(pod["status"]["podIP"], kept)["scope"] == "member reader"
+    assert delegation.redeem(pod["status"]["podIP"], revoked)["error"] == "invalid_grant"
+    assert "service_grant.create" in delegation.command(pod, "audit", "--grant", revoked)
+
+    # The defaults of a new installation would delete audit events and disable grants.
+    config = configparser.ConfigParser()
+    config.read_string(cluster.get(SYSTEM, "configmap/moorage-delegation")["data"]["delegation.conf"])
+    assert config.getint("delegation", "audit_retention_days", fallback=0) == 0
+    assert not config.getboolean("delegation", "cascade_app_cred", fallback=False)

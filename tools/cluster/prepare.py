@@ -1,7 +1,7 @@
 """Build the images of the test cluster without a registry, and export them to $CLUSTER_HOME/images.
 
-Besides the images of `make images`, the tests need a pause image, the operator of the oldest supported release, and a
-Cinder image whose NFS client is a stand-in. With LDAP=1, only the operators and Keystone are built.
+Besides the images of `make images`, the tests need a pause image, the operators of earlier releases, and a
+Cinder image whose NFS client is a stand-in. With LDAP=1, only the oldest and the current operator and Keystone are built.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from moorage.node.images.build import debian_sources
 HOME = Path(os.environ["CLUSTER_HOME"])
 REGISTRY = os.environ["REGISTRY"]
 BASE = "localhost/moorage-test/debian:bookworm"
-RELEASE = "b078949"
+RELEASES = ("b078949", "1aa9512")
 
 
 def build_base(builder: Builder) -> None:
@@ -49,16 +49,16 @@ def from_scratch(builder: Builder, tag: str, source: Path, target: str, *config:
     builder.run("commit", "--rm", "--timestamp", "0", container, tag)
 
 
-def unpack_release() -> Path:
-    """Unpack the release's chart, examples and source from git history."""
-    target = HOME / RELEASE
+def release_image(release: str) -> Image:
+    """Unpack a release's chart, examples and source from git history, and return its operator's image."""
+    target = HOME / release
     if not target.exists():
         with tempfile.TemporaryDirectory(dir=HOME) as scratch:
             archive, tree = Path(scratch, "release.tar"), Path(scratch, "tree")
-            subprocess.run(["git", "-C", str(ROOT), "archive", "--output", str(archive), RELEASE], check=True)
+            subprocess.run(["git", "-C", str(ROOT), "archive", "--output", str(archive), release], check=True)
             shutil.unpack_archive(archive, tree)
             tree.rename(target)
-    return target
+    return Image(f"moorage:{release}", target / "deploy/images/moorage/Containerfile", target)
 
 
 def export(builder: Builder, tag: str) -> Path:
@@ -82,10 +82,10 @@ def main() -> None:
     subprocess.run([*make, f"REGISTRY={REGISTRY}", f"BASE={BASE}", f"BUILD_FLAGS={flags}"], check=True)
 
     print("building the images that only the tests use", flush=True)
-    release = unpack_release()
-    old_operator = Image(f"moorage:{RELEASE}", release / "deploy/images/moorage/Containerfile", release)
-    builder.build(old_operator)
-    tags = [builder.tag(image) for image in (*(images()[name] for name in names), old_operator)]
+    old_operators = [release_image(release) for release in (RELEASES[:1] if os.environ.get("LDAP") else RELEASES)]
+    for image in old_operators:
+        builder.build(image)
+    tags = [builder.tag(image) for image in (*(images()[name] for name in names), *old_operators)]
     if "cinder" in names:
         stand_in = ROOT / "tests/cluster/nfs-image"
         nfs = Image("moorage-test/cinder-nfs:29.0.0", stand_in / "Containerfile", stand_in)
