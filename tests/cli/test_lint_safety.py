@@ -4,6 +4,8 @@ Each file in `tests/cases/edits` has a `base` object and named cases. A case pat
 and, for an update, the `old` one, and lists the field paths of its `errors`, `warnings` and `held` edits.
 """
 
+import re
+
 import pytest
 from tests.keystone import folders
 
@@ -33,3 +35,17 @@ def test_a_case_gets_its_findings(content, case):
         assert found == {name: case.get(name, []) for name in found}, messages
         assert case.get("asserts", "") in messages
         assert "hunter2" not in messages
+
+
+@pytest.mark.parametrize(("content", "case"), [item for item in cases() if "held" in item.values[1]])
+def test_a_forced_edit_is_no_longer_reported_as_held(content, case):
+    old, new = (merge_patch(content["base"], {"spec": case[name]}) for name in ("old", "new"))
+
+    def messages(obj):
+        findings = lint_manifests([Manifest(obj["kind"], 1, obj)], [old]).findings
+        return [item.message for item in findings if item.path in case["held"]]
+
+    revision = re.search(rf"{FORCE_ROLLOUT}=([\w-]+)", messages(new)[0])[1]
+    for value, held in ((revision, False), ("ids-00000000", True)):
+        annotated = merge_patch(new, {"metadata": {"annotations": {FORCE_ROLLOUT: value}}})
+        assert [FORCE_ROLLOUT in message for message in messages(annotated)] == [held] * len(case["held"])

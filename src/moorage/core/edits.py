@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from .digest import content_hash
@@ -32,12 +32,18 @@ def revision_of(edits: Sequence[Edit]) -> str:
     return f"ids-{content_hash({'edits': values.encode()})[:8]}"
 
 
-def held_warnings(edits: Sequence[Edit]) -> list[str]:
-    """Build the admission warnings for edits that the controller holds back."""
-    return [
-        f"{edit}; the change is held back until forced with the annotation {FORCE_ROLLOUT}={revision_of(edits)}"
-        for edit in edits
-    ]
+def held_warnings(edits: Sequence[Edit], annotations: Mapping[str, str] | None = None) -> list[str]:
+    """Build the admission warnings for edits that the controller holds back, unless the annotations force them.
+
+    Admission compares with the stored object, not with the running pods, so it may take a revert for an edit.
+    """
+    revision = revision_of(edits)
+    outcome = (
+        f"unless it is a revert, the change is held back until forced with the annotation {FORCE_ROLLOUT}={revision}"
+    )
+    if annotations and annotations.get(FORCE_ROLLOUT) == revision:
+        outcome = "the change is forced, and will be rolled out"
+    return [f"{edit}; {outcome}" for edit in edits]
 
 
 def held_message(service: str, edits: Sequence[Edit]) -> str:

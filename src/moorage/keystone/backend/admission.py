@@ -204,7 +204,7 @@ def _edit_warnings(backend: KeystoneIdentityBackend, old: JsonObject | None) -> 
     except ValidationError:
         return
     previous = identity_gate.accepted_backend(stored) or stored
-    yield from held_warnings(identity_gate.pending_edits(previous, backend))
+    yield from held_warnings(identity_gate.pending_edits(previous, backend), backend.metadata.annotations)
     yield from risky_edits(previous.spec, backend.spec)
 
 

@@ -30,7 +30,7 @@ def check(keystone: Keystone, old: JsonObject | None) -> Iterator[FieldError | s
     yield from _default_directory_warnings(keystone, normalized(declared))
     yield from _lockout_warnings(normalized(declared))
     if before is not None:
-        yield from held_warnings(identity_edits(declared_options(before), declared))
+        yield from held_warnings(identity_edits(declared_options(before), declared), keystone.metadata.annotations)
         yield from risky_edits(declared_options(before), declared)
 
 
