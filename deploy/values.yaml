@@ -33,7 +33,7 @@ clustersNamespaceAccess: false
 clusterDomain: cluster.local
 
 # Concurrent reconciles per kind.
-workers: 4
+workers: 8
 # Interval at which Keystones, Cinders and their backends are reconciled again. For Pocket-ID, set RESYNC_INTERVAL in `env`.
 resync: 10m
 
