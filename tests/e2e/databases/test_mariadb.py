@@ -18,7 +18,6 @@ from tests.real.certificates import Authority
 from tests.real.mariadb import MariaDb, mariadb
 
 from moorage.core.meta import JsonObject
-from moorage.keystone.service.keys.repository import ROTATED_AT
 from moorage.kube import resources
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -129,13 +128,12 @@ async def test_scaling_causes_no_rollout_and_no_failed_login(env: Cloud) -> None
     assert await env.revision() == revision
 
 
-async def test_fernet_rotation_keeps_old_tokens_valid_without_a_rollout(env: Cloud) -> None:
+async def test_fernet_rotation_keeps_old_tokens_valid_without_a_rollout(env: Cloud, moorage_up: Machine) -> None:
     revision, pods, name = await env.revision(), await _pods(env), "keystone-fernet-keys"
     token = (await env.administrator()).token
     before = (await env.client.get(resources.SECRETS, env.key(name)))["data"]
     async with continuous_logins(login_clients(env)) as logins:
-        long_ago = {"metadata": {"annotations": {ROTATED_AT: "2026-01-01T00:00:00Z"}}}
-        await env.client.patch(resources.SECRETS, env.key(name), long_ago)
+        await asyncio.to_thread(moorage_up.run, "rotate", "Keystone/keystone", "-n", env.namespace, "--keys", "fernet")
         rotated = await env.until(resources.SECRETS, name, lambda obj: obj["data"] != before)
         await env.until(KEYSTONE, "keystone", holds("FernetKeysReady", "True", "FernetKeysRotated"))
         await logins.reaches(10)

@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from tests.cli.runner import run_moorage
 from tests.e2e.example import BIND_PASSWORD
 from tests.real.directory import Directory, slapd
 from tests.real.process import Command, Process
@@ -82,6 +83,12 @@ class Machine:
         self.process.child.kill()
         self.process.child.wait()
         self.process, self.dirty = None, True
+
+    def run(self, *words: str) -> str:
+        """Run a `moorage` command against this machine, assert that it succeeds, and return its output."""
+        done = run_moorage(words, self.folder, env=os.environ | {"KUBECONFIG": str(self.kubeconfig)})
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
 
     def pods(self) -> dict[int, str]:
         """The command lines, by PID, of the processes that belong to this machine's pods."""
