@@ -1,32 +1,13 @@
 """Everything in the recorded interface of each release still exists."""
 
 import importlib
-import json
 import sys
-import tomllib
-from pathlib import Path
 
-import click
 import pytest
-import yaml
-from prometheus_client import generate_latest
+from tests.compatibility.interface import CATEGORIES, RELEASES, recorded
 from tests.compatibility.signatures import signatures
 
-from moorage.app.systems import CONTROLLERS  # noqa: F401  registers their metrics
-from moorage.cli import build
 from moorage.compat import MOVED_MODULES
-from moorage.delegation import metrics as delegation_metrics
-from moorage.delegation.api.routes import API, MONITORING
-from moorage.delegation.config import Config
-from moorage.runtime.metrics import Metrics
-
-RELEASES = ("b078949", "1aa9512")
-ROOT = Path(__file__).parents[2]
-CRDS = ROOT / "deploy" / "crds"
-
-
-def recorded(name, release):
-    return Path(__file__).with_name(f"{name}-{release}.txt").read_text().splitlines()
 
 
 def released(category):
@@ -35,60 +16,9 @@ def released(category):
     return lines
 
 
-def commands(command, path):
-    context = click.Context(command)
-    yield path
-    for parameter in command.get_params(context):
-        yield from (f"{path} {flag}" for flag in (*parameter.opts, *parameter.secondary_opts))
-    if isinstance(command, click.Group):
-        for name in command.list_commands(context):
-            yield from commands(command.get_command(context, name), f"{path} {name}")
-
-
-def fields(schema, path):
-    yield path
-    for name, child in schema.get("properties", {}).items():
-        yield from fields(child, f"{path}.{name}")
-    for key in ("items", "additionalProperties"):
-        if isinstance(schema.get(key), dict):
-            yield from fields(schema[key], path)
-
-
-def test_commands_and_flags_remain():
-    assert released("cli") - set(commands(build(), "cli")) == set()
-
-
-def test_crd_fields_remain():
-    present = set()
-    for path in CRDS.glob("*.yaml"):
-        spec = yaml.safe_load(path.read_text())["spec"]
-        present.update(fields(spec["versions"][0]["schema"]["openAPIV3Schema"], f"crd {spec['names']['kind']}"))
-    assert released("crd") - present == set()
-
-
-def test_chart_values_remain():
-    schema = json.loads((ROOT / "deploy/values.schema.json").read_text())
-    assert released("helm") - set(fields(schema, "helm values")) == set()
-
-
-def test_delegation_options_remain():
-    sections = {name: field.annotation.model_fields for name, field in Config.model_fields.items()}
-    present = {f"option {section}.{name}" for section, options in sections.items() for name in options}
-    assert released("option") - present == set()
-
-
-def test_delegation_routes_remain():
-    assert released("route") - {f"route {route.method} {route.path}" for route in (*API, *MONITORING)} == set()
-
-
-def test_metrics_remain():
-    exposed = (Metrics().text() + generate_latest(delegation_metrics.REGISTRY)).decode().splitlines()
-    assert released("metric") - {f"metric {line.split()[2]}" for line in exposed if line.startswith("# TYPE")} == set()
-
-
-def test_entry_points_remain():
-    groups = tomllib.loads((ROOT / "packages/moorage-auth/pyproject.toml").read_text())["project"]["entry-points"]
-    assert released("entry") - {f"entry {group} {name}" for group, names in groups.items() for name in names} == set()
+@pytest.mark.parametrize("category", CATEGORIES)
+def test_released_names_remain(category):
+    assert released(category) - set(CATEGORIES[category]()) == set()
 
 
 @pytest.mark.filterwarnings("ignore::DeprecationWarning")

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import aiohttp
 import pytest
+from tests.compatibility.interface import RELEASES
 from tests.real.process import Command
 from tests.waiting import until
 
@@ -23,7 +24,7 @@ from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import CONFIG_MAPS, PVCS, SECRETS, SERVICES
 
 
-@pytest.fixture(params=["b078949", "1aa9512", "1aa9512-backup"])
+@pytest.fixture(params=[*RELEASES, *(f"{release}-backup" for release in RELEASES[1:])])  # 0.1.0 had no backups
 def data(request: pytest.FixtureRequest, tmp_path: Path) -> Path:
     release, _, backup = request.param.partition("-")
     archive = Path(__file__).with_name(f"data-{release}.tar.xz")

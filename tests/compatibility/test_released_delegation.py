@@ -1,4 +1,4 @@
-"""A delegation store, audit log and backup of an earlier release. `record_delegation.py` records the archive."""
+"""A delegation store, audit log and backup of each release. `record_delegation.py` records the archives."""
 
 import gzip
 import json
@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 from click.testing import CliRunner
+from tests.compatibility.interface import RELEASES
 from tests.delegation.harness import configure, running_service, spiffe_id
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone
 
@@ -20,9 +21,9 @@ from moorage.delegation.store.base import closing_store
 from moorage.delegation.store.opening import open_store
 
 
-@pytest.fixture
-def directory(tmp_path):
-    archive = Path(__file__).with_name("delegation-1aa9512.tar.xz")
+@pytest.fixture(params=RELEASES[1:])  # 0.1.0 had no delegation service
+def directory(request, tmp_path):
+    archive = Path(__file__).with_name(f"delegation-{request.param}.tar.xz")
     subprocess.run(["tar", "-xpmf", archive, "--no-same-owner", "-C", tmp_path], check=True)
     directory = tmp_path / "service"
     released = (directory / "delegation.conf").read_bytes()
@@ -52,9 +53,8 @@ def without(records, *fields):
 async def assert_serves(service, expected, *changed):
     """Compare every record with the one that the release served, apart from the `changed` fields of grants."""
     grants = (await service.request("GET", "/v4/service-grants", token="system"))["service_grants"]
-    assert without(grants, "links", "paused_reason", "grantee_name", *changed) == without(
-        expected["grants"], "links", *changed
-    )
+    added = {"paused_reason", "grantee_name"} - expected["grants"][0].keys()
+    assert without(grants, "links", *added, *changed) == without(expected["grants"], "links", *changed)
     assert (await service.admin("GET", "clients"))["oauth2_clients"] == expected["clients"]
     results = {}
     for name, id in expected["grant_ids"].items():

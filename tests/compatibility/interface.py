@@ -1,0 +1,96 @@
+"""List the interface of this checkout, one name per line. To record a release, redirect this module's output."""
+
+import importlib
+import json
+import tomllib
+from pathlib import Path
+
+import click
+import yaml
+from prometheus_client import generate_latest
+
+from moorage.app.systems import CONTROLLERS  # noqa: F401  registers their metrics
+from moorage.cli import build
+from moorage.delegation import metrics as delegation_metrics
+from moorage.delegation.api.routes import API, MONITORING
+from moorage.delegation.config import Config
+from moorage.runtime.metrics import Metrics
+
+RELEASES = ("b078949", "1aa9512")
+ROOT = Path(__file__).parents[2]
+
+
+def recorded(name, release):
+    return Path(__file__).with_name(f"{name}-{release}.txt").read_text().splitlines()
+
+
+def _flags(command, path):
+    context = click.Context(command)
+    yield path
+    for parameter in command.get_params(context):
+        yield from (f"{path} {flag}" for flag in (*parameter.opts, *parameter.secondary_opts) if flag.startswith("-"))
+    if isinstance(command, click.Group):
+        for name in command.list_commands(context):
+            yield from _flags(command.get_command(context, name), f"{path} {name}")
+
+
+def _fields(schema, path):
+    yield path
+    for name, child in schema.get("properties", {}).items():
+        yield from _fields(child, f"{path}.{name}")
+    for key in ("items", "additionalProperties"):
+        if isinstance(schema.get(key), dict):
+            yield from _fields(schema[key], path)
+
+
+def commands():
+    return _flags(build(), "cli")
+
+
+def crd_fields():
+    for path in (ROOT / "deploy/crds").glob("*.yaml"):
+        spec = yaml.safe_load(path.read_text())["spec"]
+        yield from _fields(spec["versions"][0]["schema"]["openAPIV3Schema"], f"crd {spec['names']['kind']}")
+
+
+def chart_values():
+    return _fields(json.loads((ROOT / "deploy/values.schema.json").read_text()), "helm values")
+
+
+def delegation_options():
+    for section, field in Config.model_fields.items():
+        yield from (f"option {section}.{name}" for name in field.annotation.model_fields)
+
+
+def delegation_routes():
+    return (f"route {route.method} {route.path}" for route in (*API, *MONITORING))
+
+
+def metrics():
+    exposed = (Metrics().text() + generate_latest(delegation_metrics.REGISTRY)).decode().splitlines()
+    return (f"metric {line.split()[2]}" for line in exposed if line.startswith("# TYPE"))
+
+
+def entry_points():
+    groups = tomllib.loads((ROOT / "packages/moorage-auth/pyproject.toml").read_text())["project"]["entry-points"]
+    return (f"entry {group} {name}" for group, names in groups.items() for name in names)
+
+
+def python_names():
+    """The exports of the modules that were public in the latest release."""
+    for module in {line.split()[1] for line in recorded("interface", RELEASES[-1]) if line.startswith("py ")}:
+        yield from (f"py {module} {name}" for name in importlib.import_module(module).__all__)
+
+
+CATEGORIES = {
+    "cli": commands,
+    "crd": crd_fields,
+    "entry": entry_points,
+    "helm": chart_values,
+    "metric": metrics,
+    "option": delegation_options,
+    "route": delegation_routes,
+}
+
+if __name__ == "__main__":
+    print("\n".join(sorted({line for lines in (*CATEGORIES.values(), python_names) for line in lines()})))
