@@ -9,7 +9,7 @@ import uuid
 
 from aiohttp.test_utils import RawTestServer
 from tests.delegation.cloud import Cloud, running_cloud
-from tests.delegation.harness import KeystoneProxy, Service, running_service
+from tests.delegation.harness import RecordingProxy, Service, running_service
 from tests.delegation.horizon.panel import Panel, horizon_with_panel
 from tests.real.chromium import chromium, profile
 from tests.real.keystone import PASSWORD
@@ -40,7 +40,7 @@ async def _open_panel(plan: Plan, cloud: Cloud, many: int) -> list[tuple[float, 
     async with running_service(cloud, plan.folder / "service") as service, chromium() as browser:
         await service.register()
         template = await service.ctx.grants.get((await service.grant(user))["id"])
-        proxy = KeystoneProxy(service.public, service.session)
+        proxy = RecordingProxy(service.public, service.session)
         async with RawTestServer(proxy.handle) as server, profile(browser) as page:
             files = {"local_settings.d/_50_bench.py": f"MOORAGE_DELEGATION_URL = {str(server.make_url(''))!r}\n"}
             with horizon_with_panel(plan.folder / "horizon", cloud.url, files) as url:

@@ -7,7 +7,7 @@ import aiohttp
 import pytest
 from aiohttp.test_utils import RawTestServer
 from tests.delegation.cloud import running_cloud
-from tests.delegation.harness import KeystoneProxy, running_service
+from tests.delegation.harness import RecordingProxy, running_service
 
 
 @pytest.fixture(scope="session")
@@ -24,7 +24,7 @@ def alice(cloud):
 @pytest.fixture
 async def proxy(cloud):
     async with aiohttp.ClientSession() as session:
-        proxy = KeystoneProxy(cloud.url, session)
+        proxy = RecordingProxy(cloud.url, session)
         async with RawTestServer(proxy.handle) as server:
             proxy.url = str(server.make_url("/v3"))
             yield proxy

@@ -180,8 +180,8 @@ async def running_service(cloud, directory, *, facts=None, **sections):
             yield Service(ctx, cloud, directory, session)
 
 
-class KeystoneProxy:
-    """Records the requests to Keystone. A hook, keyed by part of a path, may delay a response or replace it."""
+class RecordingProxy:
+    """Records the requests to a server. A hook, keyed by part of a path, may delay a response or replace it."""
 
     def __init__(self, target, session):
         self.target, self.session = target.removesuffix("/v3"), session

@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
-from tests.delegation.harness import KeystoneProxy
+from tests.delegation.harness import RecordingProxy
 from tests.delegation.horizon.panel import PATH, Panel, horizon_with_panel
 from tests.real.chromium import chromium, profile
 from tests.real.horizon import LOCK
@@ -34,7 +34,7 @@ def on_releases(newest_marks=pytest.mark.acceptance):
 @pytest.fixture
 async def api(service):
     """Stands between Horizon and the service, to record requests and to simulate failures."""
-    proxy = KeystoneProxy(service.public, service.session)
+    proxy = RecordingProxy(service.public, service.session)
     async with RawTestServer(proxy.handle) as server:
         proxy.url = str(server.make_url(""))
         yield proxy
