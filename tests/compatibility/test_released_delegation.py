@@ -99,7 +99,7 @@ async def test_the_audit_log_is_intact_and_can_be_continued(directory, expected)
 
 @pytest.mark.parametrize("compressed", [False, True])
 async def test_the_backup_is_restored_with_later_revocations(directory, config, expected, compressed):
-    for path in list((directory / "audit").iterdir()) if compressed else ():
+    for path in list((directory / "audit").glob("*.jsonl")) if compressed else ():
         path.with_suffix(".jsonl.gz").write_bytes(gzip.compress(path.read_bytes()))
         path.unlink()
     config.storage.path.unlink()
@@ -115,5 +115,5 @@ async def test_a_truncated_audit_file_is_refused(directory, config, expected):
     newest = directory / "audit" / f"{expected['events'][-1]['segment']}.jsonl"
     newest.write_bytes(newest.read_bytes()[:99])
     config.storage.path.unlink()
-    with pytest.raises(RefusedError, match="is truncated"):
+    with pytest.raises(RefusedError, match=f"{newest.name} is .*truncated"):
         await restore_backup(config, directory.with_name("backup"), [directory / "audit"])
