@@ -13,8 +13,9 @@ from moorage.core import conditions
 from moorage.core.edits import FORCE_ROLLOUT
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.ldap.probe import PROBE_AT
-from moorage.keystone.service.keys.repository import ROTATED_AT, WRITTEN_AT
+from moorage.keystone.service.keys.repository import ROTATED_AT, WRITTEN_AT, propagated_at, tokens_expired_at
 from moorage.keystone.types.backend import ROLLOVER, STAGE, SWITCH
 from moorage.kube.client import Client
 from moorage.kube.resources import SECRETS
@@ -71,8 +72,8 @@ async def rotate_client_secret(client: Client, named: Named) -> str:
     return "rotation requested; status.lastRotatedAt shows when it is done"
 
 
-async def rotate_keys(client: Client, named: Named, keys: str) -> str:
-    """Backdate the last rotation of a Keystone's `fernet` or `credential` keys."""
+async def rotate_keys(client: Client, named: Named, keys: str, *, force: bool = False) -> str:
+    """Backdate the last rotation of a Keystone's `fernet` or `credential` keys. `force` accepts logging users out."""
     await read(client, named)
     spec = (await find_keystone(client, *named.key)).spec
     field, settings = ("fernet", spec.fernet) if keys == "fernet" else ("credentialKeys", spec.credential_keys)
@@ -80,11 +81,17 @@ async def rotate_keys(client: Client, named: Named, keys: str) -> str:
         raise RefusedError(str(named), "rotation is suspended", f"Remove spec.{field}.suspend first")
     secret = Named(SECRETS, Key(named.key.namespace, f"{named.key.name}-{keys}-keys"))
     obj = await read(client, secret)
+    now = datetime.now(UTC)
+    if keys == "fernet" and not force and now < (safe := tokens_expired_at(obj, spec)):
+        why = "rotating again now would log out users whose tokens predate the last rotation"
+        raise RefusedError(str(named), why, f"Wait until {format_timestamp(safe)}, or add --force")
     changes, before = {ROTATED_AT: _LONG_AGO}, _annotations(obj)
     if WRITTEN_AT not in before and ROTATED_AT in before:  # the only record of when pods were last given new keys
         changes[WRITTEN_AT] = before[ROTATED_AT]
     await annotate(client, secret, obj, changes)
-    return f"rotation of the {keys} keys requested; two rotations are at least five minutes apart"
+    due = propagated_at(obj, None)
+    wait = f"; it starts at {format_timestamp(due)}, when every pod has the current keys" if now < due else ""
+    return f"rotation of the {keys} keys requested{wait}"
 
 
 async def roll_over_saml_key(client: Client, named: Named, step: str) -> str:

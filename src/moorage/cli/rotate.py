@@ -18,7 +18,8 @@ if TYPE_CHECKING:
 @resource_arguments()
 @click.option("--keys", type=click.Choice(["fernet", "credential"]), help="The keys of a Keystone to rotate.")
 @click.option("--step", type=click.Choice(["stage", "switch", "cancel"]), help="The step for a SAML backend.")
-def command(selection: Selection, keys: str | None, step: str | None) -> None:
+@click.option("--force", is_flag=True, help="Rotate Fernet keys even if that invalidates unexpired tokens.")
+def command(selection: Selection, keys: str | None, step: str | None, force: bool) -> None:
     """Rotate a client secret, Keystone's keys or a SAML key pair.
 
     A PocketIDOIDCClient gets a new secret, and the old one stops working at once unless the client has an overlap. A
@@ -34,7 +35,7 @@ def command(selection: Selection, keys: str | None, step: str | None) -> None:
             case "PocketIDOIDCClient", None, None:
                 outcome = await rotate_client_secret(client, named)
             case "Keystone", str(chosen), None:
-                outcome = await rotate_keys(client, named, chosen)
+                outcome = await rotate_keys(client, named, chosen, force=force)
             case "KeystoneIdentityBackend", None, str(chosen):
                 outcome = await roll_over_saml_key(client, named, chosen)
             case _:

@@ -1,8 +1,8 @@
-"""Key rotation waits for the kubelets, which refresh a mounted Secret up to two and a half minutes late."""
+"""Key rotation waits for the kubelets, which refresh a Secret up to two and a half minutes late, and for tokens."""
 
 from __future__ import annotations
 
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from tests.keystone.service import given
@@ -10,6 +10,7 @@ from tests.keystone.service.harness import api_server, keystone_harness
 
 from moorage.core.meta import Key
 from moorage.keystone.service.keys import repository
+from moorage.keystone.types.service import KIND
 from moorage.openstack.kinds import JOB, SECRET
 
 KUBELET_DELAY = timedelta(seconds=150)
@@ -45,6 +46,32 @@ async def test_a_second_rotation_waits_until_every_pod_has_the_staged_key(env, k
     await env.drive()
     second = repository.keys_of(await secret(env, kind))
     assert (second["2"], second["3"]) == (first["2"], first["0"])
+
+
+@pytest.mark.parametrize(
+    ("spec", "waits"),
+    [
+        ({}, True),
+        ({"fernet": {"maxActiveKeys": 4}}, False),  # no key is dropped
+        ({"extraConfig": {"token": {"expiration": "600"}}}, False),
+        ({"fernet": {"rotationSchedule": "*/10 * * * *"}}, False),  # admission warns about it
+    ],
+)
+async def test_a_scheduled_rotation_spares_the_tokens_from_before_a_manual_one(env, spec, waits):
+    for fields in ({"fernet": {"rotationSchedule": "@weekly"}}, spec):
+        await env.client.patch(KIND.resource, env.key, {"spec": fields})
+    now = datetime.now(UTC)
+    env.later = repository.next_rotation("@weekly", now + timedelta(days=1)) - timedelta(minutes=8) - now
+    assert repository.primary(await trigger(env, "fernet")) == 2
+
+    async def primary_after(minutes):
+        env.later += timedelta(minutes=minutes)
+        await env.drive()
+        return repository.primary(repository.keys_of(await secret(env, "fernet")))
+
+    assert await primary_after(15) == (2 if waits else 3)
+    if waits:
+        assert await primary_after(46) == 3
 
 
 async def test_credentials_are_not_migrated_while_a_pod_may_encrypt_with_the_previous_key(env):

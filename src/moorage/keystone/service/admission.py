@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from datetime import datetime, timedelta
+from datetime import datetime
 from itertools import islice
 from typing import Final
 
@@ -22,6 +22,7 @@ from moorage.schema.review import Admission, Review, Verdict, to_verdict
 from . import invariants, option_rules
 from .catalogue import misspelt_options, release_known
 from .conf import ConfigInputs, overridden_options
+from .keys.repository import token_lifetime
 from .upgrade.admission import check_image_change
 
 _MAX_DASHBOARD: Final = 512
@@ -31,7 +32,6 @@ _ZERO_MEANS_DEFAULT: Final = (
     "uwsgi.processes", "uwsgi.threads",
 )  # fmt: skip
 """The C5C3 operator treats 0, "" and [] in these fields as unset, and Go clients and Helm templates emit them."""
-TOKEN_LIFETIME: Final = 3600
 """Default token lifetime, in seconds."""
 
 
@@ -235,14 +235,13 @@ def _short_rotation(keystone: Keystone, now: datetime) -> Iterator[str]:
     spec = keystone.spec
     if spec.fernet.suspend or validation.cron_fault(spec.fernet.rotation_schedule):
         return
-    life = (spec.extra_config or {}).get("token", {}).get("expiration", "")
-    seconds = int(life) if life.isdecimal() else TOKEN_LIFETIME
+    lifetime = token_lifetime(spec)
     times = list(islice(cron.read(spec.fernet.rotation_schedule).after(now), spec.fernet.max_active_keys))
-    if len(times) < spec.fernet.max_active_keys or times[-2] - times[0] >= timedelta(seconds=seconds):
+    if len(times) < spec.fernet.max_active_keys or times[-2] - times[0] >= lifetime:
         return
     yield (
         f"spec.fernet: with {spec.fernet.max_active_keys} keys and this schedule a key is dropped before its tokens expire "
-        f"({seconds} s); rotate less often or keep more keys"
+        f"({lifetime.total_seconds():.0f} s); rotate less often or keep more keys"
     )
 
 

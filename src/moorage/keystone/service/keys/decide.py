@@ -1,6 +1,6 @@
 """Rules that create and rotate the Fernet and credential key repositories (ADR 0010).
 
-Fernet keys outlive their tokens, so they rotate freely. Credential keys protect database rows, so a Job must re-encrypt
+A Fernet key can be dropped once its tokens have expired. Credential keys protect database rows, so a Job must re-encrypt
 all credentials with the primary key before each rotation.
 
 Each kubelet refreshes a mounted Secret in its own time, so a rotation and its Job wait until the previous change has
@@ -14,13 +14,14 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final
 
+from moorage.core import cron
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.service.manifests import credential_migrate
 from moorage.keystone.service.plan import CommitKeys, GenerateKeys, Plan, StageKeys, Step, Warn
 from moorage.keystone.service.state import KeystoneState
-from moorage.keystone.types.service import KeyRepository
+from moorage.keystone.types.service import KeyRepository, KeystoneSpec
 from moorage.openstack.jobs import JobReasons, input_hash, job_state
 from moorage.openstack.kinds import DEPLOYMENT, JOB, SECRET
 from moorage.runtime.children import Remove
@@ -36,8 +37,11 @@ from .repository import (
     problem,
     propagated_at,
     rotated_at,
+    safe_interval,
     staged_step,
+    tokens_expired_at,
     version_of,
+    written_at,
 )
 
 __all__ = ["credential_keys", "credential_rotation", "fernet_keys", "rotations", "version_of"]
@@ -52,6 +56,7 @@ class _Repository:
     live: JsonObject | None
     staging: JsonObject | None
     propagated_at: datetime
+    postponed_until: datetime
 
 
 _STEPS: Final[dict[str, Step]] = {"Fernet": "FernetKeys", "Credential": "CredentialKeys"}
@@ -68,7 +73,22 @@ def _repository(state: KeystoneState, key_type: str) -> _Repository:
         live=live,
         staging=state.child(SECRET, f"{secret}-rotation"),
         propagated_at=propagated_at(live, state.child(DEPLOYMENT, state.name)) if live else state.now,
+        postponed_until=_postponed_until(live, spec) if live and key_type == "Fernet" else cron.EPOCH,
     )
+
+
+def _postponed_until(live: JsonObject, spec: KeystoneSpec) -> datetime:
+    """Keep a scheduled rotation from logging users out soon after a manual or a late one.
+
+    A requested rotation is not postponed, because it may replace leaked keys. Nor is a schedule that is itself too
+    frequent, which admission has warned about.
+    """
+    if spec.fernet.suspend or rotated_at(live) < written_at(live):
+        return cron.EPOCH
+    scheduled = next_rotation(spec.fernet.rotation_schedule, rotated_at(live))
+    if next_rotation(spec.fernet.rotation_schedule, scheduled) - scheduled < safe_interval(spec):
+        return cron.EPOCH
+    return tokens_expired_at(live, spec)
 
 
 def fernet_keys(seen: KeystoneState) -> Satisfied | Plan | Stalled:
@@ -110,12 +130,13 @@ def credential_rotation(seen: KeystoneState) -> Satisfied | Plan | Stalled | Wai
 def _due(state: KeystoneState, found: _Repository) -> bool:
     assert found.live is not None
     scheduled = due(found.live, found.settings.rotation_schedule, found.settings.suspend, state.now)
-    return scheduled and state.now >= found.propagated_at
+    return scheduled and state.now >= max(found.propagated_at, found.postponed_until)
 
 
 def _next_rotation(found: _Repository) -> datetime:
     assert found.live is not None
-    return max(next_rotation(found.settings.rotation_schedule, rotated_at(found.live)), found.propagated_at)
+    scheduled = next_rotation(found.settings.rotation_schedule, rotated_at(found.live))
+    return max(scheduled, found.propagated_at, found.postponed_until)
 
 
 def _without_job(state: KeystoneState, found: _Repository) -> Plan | None:
@@ -180,6 +201,8 @@ def _satisfied(found: _Repository) -> Satisfied:
         text += f"next rotation {format_timestamp(at)}"
         if at == found.propagated_at:
             text += ", when the current keys have reached every pod"
+        elif at == found.postponed_until:
+            text += ", when the tokens of the oldest key have expired"
     return Satisfied(f"{found.key_type}Keys{'Rotated' if rotated else 'Available'}", text)
 
 

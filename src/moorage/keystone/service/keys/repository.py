@@ -18,12 +18,14 @@ from typing import Final
 from moorage.core import cron
 from moorage.core.meta import JsonObject
 from moorage.core.secret_data import secret_bytes
+from moorage.keystone.types.service import KeystoneSpec
 
 ROTATED_AT: Final = "moorage.internal/rotated-at"
 WRITTEN_AT: Final = "moorage.internal/keys-written-at"
 """When the keys last changed. Unlike ROTATED_AT, users do not backdate it to trigger a rotation."""
 PROPAGATION: Final = timedelta(minutes=5)
 """How long pods may take to see a changed Secret: twice a kubelet's default sync period (with jitter) and cache TTL."""
+_DEFAULT_TOKEN_LIFETIME: Final = 3600
 ROTATES: Final = "moorage.internal/rotates"
 _LATEST: Final = datetime.max.replace(tzinfo=UTC) - PROPAGATION
 _FORM: Final = re.compile(r"[A-Za-z0-9_-]{43}=")
@@ -99,10 +101,33 @@ def rotated_at(secret: JsonObject) -> datetime:
     )
 
 
+def written_at(secret: JsonObject) -> datetime:
+    """Return when the operator last changed the keys, or the epoch if that is not recorded."""
+    annotations = secret["metadata"].get("annotations") or {}
+    return cron.moment(annotations.get(WRITTEN_AT)) or cron.moment(annotations.get(ROTATED_AT)) or cron.EPOCH
+
+
+def token_lifetime(spec: KeystoneSpec) -> timedelta:
+    seconds = (spec.extra_config or {}).get("token", {}).get("expiration", "")
+    return timedelta(seconds=int(seconds) if re.fullmatch(r"[0-9]{1,9}", seconds) else _DEFAULT_TOKEN_LIFETIME)
+
+
+def safe_interval(spec: KeystoneSpec) -> timedelta:
+    """Return the shortest time between Fernet rotations at which no key is dropped before its tokens expire."""
+    return token_lifetime(spec) / (max(spec.fernet.max_active_keys, 3) - MIN_KEYS)
+
+
+def tokens_expired_at(secret: JsonObject, spec: KeystoneSpec) -> datetime:
+    """Return the time from which a Fernet rotation drops no key that a valid token needs."""
+    if len(keys_of(secret)) < max(spec.fernet.max_active_keys, 3):
+        return cron.EPOCH
+    interval = safe_interval(spec)
+    return min(written_at(secret), _LATEST - interval) + interval
+
+
 def propagated_at(secret: JsonObject, deployment: JsonObject | None) -> datetime:
     """Return the time from which every pod has the current keys."""
-    annotations = secret["metadata"].get("annotations") or {}
-    written = cron.moment(annotations.get(WRITTEN_AT)) or cron.moment(annotations.get(ROTATED_AT)) or cron.EPOCH
+    written = written_at(secret)
     if deployment is not None and created_at(secret) > created_at(deployment):  # replaced under running pods
         written = max(written, created_at(secret))
     return min(written, _LATEST) + PROPAGATION
