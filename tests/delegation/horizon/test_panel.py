@@ -1,6 +1,7 @@
 """The panel in real Horizon and Chromium. The first test runs in CI, on the newest Horizon."""
 
 import html
+import re
 from contextlib import AsyncExitStack, ExitStack
 from datetime import UTC, datetime, timedelta
 
@@ -117,6 +118,11 @@ async def test_a_refusal_is_shown_in_the_form(service, cloud, log_in):
 
     assert "roles: " in await panel.page.locator(".modal .alert-danger").inner_text()
 
+    await panel.page.locator("#id_expires_on").fill(str(datetime.now(UTC).date() - timedelta(days=1)))
+    await panel.submit_button.click()
+
+    assert "tomorrow" in await panel.page.locator(".modal .has-error").inner_text()
+
 
 @on_releases()
 async def test_a_user_ends_the_operations_of_a_service(service, cloud, log_in):
@@ -184,7 +190,7 @@ async def test_an_outage_gives_a_message(service, cloud, api, log_in):
 
     api.hooks[grant["id"]] = maintenance_page
     await panel.revoke(grant["id"])
-    assert "unavailable" in await panel.messages("danger")
+    assert re.search("still be active.*unavailable", await panel.messages("danger"))
     assert await panel.messages("success") == ""
 
     for fail in (lambda: api.hooks.update({"/v4": maintenance_page}), lambda: api.respond("/v4", 503, {})):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import datetime, time
+from datetime import date, datetime, time
 from typing import Any
 
 from django.http import HttpRequest
@@ -60,6 +60,12 @@ class CreateGrantForm(ServiceForm):
         super().__init__(request, *args, **kwargs)
         self.fields["roles"].choices = sorted((role["name"], role["name"]) for role in request.user.roles)
         self.fields["project_id"].initial = request.user.project_id
+
+    def clean_expires_on(self) -> date | None:
+        day: date | None = self.cleaned_data["expires_on"]
+        if day and day <= timezone.localdate():
+            raise forms.ValidationError(_("Choose tomorrow or a later day."))
+        return day
 
     def submit(self, delegation: Client, data: dict[str, Any]) -> str:
         day = data["expires_on"]

@@ -70,7 +70,7 @@ class RevokeGrant(tables.DeleteAction):
             with api.client(request, for_domain=self.table.for_domain) as delegation:
                 delegation.delete_grant(grant_id)
         except api.RequestFailed as error:
-            messages.error(request, str(error))
+            messages.error(request, _("The grant may still be active. %s") % error)
             raise
 
     def get_success_url(self, request: HttpRequest) -> str:
