@@ -25,7 +25,9 @@ def start_detached(data: Path, argv: Sequence[str], relay: Callable[[str], None]
     prepare_data(data)
     while process_in(data, State.RUNNING) is not None:  # it may also be starting or stopping
         if process_in(data, State.READY) is not None:
-            relay("already running, with the options of its first start. To change them, run `moorage down` first")
+            relay(
+                "already running, with the options that it was started with. To change them, run `moorage down` first"
+            )
             return 0
         time.sleep(_POLL_INTERVAL)
     with (
