@@ -11,6 +11,7 @@ import re
 import subprocess
 import sys
 from contextlib import suppress
+from datetime import UTC, datetime
 
 import pytest
 import yaml
@@ -154,6 +155,42 @@ def test_secret_is_created_once_and_updated_in_place(run, tmp_path):
     assert stored(run, "secret/made")["metadata"]["uid"] == uid
 
 
+def test_secret_update_names_its_keys_and_warns_about_a_manifest(run):
+    run("secret", "create", "plain", *HERE, "--from-literal", "a=1", "--from-literal", "b=1")
+    apply(run, "v1", "Secret", "declared", stringData={"a": "1", "b": "1"})
+    for name in ("plain", "declared"):
+        done = run("secret", "update", f"secret/{name}", *HERE, "--from-literal=a=2", "--from-literal=c=2", "--prune")
+        assert re.findall(r"(changed|added|removed) (\w+)", done.stdout) == [
+            ("changed", "a"),
+            ("added", "c"),
+            ("removed", "b"),
+        ]
+        assert ("manifest" in done.stderr) == (name == "declared")
+
+
+@pytest.mark.parametrize(("kind", "field"), [("ConfigMap", "data"), ("Secret", "stringData")])
+def test_output_with_hidden_values_cannot_be_applied(run, kind, field):
+    apply(run, "v1", kind, "round-trip", **{field: {"password": "hunter2"}})
+    get = ("get", f"{kind}/round-trip", *HERE)
+    assert "--show-secrets" in run("apply", "-", given=run(*get, "-o", "yaml").stdout, code=1).stderr
+    run("apply", "-", given=run(*get, "-o", "yaml", "--show-secrets").stdout)
+    assert run(*get, "--key", "password").stdout == "hunter2"
+
+
+def test_patch_with_an_unknown_field_changes_nothing(run):
+    before = stored(run, BACKEND)
+    patch = {"spec": {"domain": {"description": "new", "descripton": "new"}}}
+    assert "spec.domain.descripton" in run("patch", BACKEND, *HERE, "-p", json.dumps(patch), code=2).stderr
+    assert stored(run, BACKEND) == before
+
+
+@pytest.mark.parametrize("patch", ['{"dta": {}}', '{"data": {"b": 1}}', '{"data": {"b": "not base64"}}'])
+def test_a_refused_patch_prints_no_value_of_the_secret(run, patch):
+    apply(run, "v1", "Secret", "patched", stringData={"a": "hunter2"})
+    printed = run("patch", "secret/patched", *HERE, "-p", patch, code=2).stderr
+    assert base64.b64encode(b"hunter2").decode() not in printed
+
+
 def test_secret_creates_its_namespace_only_on_request(run):
     words = ("secret", "create", "first", "-n", "fresh", "--from-literal", "a=b")
     assert "--create-namespace" in run(*words, code=1).stderr
@@ -197,6 +234,19 @@ def test_rotating_keys_keeps_the_time_of_the_last_write(run):
     run("rotate", "keystone/keystone", *HERE, "--keys", "fernet")
     found = annotations(run, f"secret/{name}")
     assert found[ROTATED_AT] < found[WRITTEN_AT] == last
+
+
+def test_a_rotation_that_logs_users_out_must_be_forced(run):
+    name, now = "keystone-fernet-keys", datetime.now(UTC).isoformat()
+    apply(
+        run, "v1", "Secret", name, annotations={ROTATED_AT: now, WRITTEN_AT: now}, stringData=dict.fromkeys("012", "k")
+    )
+    rotate = ("rotate", "keystone/keystone", *HERE, "--keys", "fernet")
+    assert "--force" in run(*rotate, code=1).stderr
+    assert annotations(run, f"secret/{name}")[ROTATED_AT] == now
+    assert "starts at" in run(*rotate, "--force").stdout
+    assert annotations(run, f"secret/{name}")[ROTATED_AT] < now
+    run("delete", f"secret/{name}", *HERE)
 
 
 def test_saml_key_is_staged_before_the_switch(run):

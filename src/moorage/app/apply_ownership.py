@@ -50,6 +50,11 @@ def removes_fields(live: JsonObject, desired: JsonObject) -> bool:
     return bool(_entries(live, _CLIENT_SIDE)) and _drops_fields(_last_applied(live), desired)
 
 
+def has_manifest(live: JsonObject) -> bool:
+    """Whether `moorage apply` or `kubectl apply` has set any of the object's fields."""
+    return bool(_entries(live, _SERVER_SIDE, _CLIENT_SIDE))
+
+
 def _entries(live: JsonObject, *managers: tuple[str, str]) -> list[JsonObject]:
     return [
         entry

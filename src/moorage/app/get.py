@@ -6,7 +6,7 @@ import base64
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
-from moorage.app.redaction import HIDDEN, without_secrets
+from moorage.app.redaction import HIDDEN, REDACTED, without_secrets
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key, ResourceType, key_of
 
@@ -46,10 +46,15 @@ def without_managed_fields(obj: JsonObject) -> JsonObject:
 
 
 def with_secrets_hidden(obj: JsonObject) -> JsonObject:
-    """Hide a Secret's values, and whatever looks like a secret in another object.
+    """Hide a Secret's values, and whatever looks like a secret in another object. Mark the result if it differs."""
+    hidden = _hidden(obj)
+    if hidden != obj:
+        hidden["metadata"]["annotations"] = {**hidden["metadata"].get("annotations", {}), REDACTED: "true"}
+    return hidden
 
-    Tools copy a Secret's current and earlier values into annotations, some of them compressed, so all are hidden.
-    """
+
+def _hidden(obj: JsonObject) -> JsonObject:
+    """Tools copy a Secret's current and earlier values into annotations, some of them compressed, so all are hidden."""
     meta = dict(obj["metadata"])
     if (obj["apiVersion"], obj["kind"]) == ("v1", "Secret"):
         if "annotations" in meta:

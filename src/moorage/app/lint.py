@@ -6,6 +6,7 @@ import unicodedata
 from collections.abc import Iterator, Sequence
 from typing import Literal
 
+from moorage.app.redaction import REDACTED
 from moorage.app.systems import admissions_of
 from moorage.core.meta import JsonObject, Key
 from moorage.core.spelling import correction
@@ -49,6 +50,12 @@ def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResul
     for item in given:
         is_ours = (item.object["apiVersion"], item.kind) in ours
         errors: Sequence[FieldError] = ()
+        if _is_redacted(item.object):
+            path = f"metadata.annotations[{REDACTED}]"
+            fix = "values were replaced by ***; get the object again with --show-secrets"
+            findings.append(_finding(item, "error", path, "Redacted", f"{path}: {fix}"))
+            refused += is_ours
+            continue
         if is_ours or _is_data(item.object):
             errors = _server_errors(item.object, previous.get((item.kind, item.key)))
             findings += [_finding(item, "error", error.path, error.type.value, error.message) for error in errors]
@@ -70,6 +77,11 @@ def _admit(given: Sequence[Manifest], stored: Sequence[JsonObject]) -> LintResul
     order = {place: at for at, place in enumerate(dict.fromkeys((item.file, item.document) for item in given))}
     findings = sorted((*findings, *result.findings), key=lambda finding: order[finding.file, finding.document])
     return result._replace(objects=result.objects + refused, findings=tuple(findings))
+
+
+def _is_redacted(obj: JsonObject) -> bool:
+    annotations = (obj.get("metadata") or {}).get("annotations")
+    return isinstance(annotations, dict) and REDACTED in annotations
 
 
 def _is_data(obj: JsonObject) -> bool:

@@ -11,6 +11,8 @@ import re
 from typing import Any, Final
 
 HIDDEN: Final = "***"
+REDACTED: Final = "moorage.internal/redacted"
+"""Marks printed objects with hidden values, so that applying them cannot store the placeholders."""
 _NAMES: Final = (
     r"passw(?:or)?d|pwd|passphrase|secret|token|credentials?|authorization|cookie|otp|verifier"
     r"|(?:private|encryption|access|secret|signing|license|api|fernet|user)[_.-]?key"

@@ -8,7 +8,9 @@ import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
+from moorage.app.apply_ownership import has_manifest
 from moorage.app.selection import Named, read
 from moorage.core.errors import InputError, RefusedError
 from moorage.kube.client import Client
@@ -66,8 +68,22 @@ async def create_secret(client: Client, named: Named, data: Mapping[str, str], *
         raise RefusedError(f"namespace {namespace}", "does not exist", "Add --create-namespace") from None
 
 
-async def update_secret(client: Client, named: Named, data: Mapping[str, str], *, prune: bool) -> None:
+class Update(NamedTuple):
+    """`keys` has the keys that were `changed`, `added` and `removed`."""
+
+    keys: Mapping[str, list[str]]
+    has_manifest: bool
+
+
+async def update_secret(client: Client, named: Named, data: Mapping[str, str], *, prune: bool) -> Update:
     """Change a Secret in one write, so that no controller sees it without a key."""
     secret = await read(client, named)
-    kept = {} if prune else secret.get("data") or {}
-    await client.replace(named.resource, {**secret, "data": {**kept, **data}})
+    before = secret.get("data") or {}
+    after = dict(data) if prune else {**before, **data}
+    await client.replace(named.resource, {**secret, "data": after})
+    keys = {
+        "changed": sorted(key for key in after.keys() & before.keys() if after[key] != before[key]),
+        "added": sorted(after.keys() - before.keys()),
+        "removed": sorted(before.keys() - after.keys()),
+    }
+    return Update(keys, has_manifest(secret))

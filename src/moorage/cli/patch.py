@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import TYPE_CHECKING
 
 import click
@@ -16,6 +17,8 @@ from moorage.core.errors import InputError
 if TYPE_CHECKING:
     from moorage.kube.client import Client
 
+_UNDECODABLE = re.compile(r'patch: Invalid value: "(?:[^"\\]|\\.)*": (.*)', re.DOTALL)
+"""The server quotes the whole patched object, which may be a Secret, before the cause."""
 _FIX = """Write it like '{"spec": {"field": "value"}}'"""
 
 
@@ -26,11 +29,14 @@ _FIX = """Write it like '{"spec": {"field": "value"}}'"""
 def command(selection: Selection, text: str, status: bool) -> None:
     """Change fields of one object with a JSON merge patch.
 
-    If you keep a manifest of the object, change it too. Other users of this host can see the patch, so use
-    `moorage secret update` for passwords.
+    If you keep a manifest of the object, change it too. `moorage apply` keeps a field that only a patch has set, so
+    remove such a field with null. Other users of this host can see the patch, so use `moorage secret update` for
+    passwords.
 
     Example:  moorage patch Cinder/cinder -n openstack -p '{"spec": {"volume": {"migrateTo": ["NFS"]}}}'
     """
+    from moorage.kube.errors import Invalid
+
     try:
         patch = json.loads(text)
     except json.JSONDecodeError as error:
@@ -42,7 +48,12 @@ def command(selection: Selection, text: str, status: bool) -> None:
         client.observe_warnings(print_warning)
         named = await selection.one(client, where)
         before = await read(client, named)
-        after = await client.patch(*named, patch, subresource="status" if status else "")
+        try:
+            after = await client.patch(*named, patch, subresource="status" if status else "", strict=True)
+        except Invalid as error:
+            if found := _UNDECODABLE.search(str(error)):
+                raise InputError("--patch", found[1], "`moorage explain KIND` lists the fields") from None
+            raise
         click.echo(f"{named.label} {'unchanged' if after == before else 'patched'}")
 
     with_client(selection.target, work)

@@ -9,11 +9,14 @@ import click
 from moorage.app.cluster import Target, key_named, resource_named, with_client
 from moorage.app.selection import Named
 from moorage.cli.options import context_option, kubeconfig_option, namespace_option
+from moorage.cli.output import print_warning
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
 
-_name_argument = click.argument("name", help="Name of the Secret.")
+_name_argument = click.argument(
+    "name", callback=lambda _ctx, _parameter, name: name.removeprefix("secret/"), help="Name of the Secret."
+)
 _files_option = click.option(
     "--from-file",
     "files",
@@ -89,6 +92,8 @@ def update(
 ) -> None:
     """Change values of an existing Secret.
 
+    If you keep a manifest of the Secret, change that instead: applying it restores its values.
+
     Example:  moorage secret update api-key -n pocket-id --from-file token=./new-key
     """
     from moorage.app.secret_files import read_values, update_secret
@@ -96,10 +101,13 @@ def update(
     data = read_values(files, literals)
 
     async def work(client: Client, where: str) -> None:
-        await update_secret(client, _secret(where, name), data, prune=prune)
+        done = await update_secret(client, _secret(where, name), data, prune=prune)
+        changes = "; ".join(f"{verb} {', '.join(keys)}" for verb, keys in done.keys.items() if keys)
+        click.echo(f"secret/{name} updated: {changes}" if changes else f"secret/{name} unchanged")
+        if changes and done.has_manifest:
+            print_warning("this Secret comes from a manifest. Change that too, or the next apply restores its values")
 
     with_client(Target(kubeconfig, context, namespace), work)
-    click.echo(f"secret/{name} updated")
 
 
 def _secret(namespace: str, name: str) -> Named:

@@ -237,11 +237,16 @@ class Client:
         *,
         type: PatchType = PatchType.MERGE,
         subresource: str = "",
+        strict: bool = False,
     ) -> JsonObject:
-        """Patch an object or subresource. Raises Conflict if the patch has the wrong uid or resourceVersion."""
+        """Patch an object or subresource. Raises Conflict if the patch has the wrong uid or resourceVersion.
+
+        With `strict`, the server refuses an unknown field instead of dropping it.
+        """
         path, counted = rt.path(key.namespace, key.name, subresource), _counted(rt, subresource)
         idempotent = type is not PatchType.JSON
-        request = Request("PATCH", path, counted, self._managed, patch, type.value, idempotent=idempotent)
+        query = {**self._managed, "fieldValidation": "Strict"} if strict else self._managed
+        request = Request("PATCH", path, counted, query, patch, type.value, idempotent=idempotent)
         return cast(JsonObject, await self._write(request))
 
     async def delete(
