@@ -82,6 +82,7 @@ def horizon(
     (folder / "application.py").write_text(APPLICATION)
     argv = [str(venv / "bin" / "gunicorn"), "--bind", f"{host}:{port}", "--preload", "--threads", "8"]
     argv.append("--forwarded-allow-ips=")  # like mod_wsgi, leave X-Forwarded-Proto to Horizon's settings
+    argv.append("--graceful-timeout=1")  # or a worker with an open connection outlives its killed master
     if authority:
         certificate, key = authority.issue(folder, "horizon", (host,))
         argv += ["--certfile", str(certificate), "--keyfile", str(key)]
