@@ -12,6 +12,7 @@ from pathlib import Path
 import aiohttp
 import pytest
 from tests.compatibility.interface import RELEASES
+from tests.real import keystone
 from tests.real.process import Command
 from tests.waiting import until
 
@@ -60,6 +61,7 @@ async def test_objects_and_keys_are_intact(data: Path, expected: JsonObject) -> 
 
 @pytest.fixture
 def _up(data: Path) -> Iterator[None]:
+    keystone.image()  # on a new machine, building it takes longer than the test waits for Keystone
     argv = [sys.executable, "-m", "moorage.cli", "up", "--data", str(data)]
     process = Command("up", argv, data.parent, stop_signal=signal.SIGINT).start()
     process.stop_limit = 90.0
