@@ -141,3 +141,9 @@ def read_options(folder: Path, content: bytes | str, section: str, *names: str) 
 
 def secret_files(manifest: JsonObject) -> dict[str, bytes]:
     return {key: base64.b64decode(value) for key, value in manifest["data"].items()}
+
+
+def helm_mounts(result: Exported, chart: str) -> tuple[list[JsonObject], JsonObject]:
+    """The Secrets for an OpenStack-Helm chart, and the entries for its `pod` values."""
+    secrets = list(yaml.safe_load_all(result.files[f"secrets/{chart}-secrets.yaml"]))
+    return secrets, result.yaml(f"add-to-{chart}-lists.yaml")["append"]["pod"]

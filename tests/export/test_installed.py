@@ -71,11 +71,13 @@ def test_helm_values_work_on_keystone(tmp_path, directory):
     with existing_cloud(tmp_path / "cloud", prefix="", domain_configurations_from_database=True) as cloud:
         keystone = manifests.cloud(authURL=cloud.url, domainConfig="API")
         documents = [keystone, *manifests.ldap(directory.url), *manifests.oidc()]
-        values = export(tmp_path, documents, "openstack-helm").yaml("secrets/keystone-values.yaml")
+        result = export(tmp_path, documents, "openstack-helm")
+        values = result.yaml("secrets/keystone-values.yaml")
+        secrets, lists = manifests.helm_mounts(result, "keystone")
         domain = cloud.admin("POST", "/domains", {"domain": {"name": DOMAIN}})["domain"]["id"]
         cloud.admin("PUT", f"/domains/{domain}/config", {"config": values["conf"]["ks_domains"][DOMAIN]})
-        web, include = map(secret_files, values["extraObjects"].values())
-        for item in values["pod"]["mounts"]["keystone_api"]["keystone_api"]["volumes"][0]["secret"]["items"]:
+        web, include = map(secret_files, secrets)
+        for item in lists["mounts"]["keystone_api"]["keystone_api"]["volumes"][0]["secret"]["items"]:
             file = cloud.etc / "moorage-federation" / item["path"]
             file.parent.mkdir(parents=True, exist_ok=True)
             file.write_bytes(web[item["key"]])

@@ -16,6 +16,7 @@ from tests.export.manifests import (
     cloud,
     everything,
     export,
+    helm_mounts,
     ldap,
     nfs,
     oidc,
@@ -25,7 +26,7 @@ from tests.export.manifests import (
 )
 from tests.keystone.external import federated
 
-from moorage.app.export import kolla_ansible
+from moorage.app.export import kolla_ansible, openstack_helm
 from moorage.app.export.manifests import to_yaml
 
 DOMAIN_FILE = "/etc/keystone/domains/keystone.planetexpress.conf"
@@ -153,20 +154,43 @@ def test_inexpressible_setting_is_refused(tmp_path, layout, documents, name, pat
 
 def test_helm_mounts_the_plain_files(tmp_path):
     expected = plain_files(tmp_path, everything(), "/etc/keystone/domains", "/etc/keystone/moorage-federation")
-    values = export(tmp_path, everything(), "openstack-helm").yaml("secrets/keystone-values.yaml")
-    pod = values["pod"]["mounts"]["keystone_api"]["keystone_api"]
-    files = mounted(values["extraObjects"].values(), pod["volumes"], pod["volumeMounts"])
+    secrets, lists = helm_mounts(export(tmp_path, everything(), "openstack-helm"), "keystone")
+    pod = lists["mounts"]["keystone_api"]["keystone_api"]
+    files = mounted(secrets, pod["volumes"], pod["volumeMounts"])
     assert files == expected | {"/etc/apache2/conf-enabled/moorage.conf": INCLUDE}
-    assert "{{" not in yaml.safe_dump(values["extraObjects"])
+    assert "{{" not in yaml.safe_dump(secrets)
+    assert {obj["metadata"]["annotations"]["helm.sh/resource-policy"] for obj in secrets} == {"keep"}
+
+
+def has_list(value):
+    return any(map(has_list, value.values())) if isinstance(value, dict) else isinstance(value, list)
+
+
+def test_helm_values_replace_no_list(tmp_path):
+    result = export(tmp_path, everything(), "openstack-helm")
+    for path in ("secrets/keystone-values.yaml", "secrets/cinder-values.yaml", "horizon-values.yaml"):
+        assert result.yaml(path).keys() == {"conf"}
+        assert not has_list(result.yaml(path))
+
+
+def test_helm_warns_when_it_replaces_values_that_had_the_secrets(tmp_path):
+    result = export(tmp_path, nfs(), "openstack-helm")
+    assert not list(openstack_helm.upgrade_notes(tmp_path / "out"))
+
+    path = "secrets/cinder-values.yaml"
+    (tmp_path / "out" / path).write_bytes(result.files[path] + b"extraObjects: {}\n")
+    [note] = openstack_helm.upgrade_notes(tmp_path / "out")
+    assert path in str(note)
 
 
 def test_helm_backends_name_their_files(tmp_path):
-    values = export(tmp_path, [*nfs(), *rbd(spec=TEMPLATE_OPTION)], "openstack-helm").yaml("secrets/cinder-values.yaml")
-    [source] = values["pod"]["etcSources"]["cinder_volume"]
-    sections = secret_files(values["extraObjects"][source["secret"]["name"]])["moorage.conf"]
+    secrets, lists = helm_mounts(export(tmp_path, [*nfs(), *rbd(spec=TEMPLATE_OPTION)], "openstack-helm"), "cinder")
+    [source] = lists["etcSources"]["cinder_volume"]
+    [snippet] = (obj for obj in secrets if obj["metadata"]["name"] == source["secret"]["name"])
+    sections = secret_files(snippet)["moorage.conf"]
     fast = read_options(tmp_path, sections, "fast", "goodness_function", "rbd_ceph_conf")
-    pod = values["pod"]["mounts"]["cinder_volume"]["cinder_volume"]
-    files = mounted(values["extraObjects"].values(), pod["volumes"], pod["volumeMounts"])
+    pod = lists["mounts"]["cinder_volume"]["cinder_volume"]
+    files = mounted(secrets, pod["volumes"], pod["volumeMounts"])
     assert files.keys() == {fast["rbd_ceph_conf"], "/etc/ceph/ceph.client.cinder.keyring"}
     assert fast["goodness_function"] == TEMPLATE_TEXT
     assert read_options(tmp_path, sections, "filer", "nas_host") == {"nas_host": "nfs.example.org"}

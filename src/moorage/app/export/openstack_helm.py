@@ -1,11 +1,14 @@
-"""The layout for OpenStack-Helm: a values file for each chart.
+"""The layout for OpenStack-Helm: values, Secrets and list entries for each chart.
 
-Files travel in Secrets under `extraObjects`. The charts pass those through `tpl`, which cannot see into base64.
+Helm merges maps but replaces lists, and deletes the objects that a replaced `extraObjects` had. So a values file holds
+only maps. The Secrets are a manifest of their own, and the cloud's owner appends the mounts to their own lists.
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
 from typing import Final
 
 from moorage.cinder.ceph import CONFIG_DIR as CEPH_DIR
@@ -13,10 +16,11 @@ from moorage.cinder.export import VolumeBackend
 from moorage.core.meta import JsonObject
 from moorage.keystone.export import Identity, Logins
 from moorage.render.ini import render_ini
+from moorage.runtime.manifests import Note
 
 from . import horizon_parts, identity_parts, volume_parts
 from .manifests import federation_objects, mount, revision, secret, to_yaml, volume
-from .model import Cloud, File, Output, Step
+from .model import SECRETS, Cloud, File, Output, Step
 
 _DOMAINS: Final = "moorage-keystone-domains"
 _FEDERATION: Final = "moorage-keystone-federation"
@@ -24,11 +28,13 @@ _INCLUDE: Final = "moorage-keystone-include"
 _BACKENDS: Final = "moorage-cinder-backends"
 _CEPH: Final = "moorage-cinder-ceph"
 _INCLUDE_FILE: Final = "/etc/apache2/conf-enabled/moorage.conf"
+_KEEP: Final = {"helm.sh/resource-policy": "keep"}
+"""Exports of 0.3.0 made these Secrets part of the release, so the next upgrade would delete them."""
 
 
 def layout(cloud: Cloud) -> Output:
     if cloud.identity:
-        yield _values_file("keystone", _keystone_values(cloud.identity))
+        yield from _keystone(cloud.identity)
         if identity_parts.domain_files(cloud.identity):  # the chart's Job creates those of `ks_domains`
             yield from identity_parts.create_domains(cloud.identity)
         yield from identity_parts.identity_steps(cloud.identity)
@@ -37,18 +43,40 @@ def layout(cloud: Cloud) -> Output:
     if cloud.logins:
         yield from _horizon(cloud.logins)
     if cloud.volumes:
-        yield _values_file("cinder", _cinder_values(cloud.volumes))
+        yield from _cinder(cloud.volumes)
         names = ",".join(backend.name for backend in cloud.volumes)
         yield Step(f"Append {names} to conf.cinder.DEFAULT.enabled_backends in your own values.")
     yield from volume_parts.volume_steps(cloud.volumes)
 
 
-def _values_file(chart: str, values: JsonObject) -> File:
-    instruction = (
-        f"Pass it with --values to `helm upgrade` of the {chart} chart, after your own. Helm replaces lists, so merge"
-        " those under `pod` that you also set."
+def upgrade_notes(out: Path) -> Iterator[Note]:
+    """Warn those who are about to replace the self-contained values of 0.3.0."""
+    for path in sorted((out / SECRETS).glob("*-values.yaml")):
+        with suppress(OSError):
+            if b"\nextraObjects:" in path.read_bytes():
+                yield Note(str(path), "no longer has the Secrets and mounts; follow the steps before `helm upgrade`")
+
+
+def _values_file(chart: str, conf: JsonObject) -> File:
+    instruction = f"Pass it with --values to `helm upgrade` of the {chart} chart, after your own."
+    return File(f"{chart}-values.yaml", to_yaml(instruction, {"conf": conf}), instruction, secret=True)
+
+
+def _mounted_files(chart: str, secrets: Sequence[JsonObject], pod: JsonObject) -> Output:
+    kept = [{**obj, "metadata": {**obj["metadata"], "annotations": _KEEP}} for obj in secrets]
+    apply = f"Apply it with `kubectl apply --server-side --force-conflicts` in the namespace of the {chart} release."
+    manifest = File(f"{chart}-secrets.yaml", to_yaml(apply, *kept), apply, secret=True)
+    yield manifest
+
+    # The charts ignore the key `append`, so passing this file to Helm by mistake replaces nothing.
+    append = f"Append each list's entries to that list in your own {chart} values, in place of an earlier export's."
+    lists = File(f"add-to-{chart}-lists.yaml", to_yaml(append, {"append": {"pod": pod}}), append)
+    yield lists
+
+    yield Step(
+        f"Before `helm upgrade` of the {chart} chart, apply {manifest.path} and append the entries of {lists.path}."
+        " Without them, the pods start without the backends."
     )
-    return File(f"{chart}-values.yaml", to_yaml(instruction, values), instruction, secret=True)
 
 
 def _horizon(logins: Logins) -> Output:
@@ -58,7 +86,7 @@ def _horizon(logins: Logins) -> Output:
     yield from horizon_parts.steps(logins)
 
 
-def _keystone_values(identity: Identity) -> JsonObject:
+def _keystone(identity: Identity) -> Output:
     settings: JsonObject = {}
     conf: JsonObject = {"keystone": settings}
     secrets, volumes, mounts = [], [], []
@@ -80,14 +108,14 @@ def _keystone_values(identity: Identity) -> JsonObject:
         secrets += [web_secret, secret(_INCLUDE, {"include": f"{identity_parts.INCLUDE}\n".encode()})]
         volumes += [web_volume, volume(_INCLUDE)]
         mounts += [web_mount, mount(_INCLUDE, _INCLUDE_FILE) | {"subPath": "include"}]
-    if not secrets:
-        return {"conf": conf}
-    settings |= _restart_trigger(secrets)
-    pod = {"mounts": {"keystone_api": {"keystone_api": {"volumes": volumes, "volumeMounts": mounts}}}}
-    return {"conf": conf, "pod": pod, "extraObjects": _by_name(secrets)}
+    if secrets:
+        settings |= _restart_trigger(secrets)
+        pod = {"mounts": {"keystone_api": {"keystone_api": {"volumes": volumes, "volumeMounts": mounts}}}}
+        yield from _mounted_files("keystone", secrets, pod)
+    yield _values_file("keystone", conf)
 
 
-def _cinder_values(backends: Sequence[VolumeBackend]) -> JsonObject:
+def _cinder(backends: Sequence[VolumeBackend]) -> Output:
     """An RBD backend in `conf.backends` would make the chart require its own Ceph cluster, so use a snippet."""
     sections = render_ini({backend.name: volume_parts.container_options(backend) for backend in backends})
     secrets = [secret(_BACKENDS, {"moorage.conf": sections.encode()})]
@@ -96,13 +124,10 @@ def _cinder_values(backends: Sequence[VolumeBackend]) -> JsonObject:
         secrets.append(secret(_CEPH, files))
         mounts = [mount(_CEPH, f"{CEPH_DIR}/{name}") | {"subPath": name} for name in files]
         pod["mounts"] = {"cinder_volume": {"cinder_volume": {"volumes": [volume(_CEPH)], "volumeMounts": mounts}}}
-    return {"conf": {"cinder": _restart_trigger(secrets)}, "pod": pod, "extraObjects": _by_name(secrets)}
+    yield from _mounted_files("cinder", secrets, pod)
+    yield _values_file("cinder", {"cinder": _restart_trigger(secrets)})
 
 
 def _restart_trigger(secrets: list[JsonObject]) -> JsonObject:
     """The charts restart pods only when their own configuration changes. The services ignore this section."""
     return {"moorage_export": {"revision": revision(secrets)}}
-
-
-def _by_name(secrets: Sequence[JsonObject]) -> JsonObject:
-    return {obj["metadata"]["name"]: obj for obj in secrets}

@@ -72,6 +72,7 @@ def export_files(paths: Sequence[str], out: Path, layout: str, document: Sequenc
         instruction = "Keep it here. The next export reuses it, so that OIDC sessions stay valid."
         output.append(File(_PASSPHRASE_FILE, f"{passphrase}\n".encode(), instruction, secret=True))
     files = {item.path: item for item in output if isinstance(item, File)}
+    notes += openstack_helm.upgrade_notes(out)
     edited = replace_files(out, {path: file.content for path, file in files.items()}, _RECORD)
     notes += [Note(str(path), "is no longer exported, but was edited and is kept") for path in edited]
     steps = [item for item in output if isinstance(item, Step)]
