@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 import yaml
 from aiohttp import web
+from tests.argocd import is_prunable
 from tests.keystone.backend.harness import conditions
 from tests.keystone.service.harness import established
 from tests.real.prepared_apiserver import prepared_apiserver
@@ -36,7 +37,7 @@ from moorage.cinder.workload.pods import MONITOR_PORT
 from moorage.core.meta import Key, key_of
 from moorage.http.server import Listener
 from moorage.kube.resources import CORE_EVENTS, CRDS
-from moorage.openstack.kinds import DEPLOYMENT, POD, SECRET
+from moorage.openstack.kinds import DEPLOYMENT, OWNED, POD, SECRET
 from moorage.runtime.clusters.placement import CLUSTERS_NAMESPACE
 from moorage.runtime.tasks import background
 
@@ -112,6 +113,12 @@ async def test_the_key_is_read_on_the_target_and_nothing_is_created_before(site)
     await site.reaches(BACKEND, RBD, "Ready", "True/AllReady")
     assert [key_of(obj).name for obj in (await site.home.list(SECRET, NAMESPACE)).items] == ["ceph-client-cinder"]
     assert not (await site.home.list(DEPLOYMENT, NAMESPACE)).items
+
+
+async def test_argo_cd_cannot_prune_children_on_the_target(site):
+    await attach(site)
+    for kind in OWNED:
+        assert not any(map(is_prunable, (await site.target.client.list(kind, NAMESPACE)).items)), kind.kind
 
 
 async def test_rotate_diagnose_detach_and_delete(site):

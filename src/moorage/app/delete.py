@@ -18,6 +18,7 @@ from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.kube.client import Client
 from moorage.kube.errors import Conflict, NotFound
 from moorage.kube.resources import NAMESPACES
+from moorage.openstack.external.protection import protect_database
 
 Doomed = tuple[ResourceType, Key]
 
@@ -80,6 +81,8 @@ class Deletion:
         """Request the deletion, and return the object's UID and the effects."""
         obj = await self.client.get(resource, key)
         uid, consequences = obj["metadata"]["uid"], await effects(self.client, obj)
+        if resource.kind in ("Keystone", "Cinder") and not self.dry_run:
+            await protect_database(self.client, obj)  # in case the operator has not done so yet
         if resource.kind == "Keystone" and not self.dry_run:
             try:
                 await settle_retention(self.client, obj)

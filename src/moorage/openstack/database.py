@@ -102,12 +102,14 @@ def database_identity(database: Database) -> list[object]:
     return [database.engine, database.host, database.effective_port, database.database, database.embedded is not None]
 
 
-def volume_claim(instance: ServiceInstance) -> JsonObject:
+def volume_claim(instance: ServiceInstance, live: JsonObject | None = None) -> JsonObject:
+    """Build the claim of an embedded database. A `live` one keeps its storage class, which is immutable."""
     embedded = instance.database.embedded
     assert embedded is not None
     spec: JsonObject = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": embedded.storage_size}}}
-    if embedded.storage_class_name is not None:
-        spec["storageClassName"] = embedded.storage_class_name
+    storage_class = (live or {}).get("spec", {}).get("storageClassName", embedded.storage_class_name)
+    if storage_class is not None:
+        spec["storageClassName"] = storage_class
     return {**instance.child(PVC, "data"), "spec": spec}
 
 

@@ -58,8 +58,13 @@ class ServiceProfile:
         labels = {"app.kubernetes.io/name": self.name, "app.kubernetes.io/instance": instance}
         return {**labels, "app.kubernetes.io/component": component} if component else labels
 
+    @property
+    def common_labels(self) -> dict[str, str]:
+        """The labels that the children of all instances share."""
+        return {"app.kubernetes.io/name": self.name, "app.kubernetes.io/managed-by": f"{self.name}-operator"}
+
     def labels(self, instance: str) -> dict[str, str]:
-        return {**self.selector(instance), "app.kubernetes.io/managed-by": f"{self.name}-operator"}
+        return {**self.selector(instance), **self.common_labels}
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,6 +19,7 @@ from .drift import APPLIED, contains, fingerprint
 from .lazy_cache import NotLoaded
 from .locks import KeyedLocks
 from .ownership import ForeignObject, refuse_foreign
+from .pruning import guarded
 from .reflector import Reflector
 from .workload_http import DirectHttp, WorkloadHttp
 
@@ -154,8 +155,10 @@ class ReconcileContext:
         Raises:
             ForeignObject: the object exists and has another controller.
         """
-        key, mark = key_of(wanted), fingerprint(wanted)
+        key = key_of(wanted)
         live = await self.read(rt, key)
+        wanted = guarded(wanted, live, on_target=bool(self.cluster))
+        mark = fingerprint(wanted)
         if live is not None:
             refuse_foreign(rt, live, wanted)
             if self._is_current(rt, live, wanted, mark):
@@ -208,7 +211,7 @@ class ReconcileContext:
         return response
 
     async def create(self, rt: ResourceType, obj: JsonObject) -> JsonObject:
-        response = await self.client.create(rt, obj)
+        response = await self.client.create(rt, guarded(obj, on_target=bool(self.cluster)))
         self.cache.note(rt, response)
         return response
 

@@ -14,6 +14,8 @@ import yaml
 from moorage.core.meta import JsonObject
 from moorage.schema import Admission, Kind
 
+from .pruning import NO_PRUNING, SYNC_OPTIONS
+
 NAMESPACE = "moorage-system"
 SERVICE = "moorage-webhook"
 ACCOUNT = "moorage"
@@ -189,10 +191,15 @@ def manifest_files(
     kinds: Sequence[Kind[Any]], admissions: Sequence[Admission], access: Iterable[Access]
 ) -> dict[str, str]:
     """Return YAML by file name, in the order in which to apply it."""
-    files = {f"crds/{kind.plural}.{kind.group}.yaml": to_yaml([kind.crd()]) for kind in kinds}
+    files = {f"crds/{kind.plural}.{kind.group}.yaml": to_yaml([_unprunable(kind.crd())]) for kind in kinds}
     files["rbac.yaml"] = to_yaml(rbac(kinds, access))
     files["webhooks.yaml"] = to_yaml(webhook_configurations(admissions))
     return files
+
+
+def _unprunable(crd: JsonObject) -> JsonObject:
+    """Deleting a CRD deletes every resource of its kind."""
+    return {**crd, "metadata": {**crd["metadata"], "annotations": {SYNC_OPTIONS: NO_PRUNING[SYNC_OPTIONS]}}}
 
 
 class _Dumper(yaml.SafeDumper):

@@ -1,6 +1,6 @@
 """Reconcile one object: observe, apply plans, then patch its status if it changed.
 
-    add finalizer -> observe -> (decide -> apply)* -> report
+    add finalizer -> protect -> observe -> (decide -> apply)* -> report
 
 Reconciliation is level-triggered: it receives a key, never the event that caused it.
 """
@@ -21,7 +21,7 @@ from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.timestamps import format_timestamp
-from moorage.kube.errors import ApiError, Conflict, Invalid, NotFound
+from moorage.kube.errors import ApiError, BadRequest, Conflict, Forbidden, Invalid, NotFound
 
 from .clusters.deletion import ABANDON_AFTER, gives_up, sweep
 from .clusters.placement import REMOTE_CHILDREN, UNAVAILABLE, Placement, Unavailable
@@ -99,27 +99,49 @@ class Reconciler:
         try:
             held = await self._with_finalizer(obj, self.spec.finalizer)
         except ApiError:
+            await self._protect(self.ctx, obj)
             # Admission may refuse every write to an unparseable object except a status update.
             if await self._report_unparseable(obj) is None:
                 raise
+            await self._safeguard(self.ctx, obj)
             return Failed(UNPARSEABLE, "the API server refused to add the finalizer")
         if held is None:
             return await self._gone(key)
-        if self._only_inherited_finalizers_remain(held):
-            await self._without_finalizer(held)
-            return Done()
         try:
             placement = self.spec.placement
             if placement is not None and (cluster := placement.cluster(held, self.ctx.cache)):
                 return await self._reconcile_on_target(key, held, placement, cluster)
             self._leave_target(key)
+            if refused := await self._protect(self.ctx, held):
+                return refused
+            if self._only_inherited_finalizers_remain(held):
+                await self._safeguard(self.ctx, held)
+                await self._without_finalizer(held)
+                return Done()
             return await self._reconcile(self.ctx, key, held)
         except ValidationError as error:
+            await self._safeguard(self.ctx, held)
             return await self._report_unparseable(held) or self._blocked_by_another(held, error)
         except NotFound:
             if await self.ctx.refresh(self.spec.kind.resource, key) is None:
                 return await self._gone(key)
             raise
+
+    async def _protect(self, ctx: ReconcileContext, obj: JsonObject) -> Failed | None:
+        """Run the `protect` phase. If a write is refused, report it: nothing else may be changed or released."""
+        if self.spec.protect is None:
+            return None
+        try:
+            await self.spec.protect(ctx, key_of(obj), obj)
+        except (Forbidden, Invalid, BadRequest) as error:
+            message = f"changes and deletion wait until its data can be protected: {error.message}"
+            await self._report_not_ready(obj, "WriteRefused", message)
+            return Failed("WriteRefused", message)
+        return None
+
+    async def _safeguard(self, ctx: ReconcileContext, obj: JsonObject) -> None:
+        if self.spec.safeguard is not None:
+            await self.spec.safeguard(ctx, obj)
 
     def _only_inherited_finalizers_remain(self, obj: JsonObject) -> bool:
         stored = set(_finalizers(obj)) if is_terminating(obj) else set()
@@ -140,13 +162,14 @@ class Reconciler:
             )
         else:
             return None
-        if self.spec.safeguard is not None:
-            await self.spec.safeguard(self.ctx, obj)
+        await self._report_not_ready(obj, UNPARSEABLE, message)
+        return Stalled(UNPARSEABLE, message)
+
+    async def _report_not_ready(self, obj: JsonObject, reason: str, message: str) -> None:
         stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
         others = [item for item in stored if item.type != "Ready"]
-        patch, _ = await self._write_status(obj, Report((*others, conditions.false("Ready", UNPARSEABLE, message))))
-        self._record_events(obj, (Event("Warning", UNPARSEABLE, message),), changed=bool(patch))
-        return Stalled(UNPARSEABLE, message)
+        patch, _ = await self._write_status(obj, Report((*others, conditions.false("Ready", reason, message))))
+        self._record_events(obj, (Event("Warning", reason, message),), changed=bool(patch))
 
     def _blocked_by_another(self, obj: JsonObject, error: ValidationError) -> Outcome:
         message = f"a related resource cannot be parsed ({describe(error)}); correct the one that reports {UNPARSEABLE}"
@@ -159,6 +182,8 @@ class Reconciler:
         self._leave_target(key)
         if self.ctx.cache.get(self.spec.kind.resource, key) is None:
             await self.spec.observe(self.ctx, key)
+            if self.spec.protect is not None:
+                await self.spec.protect(self.ctx, key, None)
         return Done()
 
     def _leave_target(self, key: Key) -> None:
@@ -172,11 +197,14 @@ class Reconciler:
         rt, ours = self.spec.kind.resource, self.spec.finalizer
         if is_terminating(obj) and not {ours, REMOTE_CHILDREN} & set(_finalizers(obj)):
             self._leave_target(key)
+            await self._without_finalizer(obj)  # a previous operator's
             return Done()
         ctx = self.clusters.resolve(rt, key, cluster)
         if isinstance(ctx, Unavailable):
             return await self._without_target(obj, placement, cluster, ctx.problem)
         self._unavailable_since.pop(key, None)
+        if refused := await self._protect(ctx, obj):
+            return refused
         if placement.parent is not None:
             return await self._reconcile(ctx, key, obj)
         if not is_terminating(obj):
@@ -187,6 +215,7 @@ class Reconciler:
             if ours in _finalizers(self.ctx.cache.get(rt, key) or obj):
                 return outcome
             return Done(after=0.0)  # removing a finalizer enqueues nothing
+        await self._safeguard(ctx, obj)
         self.clusters.refuse_children(rt, ref_of(obj))
         return await self._sweep(ctx, obj, placement)
 

@@ -21,6 +21,7 @@ from moorage.core.meta import (
 )
 
 from .clusters import owners as target_owners
+from .pruning import no_pruning
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,8 +65,9 @@ class Retention:
             metadata["ownerReferences"] = [*others, owner_reference(self.owner)]
         else:
             metadata["ownerReferences"] = others or None
+            metadata["annotations"] = no_pruning(live)
             # On a target cluster, these labels and the annotation stand for the reference.
             metadata["labels"] = {**self.labels, **dict.fromkeys(target_owners.owner_labels(self.owner))}
             if target_owners.IDENTITY in (live["metadata"].get("annotations") or {}):
-                metadata["annotations"] = {target_owners.IDENTITY: None}
+                metadata["annotations"][target_owners.IDENTITY] = None
         return PatchOwner(resource, live, {"metadata": metadata})

@@ -166,7 +166,10 @@ class ControllerSpec(Generic[State, Plan]):
         watches: other types to watch.
         inherited_finalizers: those of a previous operator, which are removed once the object is deleted and finalized.
         rounds: the most plans per reconcile.
-        safeguard: runs instead of a reconcile when the stored object cannot be parsed, to protect its data.
+        protect: makes data safe from other tools, before any other write to a child. It gets the stored object, which
+            may be invalid or terminating, or None after its deletion.
+        safeguard: applies the deletion policy when the phases cannot, because the stored object cannot be parsed or is
+            about to be released.
         placement: lets the children run on a target cluster. Every kind of child must then be among `watches`.
     """
 
@@ -183,3 +186,4 @@ class ControllerSpec(Generic[State, Plan]):
     safeguard: Callable[[ReconcileContext, JsonObject], Awaitable[None]] | None = None
     placement: Placement | None = None
     inherited_finalizers: tuple[str, ...] = ()
+    protect: Callable[[ReconcileContext, Key, JsonObject | None], Awaitable[None]] | None = None

@@ -15,10 +15,24 @@ from moorage.openstack.external import kinds
 
 CUSTOM = [kind for kind in (*kinds.REFERENCED, *kinds.CREATED) if kind != kinds.HPA]
 _MINIMAL_SPECS = {kinds.MARIADB: {"storage": {"size": "1Gi"}}, kinds.SECRET_STORE: {"provider": {"fake": {"data": []}}}}
+_IMMUTABLE = {
+    kinds.DATABASE: ("name", "characterSet", "collate"),
+    kinds.USER: ("name", "host"),
+    kinds.GRANT: ("database", "table", "username", "host"),
+}
+
+
+def _with_immutable_fields(names):
+    """The schema of a spec that refuses the same changes as mariadb-operator's webhook."""
+    text = {"type": "string", "x-kubernetes-validations": [{"rule": "self == oldSelf"}]}
+    fields = {**dict.fromkeys(names, text), "mariaDbRef": {"type": "object", "properties": {"name": text}}}
+    return {"type": "object", "x-kubernetes-preserve-unknown-fields": True, "properties": fields}
 
 
 def _stand_in(kind):
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+    if kind in _IMMUTABLE:
+        schema["openAPIV3Schema"]["properties"] = {"spec": _with_immutable_fields(_IMMUTABLE[kind])}
     version = {"name": kind.version, "served": True, "storage": True, "schema": schema, "subresources": {"status": {}}}
     return {
         "metadata": {"name": kind.group_resource, "annotations": {"api-approved.kubernetes.io": "unapproved, a test"}},

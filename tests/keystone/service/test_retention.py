@@ -3,6 +3,7 @@
 import contextlib
 
 import pytest
+from tests.argocd import SYNC, UNGUARD, is_prunable
 from tests.crashpoints import every_crash_point
 from tests.e2e.cloud import Cloud
 from tests.keystone.service import given
@@ -10,6 +11,7 @@ from tests.keystone.service.harness import KeystoneHarness, api_server, harness_
 
 from moorage.app.tree import read_tree
 from moorage.core.meta import Key, owner_reference, owners_of, ref_of
+from moorage.keystone.service.takeover import FINALIZERS
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND
 from moorage.openstack.kinds import DEPLOYMENT, PVC, SECRET
@@ -132,3 +134,41 @@ async def test_tree_shows_retained_data(client):
     async with running(client) as env:
         shown = {child["name"] for child in (await read_tree(client, KIND.resource, env.key))["children"]}
         assert {name for _, name in DATA} <= shown
+
+
+@pytest.mark.parametrize("deleted", [False, True])
+async def test_argo_cd_cannot_prune_the_data(client, deleted):
+    async with running(client) as env:
+        assert not any(map(is_prunable, await data(env)))
+
+        for kind, name in DATA:
+            await client.patch(kind, Key(env.namespace, name), UNGUARD)
+            await client.patch(kind, Key(env.namespace, name), {"metadata": {"annotations": {SYNC: "Validate=false"}}})
+        if deleted:
+            await delete(env)
+        await env.drive()
+        for obj in await data(env):
+            assert not is_prunable(obj)
+            assert "Validate=false" in obj["metadata"]["annotations"][SYNC]
+
+
+async def test_data_is_released_before_the_previous_operators_finalizers(client):
+    async with running(client) as env:
+        await own_data(env)
+        for kind, name in DATA:
+            await client.patch(kind, Key(env.namespace, name), UNGUARD)
+        await client.patch(KIND.resource, env.key, {"metadata": {"finalizers": list(FINALIZERS)}})
+        await client.delete(KIND.resource, env.key)
+
+        await env.drive()
+        assert not (await client.list(KIND.resource, env.namespace)).items
+        assert not any(owners_of(obj) or is_prunable(obj) for obj in await data(env))
+
+
+async def test_claim_keeps_its_storage_class(client):
+    async with keystone_harness(client, "cloud", spec={"database": {"embedded": {"storageClassName": "a"}}}) as env:
+        await env.drive()
+        await client.patch(KIND.resource, env.key, {"spec": {"database": {"embedded": {"storageClassName": "b"}}}})
+        await env.drive()
+        assert (await client.get(PVC, Key("cloud", "keystone-data")))["spec"]["storageClassName"] == "a"
+        assert (await env.conditions())["Ready"] == ("True", "AllReady")

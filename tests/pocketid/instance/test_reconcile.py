@@ -6,6 +6,7 @@ import asyncio
 import base64
 
 import pytest
+from tests.argocd import UNGUARD, is_prunable
 
 from moorage.core.meta import Key
 from moorage.core.outcome import Done, Failed, Stalled, Waiting
@@ -40,6 +41,20 @@ async def test_instance_becomes_ready_and_then_writes_nothing(env: Harness) -> N
     assert env.starts == 1
     assert [event.reason for event in env.events].count("ServerDeployed") == 1
     assert await env.count_writes() == 0
+
+
+async def test_argo_cd_cannot_prune_the_data(env: Harness) -> None:
+    data = {PVCS: env.key._replace(name=DATA), SECRETS: env.key._replace(name=ENCRYPTION_SECRET)}
+    await env.create()
+    await env.drive()
+    for kind, key in data.items():
+        assert not is_prunable(await env.client.get(kind, key))
+        await env.client.patch(kind, key, UNGUARD)
+
+    await env.edit(databaseUrl={"valueFrom": {"secretKeyRef": {"name": "missing", "key": "url"}}})
+    await env.drive()
+    for kind, key in data.items():
+        assert not is_prunable(await env.client.get(kind, key))
 
 
 async def test_secret_values_appear_only_in_secrets(env: Harness) -> None:

@@ -14,9 +14,12 @@ from moorage.cinder.workload.health import HealthCache
 from moorage.cinder.workload.names import backend_label
 from moorage.core.meta import JsonObject, Key, controller_of, key_of
 from moorage.openstack.external.kinds import CREATED
+from moorage.openstack.external.protection import protect_database
 from moorage.openstack.kinds import CONFIG_MAP, CRON_JOB, DEPLOYMENT, JOB, NETWORK_POLICY, PDB, SECRET, SERVICE
 from moorage.runtime.clusters.placement import Placement
+from moorage.runtime.context import ReconcileContext
 from moorage.runtime.parsing import text_at
+from moorage.runtime.pruning import PruningGuard
 from moorage.runtime.spec import Caches, ControllerSpec, Index, Watch, by_index, declared_change, owned
 
 from .apply import apply
@@ -69,7 +72,9 @@ def _of_cinder(old: JsonObject | None, new: JsonObject | None) -> bool:
     return not _of_backend(old, new)
 
 
+_PRUNING: Final = PruningGuard(PROFILE.common_labels, (SECRET,))
 _WATCHES: Final = (
+    *_PRUNING.watches,
     *(Watch(kind, owned(KIND)) for kind in (CONFIG_MAP, SERVICE, CRON_JOB, PDB, NETWORK_POLICY)),
     *(Watch(kind, owned(KIND), _of_cinder) for kind in indices.BACKEND_CHILD_KINDS),
     Watch(SECRET, by_index(KIND.resource, _WITH_SECRET, _full_name)),
@@ -81,12 +86,19 @@ _WATCHES: Final = (
     Watch(BACKEND.resource, lambda backend, _caches: [indices.parent_key(backend)], delay=_BACKEND_DELAY),
 )
 _INDICES: Final = (
+    *_PRUNING.indices,
     *indices.INDICES,
     *indices.BACKUP_INDICES,
     Index(KIND.resource, _WITH_SECRET, _secrets_of, declared=True),
     Index(KIND.resource, _WITH_POLICY, _policy_of, declared=True),
     Index(JOB, PURGE_JOBS, _cron_job_of),
 )
+
+
+async def _protect(ctx: ReconcileContext, key: Key, obj: JsonObject | None) -> None:
+    if obj is not None:
+        await protect_database(ctx.client, obj)
+    await _PRUNING.annotate(ctx, key, obj)
 
 
 def build_controller(host_mounts: Mapping[str, str] | None = None) -> ControllerSpec[CinderState, Plan]:
@@ -105,6 +117,7 @@ def build_controller(host_mounts: Mapping[str, str] | None = None) -> Controller
         report=report,
         watches=_WATCHES,
         indices=_INDICES,
+        protect=_protect,
         placement=Placement(condition="SecretsReady", optional_children=CREATED),
     )
 

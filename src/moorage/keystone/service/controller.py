@@ -5,15 +5,19 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from moorage.core.meta import JsonObject, Key, key_of
-from moorage.keystone.types.service import KIND
+from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.keystone.types.service import KIND, PROFILE
 from moorage.openstack.external.kinds import CREATED
+from moorage.openstack.external.protection import protect_database
+from moorage.openstack.kinds import PVC, SECRET
 from moorage.runtime.clusters.placement import Placement
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.pruning import PruningGuard
 from moorage.runtime.spec import ControllerSpec
 
 from .apply import apply
 from .decide import decide
+from .keys.backup import protect_backups
 from .observe import INDICES, WATCHES, HealthCache, observe
 from .plan import Plan
 from .report import report
@@ -21,11 +25,23 @@ from .retention import corrections, retention_of
 from .state import KeystoneState
 from .takeover import FINALIZERS
 
+_PRUNING: Final = PruningGuard(PROFILE.common_labels, (PVC, SECRET))
 
-async def _protect_data(ctx: ReconcileContext, obj: JsonObject) -> None:
-    """Follow the deletion policy of a Keystone that cannot be parsed."""
+
+async def _protect(ctx: ReconcileContext, key: Key, obj: JsonObject | None) -> None:
+    if obj is not None:
+        await protect_database(ctx.client, obj)
+        if set(FINALIZERS) & set(obj["metadata"].get("finalizers") or ()):
+            await protect_backups(ctx, obj)
+    await _PRUNING.annotate(ctx, key, obj)
+
+
+async def _follow_deletion_policy(ctx: ReconcileContext, obj: JsonObject) -> None:
+    retention = retention_of(obj)
+    if retention.delete and is_terminating(obj):  # a new owner would undo a deletion that orphans the children
+        return
     namespace = obj["metadata"]["namespace"]
-    for action in list(corrections(retention_of(obj), lambda kind, name: ctx.cache.get(kind, Key(namespace, name)))):
+    for action in list(corrections(retention, lambda kind, name: ctx.cache.get(kind, Key(namespace, name)))):
         await ctx.patch(action.resource, key_of(action.live), action.patch)
 
 
@@ -40,9 +56,10 @@ def build_controller() -> ControllerSpec[KeystoneState, Plan]:
         decide=decide,
         apply=partial(apply, cache),
         report=report,
-        watches=WATCHES,
-        indices=INDICES,
-        safeguard=_protect_data,
+        watches=(*WATCHES, *_PRUNING.watches),
+        indices=(*INDICES, *_PRUNING.indices),
+        protect=_protect,
+        safeguard=_follow_deletion_policy,
         placement=Placement(condition="SecretsReady", optional_children=CREATED),
         inherited_finalizers=FINALIZERS,
     )

@@ -212,7 +212,8 @@ def base_children(
         data = {"password": found.password.reveal()}
         children.append(Ensure(SECRET, keystone.instance.secret("bootstrap", data)))
     if keystone.spec.database.embedded is not None:
-        manifest, foreign = volume_claim(keystone.instance), claim is not None and not retention.includes(claim)
+        manifest = volume_claim(keystone.instance, claim)
+        foreign = claim is not None and not retention.includes(claim)
         children.append(Ensure(PVC, manifest if foreign else retention.apply_to(manifest)))
     return tuple(children)
 

@@ -33,13 +33,17 @@ def unmet(type_: str = "Ready") -> Problem:
 
 @dataclass(frozen=True, slots=True)
 class Need:
-    """An object that must be ready. With a `manifest` it is a child, and otherwise the user provides it."""
+    """An object that must be ready. With a `manifest` it is a child, and otherwise the user provides it.
+
+    `update` gives the writes for a child that exists, where applying the manifest is not enough.
+    """
 
     resource: ResourceType
     name: str
     reason: str
     manifest: JsonObject | None = field(default=None, repr=False)
     problem: Problem = unmet()  # noqa: RUF009  a function
+    update: Callable[[Ensure, JsonObject], tuple[Ensure | Remove, ...]] | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +82,7 @@ def next_step(
             return Waiting(feature.not_installed, f"{feature.path}: {why}", after=POLL)
     if waiting := _first_problem(feature, observed, children=False):
         return waiting
-    writes: list[Ensure | Remove] = [Ensure(need.resource, need.manifest) for need in feature.needs if need.manifest]
+    writes = [write for need in feature.needs for write in _writes(need, observed, owner_uid)]
     for resource, name in (*feature.unwanted, *_surplus(feature, observed)):
         live = observed.live.get((resource.kind, name))
         if live is not None and controlled_by(live, owner_uid) and not is_terminating(live):
@@ -86,6 +90,16 @@ def next_step(
     if writes and not applied:
         return tuple(writes)
     return _first_problem(feature, observed, children=True) or feature.ready
+
+
+def _writes(need: Need, observed: Observed, owner_uid: str) -> tuple[Ensure | Remove, ...]:
+    if need.manifest is None:
+        return ()
+    ensure = Ensure(need.resource, need.manifest)
+    live = observed.live.get((need.resource.kind, need.name))
+    if need.update is None or live is None or not controlled_by(live, owner_uid):
+        return (ensure,)
+    return need.update(ensure, live)
 
 
 def _surplus(feature: Feature, observed: Observed) -> list[tuple[ResourceType, str]]:

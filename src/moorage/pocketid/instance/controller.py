@@ -31,7 +31,7 @@ from .dependents import (
 from .observe import observe
 from .report import report
 from .state import InstanceState, Plan
-from .workload.claims import retain_all
+from .workload.claims import PRUNING, retain_all
 from .workload.observe import claim, generated_secrets, referenced_secrets
 
 BY_SECRET: Final = "pocketid-instance-by-secret"  # noqa: S105 - the name of an index
@@ -74,8 +74,10 @@ CONTROLLER: Final[ControllerSpec[InstanceState, Plan]] = ControllerSpec(
     decide=decide,
     apply=apply,
     report=_report_with_metrics,
+    protect=PRUNING.annotate,
     safeguard=retain_all,
     watches=(
+        *PRUNING.watches,
         Watch(SECRETS, by_index(KIND.resource, BY_SECRET, _own_name)),
         Watch(PVCS, by_index(KIND.resource, BY_CLAIM, _own_name)),
         Watch(SERVICES, owned(KIND)),
@@ -83,6 +85,7 @@ CONTROLLER: Final[ControllerSpec[InstanceState, Plan]] = ControllerSpec(
         *(Watch(kind.resource, unblocked_instances, binding_changed) for kind in DEPENDENT_KINDS),
     ),
     indices=(
+        *PRUNING.indices,
         Index(KIND.resource, BY_SECRET, _secrets_of),
         Index(KIND.resource, BY_CLAIM, _claim_of),
         Index(SECRETS, HELD_KEYS, held_in),

@@ -14,6 +14,7 @@ from moorage.keystone.types.service import Keystone
 from moorage.kube.errors import Forbidden
 from moorage.openstack.external.feature import Feature, Need, unmet
 from moorage.openstack.external.kinds import PUSH_SECRET
+from moorage.openstack.external.protection import set_policy
 from moorage.openstack.external.secret_store import push_secret
 from moorage.openstack.kinds import SECRET
 from moorage.openstack.types import SecretStoreRef
@@ -69,6 +70,13 @@ def _unsynced(push: JsonObject) -> str:
     synced = text_at(push, "status", "syncedResourceVersion").partition("-")[0]
     outdated = synced not in ("", str(push["metadata"].get("generation")))
     return unmet()(push) or ("has not pushed to its current path yet" if outdated else "")
+
+
+async def protect_backups(ctx: ReconcileContext, keystone: JsonObject) -> None:
+    """A previous operator's PushSecrets erase the backups when they are deleted."""
+    for keys in _REPOSITORIES:
+        name = f"{keystone['metadata']['name']}-{keys}-backup"
+        await set_policy(ctx.client, keystone, PUSH_SECRET, name, {"deletionPolicy": "None"})
 
 
 async def stop_backup(ctx: ReconcileContext, keystone: Keystone, secret: str) -> None:

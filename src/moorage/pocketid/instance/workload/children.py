@@ -14,6 +14,7 @@ from moorage.pocketid.types.references import MANAGED_BY, OPERATOR
 ENCRYPTION_KEY: Final = "-held-encryption-key"
 SETTINGS: Final = "-settings"
 DATA: Final = "-data"
+NAME_LABEL: Final = {"app.kubernetes.io/name": "pocket-id"}
 
 
 def name_of(instance: PocketIDInstance, suffix: str = "") -> str:
@@ -21,7 +22,7 @@ def name_of(instance: PocketIDInstance, suffix: str = "") -> str:
 
 
 def selector(name: str) -> dict[str, str]:
-    return {"app.kubernetes.io/name": "pocket-id", "app.kubernetes.io/instance": name}
+    return {**NAME_LABEL, "app.kubernetes.io/instance": name}
 
 
 def labels(instance: PocketIDInstance) -> dict[str, str]:

@@ -1,13 +1,18 @@
-"""Detach volume claims that pocket-id-operator tied to the lifetime of their instance."""
+"""Keep an instance's data: detach the claims that pocket-id-operator tied to its lifetime, and prevent pruning."""
 
 from __future__ import annotations
 
+from typing import Final
+
 from moorage.core.meta import JsonObject, controlled_by, controller_of, key_of, owners_of
-from moorage.kube.resources import PVCS
+from moorage.kube.resources import PVCS, SECRETS
 from moorage.pocketid.types.references import MANAGED_BY, OPERATOR
 from moorage.runtime.context import ReconcileContext
+from moorage.runtime.pruning import PruningGuard, no_pruning
 
-from .children import selector
+from .children import NAME_LABEL, selector
+
+PRUNING: Final = PruningGuard({**NAME_LABEL, MANAGED_BY: OPERATOR}, (PVCS, SECRETS))
 
 
 def controlled_claims(ctx: ReconcileContext, namespace: str, uid: str) -> tuple[JsonObject, ...]:
@@ -22,6 +27,7 @@ async def retain(ctx: ReconcileContext, claim: JsonObject) -> JsonObject:
     metadata = {
         "resourceVersion": claim["metadata"]["resourceVersion"],
         "labels": {**selector(instance.key.name), MANAGED_BY: OPERATOR},
+        "annotations": no_pruning(claim),
         "ownerReferences": [owner for owner in owners_of(claim) if owner["uid"] != instance.uid] or None,
     }
     return await ctx.patch(PVCS, key_of(claim), {"metadata": metadata})
