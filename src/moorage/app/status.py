@@ -11,6 +11,7 @@ import click
 from moorage.core import conditions
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, key_of
+from moorage.core.pending_edits import pending_notice, without_notice
 
 if TYPE_CHECKING:
     from moorage.kube.client import Client
@@ -71,7 +72,8 @@ def state_of(obj: JsonObject) -> State:
     elif ready and ready.is_true and not current:
         reason, message = "Reconciling", "the latest change has not been reconciled yet"
     else:
-        reason, message = cause.reason, cause.message
+        reason = cause.reason
+        message = without_notice(cause.message) + pending_notice(ready)
     key = key_of(obj)
     since = cause.last_transition_time if cause else obj["metadata"].get("creationTimestamp", "")
     stored, service = tuple(status.get("conditions") or ()), status.get("volumeService")

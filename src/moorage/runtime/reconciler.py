@@ -8,7 +8,7 @@ Reconciliation is level-triggered: it receives a key, never the event that cause
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
@@ -20,6 +20,7 @@ from moorage.core import conditions
 from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.core.pending_edits import with_pending_notice
 from moorage.core.timestamps import format_timestamp
 from moorage.kube.errors import ApiError, BadRequest, Conflict, Forbidden, Invalid, NotFound
 
@@ -373,9 +374,14 @@ class _Counter:
 def desired_status(obj: JsonObject, report: Report, generation: int, now: str) -> JsonObject:
     """Overlay a report on the stored status."""
     stored: JsonObject = obj.get("status") or {}
-    merged = conditions.merge(
-        conditions.from_wire(stored.get("conditions")), report.conditions, generation=generation, now=now
-    )
+    before = conditions.from_wire(stored.get("conditions"))
+
+    desired: Sequence[conditions.Condition] = report.conditions
+    if not is_terminating(obj):  # deletion also increments the generation
+        edited = stored.get("observedGeneration", generation) != generation
+        desired = with_pending_notice(desired, before, edited=edited)
+
+    merged = conditions.merge(before, desired, generation=generation, now=now)
     status = without_nulls({**stored, **report.status})
     status["observedGeneration"] = generation
     status["conditions"] = [item.to_wire() for item in merged]
