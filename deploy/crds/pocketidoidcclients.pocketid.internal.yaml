@@ -863,6 +863,12 @@ spec:
                 type: boolean
                 description: 'True while every PocketIDUserGroup that listed the client is gone: it stays restricted until
                   one lists it again, or spec.allowedUserGroups says who may use it.'
+              resolvedReferences:
+                type: object
+                additionalProperties:
+                  type: string
+                description: The ID that each entry of allowedUserGroups and apiAccess last resolved to. An entry that stops
+                  resolving keeps that access, while removed entries lose theirs.
               managedAPIs:
                 type: array
                 items:

@@ -10,9 +10,10 @@ from moorage.delegation.clients.models import SERVICE_GRANT, TOKEN_EXCHANGE, Cli
 from moorage.runtime.spec import Finalized
 
 from .state import Observed, Write, marker
-from .types import ADOPT, TokenRateLimit
+from .types import ADOPT, Spec, TokenRateLimit
 
 _AUTH_METHODS: Final = {"X509SVID": "tls_client_auth", "JWTSVID": "private_key_jwt"}
+_SWITCHES: Final = ("service_grants", "on_behalf_of", "cross_domain")
 
 
 def decide(state: Observed) -> Write | Outcome | Finalized:
@@ -45,6 +46,8 @@ def _check_adoption(state: Observed, client: Client) -> Outcome | None:
 def _converge(state: Observed) -> Write | Outcome:
     spec = state.service.spec
     if missing := [name for name in spec.max_roles or () if name not in state.role_ids]:
+        if state.client and state.owned and (removals := _removals(spec, state.client)):
+            return Write("Updated", removals)
         return Failed("RoleNotFound", f"spec.maxRoles: no global role {missing[0]!r}; see `openstack role list`")
     desired = _desired(state)
     if state.client is None:
@@ -54,6 +57,21 @@ def _converge(state: Observed) -> Write | Outcome:
     if changed := {name: value for name, value in desired.items() if current[name] != value}:
         return Write("Updated" if state.owned else "Adopted", changed)
     return Done()
+
+
+def _removals(spec: Spec, client: Client) -> JsonObject:
+    """The changes that only remove access. Any other could give new access under a ceiling that was meant to shrink."""
+    changes: JsonObject = {}
+
+    remaining = sorted(set(client.spiffe_ids) & set(spec.spiffe_ids))
+    if 0 < len(remaining) < len(client.spiffe_ids):  # the service refuses an empty list
+        changes["spiffe_ids"] = remaining
+
+    switched_off = [name for name in _SWITCHES if getattr(client.policy, name) and not getattr(spec, name)]
+    if switched_off:
+        changes["delegation"] = dict.fromkeys(switched_off, False)
+
+    return changes
 
 
 def _desired(state: Observed) -> JsonObject:

@@ -95,6 +95,7 @@ class WorkloadState:
         done: steps already applied in this reconcile.
         namespace_ends: whether the namespace is terminating.
         controlled_claims: volume claims that garbage collection would delete with the instance.
+        missing_inputs: an error message for each Secret or ConfigMap without which a new pod could not start.
     """
 
     image: str
@@ -105,6 +106,7 @@ class WorkloadState:
     refusal: Refusal[Step] | None = None
     namespace_ends: bool = False
     events: tuple[Event, ...] = ()
+    missing_inputs: tuple[str, ...] = ()
     controlled_claims: tuple[JsonObject, ...] = field(default=(), repr=False)
 
     def child(self, kind: str, name: str) -> JsonObject | None:

@@ -11,11 +11,13 @@ from weakref import WeakKeyDictionary
 
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key, controller_of, is_terminating, key_of
+from moorage.core.pending_edits import without_notice
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import secret_bytes
 from moorage.http.sessions import Sessions
 from moorage.kube.resources import SECRETS
 from moorage.pocketid import metrics
+from moorage.pocketid.instance.workload.children import ENCRYPTION_KEY
 from moorage.pocketid.rest.client import Access, Api, Client, Feature, Group, PocketID, Server, User, Version, nfc
 from moorage.pocketid.rest.listings import Listing
 from moorage.pocketid.rest.memory_budget import MemoryBudget, ServerUsage
@@ -24,6 +26,7 @@ from moorage.pocketid.rest.version import UNSUPPORTED_TTL, Support
 from moorage.pocketid.tenancy.selection import status_is_current
 from moorage.pocketid.types.instance import KEY_SUFFIX, KEY_TOKEN
 from moorage.pocketid.types.instance import KIND as INSTANCE
+from moorage.pocketid.types.named_objects import named_objects
 from moorage.pocketid.types.references import LEAVE, READY
 from moorage.runtime.context import ReconcileContext
 
@@ -174,7 +177,7 @@ def instance_info(instance: JsonObject) -> InstanceInfo:
         url=url.rstrip("/"),
         issuer=(spec.get("appUrl") or url).rstrip("/"),
         ready=ready is not None and ready.is_true and recorded,
-        why=ready.message if ready is not None and recorded else "it has not been checked yet",
+        why=without_notice(ready.message) if ready is not None and recorded else "it has not been checked yet",
         version=Version.of(status["version"]) if status.get("version") else None,
         terminating=is_terminating(instance),
         min_spacing=(spec.get("OIDCClientRotation") or {}).get("minSpacing"),
@@ -195,16 +198,31 @@ def key_source(instance: JsonObject) -> tuple[Key, str]:
 
 
 def protected_secret_error(ctx: ReconcileContext, secret: JsonObject) -> str:
-    """Return an error message if the Secret holds an instance's keys.
+    """Return an error message if an instance holds or names the Secret.
 
     Otherwise a user who can write clients but not read Secrets could send the admin key to their own server.
     """
-    namespace, owner = secret["metadata"].get("namespace", ""), controller_of(secret)
-    named = [item for item in ctx.cache.list(INSTANCE.resource, namespace) if key_source(item)[0] == key_of(secret)]
-    if not named and (owner is None or owner.kind != INSTANCE.kind):
+    instance = _instance_using(ctx, secret)
+    if not instance:
         return ""
-    name = named[0]["metadata"]["name"] if named else owner.key.name if owner else ""
-    return f"Secret {secret['metadata']['name']} holds keys of PocketIDInstance {name}; name another Secret"
+
+    return f"Secret {secret['metadata']['name']} holds keys of PocketIDInstance {instance}; name another Secret"
+
+
+def _instance_using(ctx: ReconcileContext, secret: JsonObject) -> str:
+    key = key_of(secret)
+
+    for instance in ctx.cache.list(INSTANCE.resource, key.namespace):
+        named = (item.name for item in named_objects(instance["spec"]) if item.kind == "Secret")
+        if key_source(instance)[0] == key or key.name in named:
+            return key_of(instance).name
+
+    owner = controller_of(secret)
+    if owner is not None and owner.kind == INSTANCE.kind:
+        return owner.key.name
+
+    # This Secret has no controller, and outlives its instance.
+    return key.name.removesuffix(ENCRYPTION_KEY) if key.name.endswith(ENCRYPTION_KEY) else ""
 
 
 def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | ClientUnavailable:

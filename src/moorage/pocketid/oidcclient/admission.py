@@ -261,7 +261,7 @@ def identities(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]
             if entry.value is None:
                 continue
             path = f"spec.federatedIdentities[{index}].publicKeys[{at}].value"
-            if found := sorted(PRIVATE & _members(entry.value)):
+            if found := private_members(entry.value):
                 detail = (
                     f"contains private or symmetric key material ({', '.join(found)}); only public keys are allowed"
                 )
@@ -282,11 +282,16 @@ def _jwk_warnings(path: str, key: Mapping[str, Any]) -> Iterator[str]:
         yield f"{path}: {', '.join(missing)} must be set, as a string: the server will refuse it{quoted}"
 
 
-def _members(value: Any) -> set[str]:
-    """Names of members at any depth."""
+def private_members(key: Any) -> list[str]:
+    """List the members of a JWK that hold private or symmetric key material."""
+    return sorted(PRIVATE & _names(key))
+
+
+def _names(value: Any) -> set[str]:
+    """Return member names at any depth, lowercased because the server ignores case."""
     if isinstance(value, dict):
-        return set(value).union(*(_members(item) for item in value.values()))
-    return set().union(*map(_members, value)) if isinstance(value, list) else set()
+        return {str(name).lower() for name in value}.union(*(_names(item) for item in value.values()))
+    return set().union(*map(_names, value)) if isinstance(value, list) else set()
 
 
 def siblings(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:

@@ -73,7 +73,7 @@ async def _observe_server(ctx: ReconcileContext, state: ClientState, remote: Poc
     if denial_reason(state):
         return state
     _reserve_until_recorded(state, found, cache)
-    if state.groups.restricted and found.group_ids != frozenset(state.groups.ids):
+    if state.groups.desired_for(found) not in (None, found.group_ids):
         state = state.after(groups=await groups_of(ctx, state, cache, fresh=True))  # a write follows
     state = await with_features(ctx, state, remote, cache)
     state = state.after(last_pushed=cache.pushed.get(state.client.metadata.uid, ""))

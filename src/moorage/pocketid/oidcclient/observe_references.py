@@ -21,7 +21,7 @@ from moorage.runtime.context import ReconcileContext
 from .credentials.render import foreign, owned
 from .credentials.secrets import declared_secret_error, source_version
 from .registration.identities import resolved, source_of
-from .state import Apis, ClientState, CredentialsSecrets, Declared, DesiredGrant, Fault
+from .state import Apis, ClientState, CredentialsSecrets, Declared, DesiredGrant, Fault, Identities
 
 
 async def with_references(ctx: ReconcileContext, state: ClientState) -> ClientState:
@@ -78,9 +78,14 @@ def _apis(ctx: ReconcileContext, state: ClientState) -> tuple[Apis, Mapping[Key,
     faults: list[Fault] = []
     audiences: dict[Key, str] = {}
     disallowed: set[str] = set()
+    references: dict[str, str | None] = {}
+
     for entry in client.spec.api_access or ():
         key = Key(entry.api_ref.namespace or client.metadata.namespace, entry.api_ref.name)
         api = ctx.cache.get(API.resource, key)
+        reference = f"{API.kind} {key}"
+        references[reference] = _api_id(api, state.instance) or state.last_resolved(reference)
+
         if api is None:
             faults.append(Fault("APIAccessReconcileError", f"PocketIDAPI {key} {ctx.cache.absence(API.resource, key)}"))
             continue
@@ -98,7 +103,16 @@ def _apis(ctx: ReconcileContext, state: ClientState) -> tuple[Apis, Mapping[Key,
         audiences[key] = found.audience
         if found.access.grants_anything:
             grants.append(found)
-    return Apis(tuple(grants), tuple(faults), frozenset(disallowed)), audiences
+        else:
+            del references[reference]  # an entry that grants nothing keeps nothing
+
+    return Apis(tuple(grants), tuple(faults), frozenset(disallowed), references=references), audiences
+
+
+def _api_id(api: JsonObject | None, instance: InstanceInfo | None) -> str | None:
+    if api is None or instance_mismatch(api, instance):
+        return None
+    return (api.get("status") or {}).get("apiID")
 
 
 def _desired_grant(key: Key, api: JsonObject, entry: ApiAccess, instance: InstanceInfo | None) -> DesiredGrant | Fault:
@@ -119,7 +133,7 @@ def _desired_grant(key: Key, api: JsonObject, entry: ApiAccess, instance: Instan
     return DesiredGrant(key.name, status["apiID"], status.get("resource") or "", access, entry.client_permissions or ())
 
 
-async def _identities(ctx: ReconcileContext, client: PocketIDOIDCClient) -> tuple[JsonObject, ...] | Fault:
+async def _identities(ctx: ReconcileContext, client: PocketIDOIDCClient) -> Identities:
     """Resolve federated identities, reading referenced keys past the cache."""
     identities = client.spec.federated_identities or ()
     sources = {
@@ -132,12 +146,15 @@ async def _identities(ctx: ReconcileContext, client: PocketIDOIDCClient) -> tupl
     return resolved(identities, contents)
 
 
-async def _content(ctx: ReconcileContext, namespace: str, source: tuple[str, str, str]) -> bytes | None:
+async def _content(ctx: ReconcileContext, namespace: str, source: tuple[str, str, str]) -> bytes | str | None:
     kind, name, key = source
     try:
         obj = await ctx.client.get(SECRETS if kind == "Secret" else CONFIG_MAPS, Key(namespace, name))
     except NoObject:
         return None
+    if kind == "Secret" and (reason := protected_secret_error(ctx, obj)):
+        return reason
+
     plain = (obj.get("data") or {}).get(key) if kind == "ConfigMap" else None
     if plain is not None:
         return str(plain).encode(errors="surrogatepass")

@@ -271,7 +271,13 @@ def _features(state: ClientState) -> JsonObject:
         **_logo(state, "dark", ("darkLogoUrl", "darkLogoReachable")),
         **_scim(state),
         **_apis(state),
+        "resolvedReferences": _resolved_references(state) or None,
     }
+
+
+def _resolved_references(state: ClientState) -> dict[str, str]:
+    references = {**state.groups.references, **state.apis.references}
+    return {name: id for name, id in references.items() if id}
 
 
 def _logo(state: ClientState, side: Side, names: tuple[str, str]) -> JsonObject:

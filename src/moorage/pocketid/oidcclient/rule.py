@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import replace
 from typing import TypeAlias, cast
 
 from moorage.core.outcome import Failed, Outcome, Waiting
@@ -10,7 +11,7 @@ from moorage.runtime.rules import Unknown, first_result
 from moorage.runtime.spec import Finalized
 
 from .plans import Part, Plan
-from .state import ClientState, Fault
+from .state import ClientState, Fault, References
 
 Decision: TypeAlias = Plan | Outcome | Finalized | None
 """None continues with the next rule."""
@@ -54,3 +55,10 @@ def fault_outcome(fault: Fault, state: ClientState) -> Failed | Waiting:
     return retry_failed_lookup(fault.reason, fault.lookup) or Waiting(
         fault.reason, fault.message, after=state.settings.resync
     )
+
+
+def unresolved_outcome(fault: Fault, present: Iterable[str], references: References, state: ClientState) -> Decision:
+    """Report an unresolved entry, and whether it delays the removal of any of the `present` IDs."""
+    if waiting := set(present).difference(references.values()):
+        fault = replace(fault, message=f"{fault.message}; removals wait until it resolves ({len(waiting)} pending)")
+    return fault_outcome(fault, state)

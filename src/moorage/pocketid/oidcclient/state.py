@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import cached_property
@@ -101,6 +101,26 @@ class Fault:
     lookup: Unknown | None = None
 
 
+References: TypeAlias = Mapping[str, str | None]
+"""The server ID that each declared entry stands for, now or when it last resolved. None if it never has."""
+
+
+def certainly_undeclared(present: Iterable[str], references: References) -> frozenset[str]:
+    """Select the IDs that no entry stands for. An entry that never resolved may be a misspelling of any of them."""
+    if None in references.values():
+        return frozenset()
+    return frozenset(present).difference(references.values())
+
+
+@dataclass(frozen=True, slots=True)
+class Identities:
+    """The declared federated identities in the server's format. Those at the `unresolved` indexes lack their keys."""
+
+    entries: tuple[JsonObject, ...] = ()
+    unresolved: frozenset[int] = frozenset()
+    fault: Fault | None = None
+
+
 @dataclass(frozen=True, slots=True)
 class Groups:
     """The groups allowed to use the client.
@@ -120,6 +140,7 @@ class Groups:
     listed_by: tuple[str, ...] = ()
     vanished: bool = False
     opens_in: float = 0.0
+    references: References = field(default_factory=dict)
 
     @property
     def restricted(self) -> bool | None:
@@ -129,6 +150,17 @@ class Groups:
         if self.ids:
             return True
         return None if self.pending or self.vanished or self.opens_in else False
+
+    def desired_for(self, client: Client) -> frozenset[str] | None:
+        """The groups that the client should have, or None to leave them unchanged."""
+        if not self.faults:
+            return frozenset(self.ids) or None
+
+        if client.group_ids is None or not client.is_group_restricted or self.faults[0].lookup:
+            return None
+
+        removed = certainly_undeclared(client.group_ids, self.references).difference(self.ids)
+        return (client.group_ids - removed).union(self.ids) if removed else None
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,6 +189,7 @@ class Apis:
     disallowed: frozenset[str] = frozenset()
     grants: tuple[Grant, ...] | Unknown | None = None
     narrowed: Mapping[str, tuple[Access, Access]] = field(default_factory=dict)
+    references: References = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)
@@ -224,7 +257,7 @@ class ClientState(Snapshot):
     lookup: Lookup = None
     list_age: float = 0.0
     groups: Groups = Groups()
-    identities: tuple[JsonObject, ...] | Fault = ()
+    identities: Identities = Identities()
     apis: Apis = Apis()
     scim: Scim = Scim()
     declared: Declared | None = None
@@ -282,6 +315,10 @@ class ClientState(Snapshot):
     def known_id(self) -> str | None:
         """The recorded ID, unless it belongs to a previous instance."""
         return None if self.moved else self.client.status.client_id
+
+    def last_resolved(self, reference: str) -> str | None:
+        """The recorded ID of a group or API, unless it belongs to a previous instance."""
+        return None if self.moved else (self.client.status.resolved_references or {}).get(reference)
 
     @property
     def adopted(self) -> bool:

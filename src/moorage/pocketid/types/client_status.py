@@ -91,6 +91,11 @@ class Status(BoundStatus):
         doc="True while every PocketIDUserGroup that listed the client is gone: it stays restricted until one lists it again, or"
         " spec.allowedUserGroups says who may use it.",
     )
+    resolved_references: dict[str, str] | None = field(
+        None,
+        doc="The ID that each entry of allowedUserGroups and apiAccess last resolved to. An entry that stops"
+        " resolving keeps that access, while removed entries lose theirs.",
+    )
     managed_apis: tuple[str, ...] | None = field(
         None, alias="managedAPIs", doc="IDs of the APIs that this resource granted.", list_type="atomic"
     )

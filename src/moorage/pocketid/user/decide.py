@@ -60,6 +60,22 @@ def decide(state: UserState) -> Plan | Outcome | Finalized:
     return result
 
 
+def access_is_current_despite_secrets(state: UserState) -> Decision[Plan]:
+    """Revoke keys and update a managed user even while a missing or foreign Secret stops the later rules."""
+    if state.values is not None and not state.foreign:
+        return None
+
+    if state.owned is None or state.lookup_failure or reject_static_key_owner(state) or weakened_settings(state):
+        return None
+    if denial_reason(state):
+        return revoke_promoted_user_keys(state)
+
+    # A declared key whose Secret is foreign would be mistaken for a stray one.
+    keys_are_known = not any(secret.foreign for secret in state.key_secrets.values())
+    revocation = revoke_stray_keys(state) if keys_are_known else None
+    return revocation or settings_are_current(state) or claims_are_exact(state)
+
+
 def values_are_resolved(state: UserState) -> Decision[Plan]:
     return None if state.values else Waiting("ValueNotFound", state.fault, after=state.resync)
 
@@ -160,6 +176,7 @@ RULES: Final[tuple[Rule[UserState, Plan], ...]] = (
     instance_is_selected,
     instance_is_ready,
     client_is_available,
+    access_is_current_despite_secrets,
     values_are_resolved,
     lookup_succeeded,
     no_conflict,

@@ -59,7 +59,9 @@ async def observe(ctx: ReconcileContext, key: Key) -> UserState | None:
     if state.resource.metadata.deletion_timestamp:
         search = _search(ctx, client, lambda user: user.id == state.desired_id)
         return await observe_deletion(ctx, state, search, EXTERNAL_KIND, was_created_here)
-    return state if state.values is None else await _observe_server(ctx, state, client)
+    if state.values is None and state.known_id is None:
+        return state
+    return await _observe_server(ctx, state, client)
 
 
 def _observe_cluster(ctx: ReconcileContext, obj: JsonObject) -> UserState:
@@ -100,7 +102,8 @@ async def _observe_server(ctx: ReconcileContext, state: UserState, client: Pocke
 def _matches(state: UserState, user: User) -> bool:
     if state.resource.spec.user_id is not None:
         return user.id == state.resource.spec.user_id
-    assert state.values is not None
+    if state.values is None:
+        return False
     return user.id != STATIC_KEY_OWNER and user.username.casefold() == state.values.username.casefold()
 
 

@@ -179,9 +179,12 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
     @cached_property
     def managed(self) -> dict[str, Any]:
         """The declared fields, normalized as the server stores them."""
-        values, spec = self.values, self.resource.spec
+        values = self.values
+        spec = self.resource.spec
+        access = {"isAdmin": spec.admin, "disabled": spec.disabled}
         if values is None:
-            return {}
+            return access
+
         declared: dict[str, Any] = {
             "username": nfc(values.username), "email": values.email, "firstName": values.first_name, "lastName": values.last_name,
             "displayName": values.display_name or _joined(values), "locale": spec.locale,
@@ -189,7 +192,7 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
         kept = {name: nfc(value) for name, value in declared.items() if value is not None}
         if self.found is not None and self.found.display_name == ownership_marker(self):
             kept.setdefault("displayName", kept["username"])
-        return {**kept, "isAdmin": spec.admin, "disabled": spec.disabled}
+        return kept | access
 
     @cached_property
     def create_body(self) -> dict[str, Any]:

@@ -161,6 +161,7 @@ def referenced_secrets_exist(state: InstanceState, deployed: WorkloadState) -> D
         for item in references(state.instance.spec)
         if not item.optional and not text_of(deployed.sources.get(item.secret), item.key)
     ]
+    found += deployed.missing_inputs
     return Waiting("SecretNotFound", "; ".join(found), after=MISSING_INPUT_POLL) if found else None
 
 

@@ -26,6 +26,7 @@ from .children import DATA, ENCRYPTION_KEY, SETTINGS, name_of, selector
 from .claims import controlled_claims
 from .environment import env_secret_refs, references
 from .kinds import HTTP_ROUTES, KINDS
+from .pod_inputs import missing_pod_inputs
 from .render import route_name
 
 WATCHED: Final = (SECRETS, PVCS, SERVICES, DEPLOYMENTS)
@@ -46,7 +47,8 @@ async def children(ctx: ReconcileContext, instance: PocketIDInstance) -> Workloa
     failure = await _pod_failure(ctx, instance, workload) if workload and not rolled_out(workload) else ""
     image = instance.spec.image or settings().image
     claims = controlled_claims(ctx, namespace, instance.metadata.uid)
-    return WorkloadState(image, live, sources, failure, controlled_claims=claims)
+    missing = await missing_pod_inputs(ctx, instance) if workload else ()
+    return WorkloadState(image, live, sources, failure, missing_inputs=missing, controlled_claims=claims)
 
 
 def _names(instance: PocketIDInstance) -> Iterator[tuple[ResourceType, str]]:

@@ -16,8 +16,14 @@ from moorage.pocketid.oidcclient.plans import (
     Side,
     UpdateScim,
 )
-from moorage.pocketid.oidcclient.rule import Decision, Rule, fault_outcome, retry_failed_lookup, stop_on_failure
-from moorage.pocketid.oidcclient.state import ClientState
+from moorage.pocketid.oidcclient.rule import (
+    Decision,
+    Rule,
+    retry_failed_lookup,
+    stop_on_failure,
+    unresolved_outcome,
+)
+from moorage.pocketid.oidcclient.state import ClientState, certainly_undeclared
 from moorage.pocketid.rest.models import Access, Client, Grant
 from moorage.pocketid.types.client_access import Logo
 
@@ -53,10 +59,7 @@ def grants_are_known(state: ClientState) -> Decision:
 
 
 def grants_are_as_declared(state: ClientState) -> Decision:
-    """Set declared grants and revoke the others.
-
-    While a reference is unresolved, only disallowed grants are revoked, since any other may be the intended one.
-    """
+    """Set declared grants and revoke the others. An unresolved entry keeps its grant, unless the API disallows it."""
     if not isinstance(state.apis.grants, tuple):
         return None
     held = {grant.api.id: grant.access for grant in state.apis.grants if grant.access.grants_anything}
@@ -66,7 +69,9 @@ def grants_are_as_declared(state: ClientState) -> Decision:
         had = held.get(id, Access())
         if had != access and plan not in state.done and state.apis.narrowed.get(id) != (access, had):
             return plan
-    beyond = [id for id in held if id not in desired and (id in state.apis.disallowed or not state.apis.faults)]
+
+    revocable = certainly_undeclared(held, state.apis.references) | state.apis.disallowed
+    beyond = [id for id in held if id not in desired and id in revocable]
     undeclared = (id for id in beyond if RemoveGrant(id) not in state.done)
     return next((RemoveGrant(id) for id in undeclared if state.client.owns_access), None)
 
@@ -86,7 +91,13 @@ def desired_access(state: ClientState) -> dict[str, Access]:
 
 
 def apis_are_resolved(state: ClientState) -> Decision:
-    return fault_outcome(state.apis.faults[0], state) if state.apis.faults else None
+    apis = state.apis
+    if not apis.faults:
+        return None
+
+    grants = apis.grants if isinstance(apis.grants, tuple) else ()
+    present = [grant.api.id for grant in grants if grant.access.grants_anything]
+    return unresolved_outcome(apis.faults[0], present, apis.references, state)
 
 
 def nothing_is_narrowed(state: ClientState) -> Decision:

@@ -16,7 +16,7 @@ from moorage.pocketid.oidcclient.plans import (
 )
 from moorage.pocketid.oidcclient.rule import Decision, Rule, fault_outcome, retry_failed_lookup, stop_on_failure
 from moorage.pocketid.oidcclient.sizes import excess
-from moorage.pocketid.oidcclient.state import Absent, Ambiguous, ClientState, Fault, Found
+from moorage.pocketid.oidcclient.state import Absent, Ambiguous, ClientState, Found
 from moorage.pocketid.types.oidcclient import GROUP_FINALIZER, REFRESH
 from moorage.pocketid.types.references import ALLOW_WEAKER
 
@@ -122,8 +122,8 @@ def client_exists(state: ClientState) -> Decision:
         return Failed(Part.IDENTITY.reason, "the client was deleted right after it was created")
     if state.groups.faults:
         return fault_outcome(state.groups.faults[0], state)
-    if isinstance(state.identities, Fault):
-        return fault_outcome(state.identities, state)
+    if state.identities.fault:
+        return fault_outcome(state.identities.fault, state)
     if state.lookup.lost and mode_of(state.client) is Mode.INITIAL_ONLY:
         return Waiting("Creating", "the client is about to be recreated", after=0.0)
     return CreateClient(create_body(state))

@@ -10,26 +10,30 @@ from typing import Final
 
 from moorage.core.outcome import Waiting
 from moorage.pocketid.oidcclient.plans import Part, SetGroups, UpdateClient
-from moorage.pocketid.oidcclient.rule import Decision, Rule, fault_outcome, stop_on_failure
-from moorage.pocketid.oidcclient.state import ClientState, Fault, Found
+from moorage.pocketid.oidcclient.rule import Decision, Rule, fault_outcome, stop_on_failure, unresolved_outcome
+from moorage.pocketid.oidcclient.state import ClientState, Found
 from moorage.pocketid.rest.version import UNSUPPORTED_TTL, Feature, Support
 
 from .desired import differing, supports, unsent, update_body
 
 
 def groups_are_set(state: ClientState) -> Decision:
-    client, groups = state.found, state.groups
-    if client is None or not groups.restricted or client.group_ids is None:
+    client = state.found
+    if client is None or client.group_ids is None:
         return None
-    if client.group_ids == frozenset(groups.ids):
+
+    desired = state.groups.desired_for(client)
+    if desired is None or desired == client.group_ids:
         return None
-    plan = SetGroups(groups.ids)
+
+    plan = SetGroups(tuple(sorted(desired)))
     return _not_applied("the groups", Part.GROUPS, state) if plan in state.done else plan
 
 
 def groups_are_resolved(state: ClientState) -> Decision:
     if faults := state.groups.faults or state.groups.unready:
-        return fault_outcome(faults[0], state)
+        present = (state.found.group_ids if state.found else None) or frozenset()
+        return unresolved_outcome(faults[0], present.difference(state.groups.ids), state.groups.references, state)
     if state.groups.pending and not state.groups.ids:
         names = ", ".join(state.groups.pending)
         message = f"PocketIDUserGroup {names} lists this client and is not in Pocket-ID yet; until then the restriction stays as it is"
@@ -82,7 +86,7 @@ def _not_applied(what: str, part: Part, state: ClientState) -> Decision:
 
 
 def keys_are_public(state: ClientState) -> Decision:
-    return fault_outcome(state.identities, state) if isinstance(state.identities, Fault) else None
+    return fault_outcome(state.identities.fault, state) if state.identities.fault else None
 
 
 def server_has_the_features(state: ClientState) -> Decision:

@@ -11,12 +11,12 @@ from uuid import UUID, uuid5
 
 from moorage.core.meta import JsonObject, Key
 from moorage.pocketid.oidcclient.credentials.state import Mode, mode_of
-from moorage.pocketid.oidcclient.state import ClientState, Fault
+from moorage.pocketid.oidcclient.state import ClientState
 from moorage.pocketid.rest.models import Client, nfc
 from moorage.pocketid.rest.version import Feature, Support
 from moorage.pocketid.tenancy.authorization import is_ownership_marker, marker_for_uid
 
-from .identities import held_with_keys, same_identities
+from .identities import counterpart, held_with_keys, same_identities
 
 _ID_NAMESPACE: Final = UUID("6f1dc4f5-55c7-4c8e-9d53-7d2a6f0b9a41")
 """Must never change: derived IDs prove ownership."""
@@ -62,15 +62,21 @@ def _standard_fields(state: ClientState, client: Client | None) -> JsonObject:
         own["logoutCallbackURLs"] = list(spec.logout_callback_urls)
     if supports(state, Feature.BACKCHANNEL_LOGOUT):
         own["backchannelLogoutURL"] = spec.backchannel_logout_url or ""
-    if not isinstance(state.identities, Fault):
-        own["credentials"] = {"federatedIdentities": _identities(state, client)}
+    own["credentials"] = {"federatedIdentities": _identities(state, client)}
     return own
 
 
 def _identities(state: ClientState, client: Client | None) -> list[JsonObject]:
-    """Return the declared identities, keeping the server's version of any that cannot be sent."""
-    known = () if isinstance(state.identities, Fault) else state.identities
-    sent = (item if sendable(state, item) else _held(item, client) for item in known)
+    """Return the declared identities, keeping the server's version of any that is unresolved or cannot be sent."""
+    existing = client.federated_identities if client else ()
+    sent = []
+
+    for index, identity in enumerate(state.identities.entries):
+        if index in state.identities.unresolved:
+            sent.append(counterpart(state.identities.entries, index, existing))
+        else:
+            sent.append(identity if sendable(state, identity) else _held(identity, client))
+
     return [dict(item) for item in sent if item is not None]
 
 
@@ -85,8 +91,7 @@ def _held(identity: JsonObject, client: Client | None) -> JsonObject | None:
 
 def unsent(state: ClientState) -> bool:
     """Whether a withheld identity differs from the server's."""
-    known = () if isinstance(state.identities, Fault) else state.identities
-    held = ((item, _held(item, state.found)) for item in known if not sendable(state, item))
+    held = ((item, _held(item, state.found)) for item in state.identities.entries if not sendable(state, item))
     return any(existing is None or not same_identities([item], [existing]) for item, existing in held)
 
 

@@ -7,17 +7,17 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from moorage.core.meta import JsonObject
-from moorage.pocketid.oidcclient.admission import PRIVATE
+from moorage.pocketid.oidcclient.admission import private_members
 from moorage.pocketid.oidcclient.sizes import too_many_keys
-from moorage.pocketid.oidcclient.state import Fault
+from moorage.pocketid.oidcclient.state import Fault, Identities
 from moorage.pocketid.types.client_access import FederatedIdentity, PublicKey
 
 KNOWN: Final = ("kty", "crv", "x", "y", "n", "e", "kid", "alg", "use")
 """The JWK members to compare, because the server re-encodes keys."""
 _TEXTS: Final = ("issuer", "subject", "audience", "jwks")
 
-Contents = Mapping[tuple[str, str, str], bytes | None]
-"""Referenced data by (kind, name, key); None if missing."""
+Contents = Mapping[tuple[str, str, str], bytes | str | None]
+"""Referenced data by (kind, name, key): None if it is missing, or an error message if it must not be read."""
 
 
 class _Unusable(Exception):
@@ -33,21 +33,33 @@ def source_of(entry: PublicKey) -> tuple[str, str, str] | None:
     return None if secret is None else ("Secret", secret.name, secret.key)
 
 
-def resolved(identities: Sequence[FederatedIdentity], contents: Contents) -> tuple[JsonObject, ...] | Fault:
-    found = []
+def resolved(identities: Sequence[FederatedIdentity], contents: Contents) -> Identities:
+    """Resolve each entry by itself, so that an unusable key delays no change to the others."""
+    entries = []
+    errors: dict[int, str] = {}
+
     for index, identity in enumerate(identities):
         try:
-            found.append(_resolved(identity, contents))
+            entries.append(_resolved(identity, contents))
         except _Unusable as error:
-            return Fault("PublicKeyError", f"spec.federatedIdentities[{index}]{error}")
-    if reason := too_many_keys(found):
-        return Fault("PublicKeyError", f"spec.federatedIdentities: {reason}")
-    return tuple(found)
+            entries.append(_without_keys(identity))
+            errors[index] = f"spec.federatedIdentities[{index}]{error}"
+
+    if reason := too_many_keys(entries):
+        with_keys = (index for index, entry in enumerate(entries) if "publicKeys" in entry)
+        errors |= dict.fromkeys(with_keys, f"spec.federatedIdentities: {reason}")
+
+    fault = Fault("PublicKeyError", next(iter(errors.values()))) if errors else None
+    return Identities(tuple(entries), frozenset(errors), fault)
+
+
+def _without_keys(identity: FederatedIdentity) -> JsonObject:
+    wire: JsonObject = {"issuer": identity.issuer, "replayProtection": identity.replay_protection}
+    return wire | {name: getattr(identity, name) for name in _TEXTS[1:] if getattr(identity, name)}
 
 
 def _resolved(identity: FederatedIdentity, contents: Contents) -> JsonObject:
-    wire: JsonObject = {"issuer": identity.issuer, "replayProtection": identity.replay_protection}
-    wire |= {name: getattr(identity, name) for name in _TEXTS[1:] if getattr(identity, name)}
+    wire = _without_keys(identity)
     entries = identity.public_keys or ()
     if not entries:
         return wire
@@ -68,6 +80,8 @@ def _keys(path: str, entry: PublicKey, contents: Contents) -> Iterator[JsonObjec
         return
     kind, name, key = source
     text = contents.get(source)
+    if isinstance(text, str):
+        raise _Unusable(f"{path}: {text}")
     if text is None:
         if not _is_optional(entry):
             raise _Unusable(f"{path}: {kind} {name} has no key {key}, or does not exist; create it or set optional")
@@ -103,19 +117,12 @@ def _public(path: str, key: Any) -> JsonObject:
     """Reject private or symmetric key material. The server validates the rest."""
     if not isinstance(key, dict) or not key:
         raise _Unusable(f"{path}: is not a JWK, which must be a JSON object")
-    if private := sorted(PRIVATE & _names(key)):
+    if private := private_members(key):
         raise _Unusable(
             f"{path}: contains private or symmetric key material ({', '.join(private)}) and was not sent; use the"
             " public key"
         )
     return key
-
-
-def _names(value: Any) -> set[str]:
-    """Return member names at any depth, lowercased because the server ignores case."""
-    if isinstance(value, dict):
-        return {str(name).lower() for name in value}.union(*(_names(item) for item in value.values()))
-    return set().union(*map(_names, value)) if isinstance(value, list) else set()
 
 
 def same_identities(desired: Sequence[JsonObject], existing: Sequence[JsonObject]) -> bool:
@@ -127,6 +134,14 @@ def held_with_keys(identity: JsonObject, existing: Sequence[JsonObject]) -> Json
     return next(
         (item for item in existing if item.get("publicKeys") and _identity_key(item) == _identity_key(identity)), None
     )
+
+
+def counterpart(declared: Sequence[JsonObject], index: int, existing: Sequence[JsonObject]) -> JsonObject | None:
+    """The server's version of a declared entry. Entries with one issuer, subject and audience pair up in order."""
+    key = _identity_key(declared[index])
+    position = sum(_identity_key(item) == key for item in declared[:index])
+    matches = [item for item in existing if _identity_key(item) == key]
+    return matches[position] if position < len(matches) else None
 
 
 def _identity_key(identity: JsonObject) -> tuple[str, ...]:

@@ -74,6 +74,8 @@ async def groups_of(ctx: ReconcileContext, state: ClientState, cache: ServerCach
         return replace(state.groups, opens_in=wait) if (wait := _opens_in(state, cache)) else state.groups
     assert state.remote is not None
     cache.restricted[state.client.metadata.uid] = None
+    references = {name: state.last_resolved(name) for name in (_reference_name(ref, state) for ref in refs)}
+
     age = MAX_AGE_FOR_WRITE if fresh else state.settings.resync
     try:
         known = await cache.groups.get(state.remote.reader, state.remote.list_user_groups, state.now, age)
@@ -82,7 +84,12 @@ async def groups_of(ctx: ReconcileContext, state: ClientState, cache: ServerCach
         listing_ids = [(name, await _listing_group_id(ctx, state, name, groups)) for name in listing]
     except PocketIDError as error:
         lookup = replace(unknown(error), message=f"groups cannot be looked up: {error}")
-        return replace(state.groups, faults=(Fault("ReconcileError", lookup.message, lookup),))
+        return replace(state.groups, faults=(Fault("ReconcileError", lookup.message, lookup),), references=references)
+
+    for ref, result in zip(refs, referenced, strict=True):
+        if isinstance(result, str):
+            references[_reference_name(ref, state)] = result
+
     ids = {item for item in referenced if isinstance(item, str)} | {id for _, id in listing_ids if id}
     return replace(
         state.groups,
@@ -90,7 +97,16 @@ async def groups_of(ctx: ReconcileContext, state: ClientState, cache: ServerCach
         faults=tuple(item for item in referenced if isinstance(item, Fault)),
         unready=tuple(_unready(ctx, state)),
         pending=tuple(name for name, id in listing_ids if not id),
+        references=references,
     )
+
+
+def _reference_name(ref: GroupRef, state: ClientState) -> str:
+    if ref.group_id is not None:
+        return f"groupID {ref.group_id}"
+    if ref.group_name is not None:
+        return f"groupName {ref.group_name}"
+    return f"{USER_GROUP.kind} {_key(ref, state)}"
 
 
 def _opens_in(state: ClientState, cache: ServerCache) -> float:
