@@ -1,0 +1,3 @@
+"""Subjects for the Keystone kinds."""
+
+SUBJECTS = ()
