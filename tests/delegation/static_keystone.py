@@ -43,6 +43,9 @@ class StaticKeystone(Keystone):
             **scope,
         )
 
+    async def login_time(self, token):
+        return int((token.expires_at - timedelta(hours=1)).timestamp())
+
     async def domain(self, domain_id):
         return DOMAIN
 

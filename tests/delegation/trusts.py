@@ -16,10 +16,10 @@ class Trusts:
     def request(self, method, path, *, prefix="/services/alarming", **options):
         return self.service.request(method, f"{prefix}/v3{path}", **options)
 
-    def create(self, user, *roles, token=None, prefix="/services/alarming", **fields):
+    def create(self, user, *roles, token=None, prefix="/services/alarming", path="/OS-TRUST/trusts", **fields):
         trust = {"trustor_user_id": user.id, "trustee_user_id": self.trustee_id, "project_id": user.project_id}
         trust |= {"impersonation": True, "roles": [{"name": role} for role in roles or ("member",)], **fields}
-        return self.request("POST", "/OS-TRUST/trusts", prefix=prefix, json={"trust": trust}, token=token or user.token)
+        return self.request("POST", path, prefix=prefix, json={"trust": trust}, token=token or user.token)
 
     async def trust_id(self, user, *roles, **fields):
         return (await self.create(user, *roles, **fields))["trust"]["id"]

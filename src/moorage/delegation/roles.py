@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterable
+from typing import Final
 
 from .errors import ApiError, invalid_request
 from .identity.models import ImpliedRoles, Roles
 from .models import RoleReference
+
+_API_SCOPE: Final = "openstack:api"
+"""The scope that clients of keystone-rs send. It narrows nothing."""
 
 
 def expand(role_ids: Iterable[str], implied: ImpliedRoles) -> set[str]:
@@ -31,10 +35,19 @@ def to_scope(names: Iterable[str]) -> str:
     return " ".join(re.sub(r"%(?=2[05])", "%25", name).replace(" ", "%20") for name in names)
 
 
-def narrow_roles(roles: Roles, scope: str) -> Roles:
-    """Keep the roles that an OAuth `scope` names, or all of them if it is empty."""
+def narrow_roles(roles: Roles, scope: str, role_ids: Collection[str] = ()) -> Roles:
+    """Keep the roles that both an OAuth `scope` and `role_ids` name. An empty one names all of them."""
+    if not roles.keys() >= set(role_ids):
+        raise ApiError(400, "invalid_scope", f"roles: choose from the IDs {' '.join(sorted(roles))}")
+    if role_ids:
+        roles = {id: name for id, name in roles.items() if id in role_ids}
+
     available = {to_scope([name]): name for name in roles.values()}
-    words = set(scope.split(" ")) if scope else set(available)
+    words = set(scope.split(" ")) if scope else set()
+    if _API_SCOPE not in available:
+        words.discard(_API_SCOPE)
+
+    words = words or set(available)
     if not words <= available.keys():
         raise ApiError(400, "invalid_scope", f"scope: choose from {' '.join(sorted(available))}")
     names = {available[word] for word in words}

@@ -90,3 +90,44 @@ async def test_a_revocation_survives_a_restore_and_expires(tmp_path, advance):
         advance(2 * 86400)
         await maintain(service.ctx)
         assert await service.ctx.store.scan("revoked-chain/", limit=1) == []
+
+
+@pytest.mark.e2e
+async def test_a_project_administrator_must_name_the_user(service, cloud):
+    user = cloud.user("member")
+    admin = cloud.user("admin")
+    chain = await service.exchange(user.token)
+
+    for target in ({"root_jti": audit_id(chain)}, {"client_id": service.client_ids["heat"]}):
+        assert (await revoke(service, admin.token, **target)).error == (400, "invalid_request")
+        assert (await revoke(service, admin.token, user_id=user.id, **target)).error == (403, "forbidden")
+        assert (await revoke(service, admin.token, user_id=admin.id, **target)).status == 204
+
+
+@pytest.mark.e2e
+async def test_a_token_rescoped_from_a_rescoped_one_is_covered(service, cloud):
+    user = cloud.user("member")
+    first = cloud.login("token", {"id": user.login(user.scope)}, user.scope)
+    second = cloud.login("token", {"id": first}, user.scope)
+    chains = [await service.exchange(token) for token in (first, second)]
+    other_login = await service.exchange(user.token)
+
+    assert (await revoke(service, user.token, root_jti=audit_id(chains[0]))).status == 204
+
+    assert [(await service.renew(chain.token)).error for chain in chains] == [REFUSED, REFUSED]
+    assert (await service.renew(other_login.token)).token
+
+
+@pytest.mark.e2e
+async def test_rescoping_does_not_restart_operations_with_a_service(service, cloud):
+    user = cloud.user("member")
+    assert (await revoke(service, user.token, client_id=service.client_ids["heat"])).status == 204
+
+    async def exchange_rescoped(token):
+        return await service.exchange(cloud.login("token", {"id": token}, user.scope))
+
+    async def new_login_works():
+        return (await exchange_rescoped(user.login(user.scope))).status == 200
+
+    await until(new_login_works)
+    assert (await exchange_rescoped(user.token)).error == REFUSED

@@ -341,3 +341,12 @@ async def test_nothing_happens_without_the_audit_log(trusts, service, alice, tru
     ):
         assert response.status == 503
     assert len(await stored(service)) == 1
+
+
+@pytest.mark.parametrize("path", ["/OS-TRUST/trusts/", "/OS%2DTRUST/trusts/"])
+async def test_other_spellings_of_the_path_also_use_grants(trusts, service, alice, path):
+    trust_id = await trusts.trust_id(alice, path=path)
+    assert [as_trust_id(grant) for grant in await stored(service)] == [trust_id]
+
+    assert (await trusts.delete(f"{trust_id}/", token=alice.token)).status == 204
+    assert await stored(service) == []

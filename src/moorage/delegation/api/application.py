@@ -54,8 +54,9 @@ async def show_openapi(_ctx: Context, _request: web.Request) -> web.Response:
 def _create(ctx: Context, routes: Sequence[Route]) -> web.Application:
     app = web.Application(middlewares=[_pace_anonymous, _routing_errors])
     for route in routes:
-        # keystoneauth requests the version document with and without a trailing slash.
-        paths = (route.path, f"{route.path}/") if route.path.endswith("/v3") else (route.path,)
+        # Keystone ignores a trailing slash, so passing that spelling on to it would bypass the route.
+        is_identity = "/v3" in route.path and route not in PASS_THROUGH
+        paths = (route.path, f"{route.path}/") if is_identity else (route.path,)
         app.add_routes(web.route(route.method, path, partial(_handle, ctx, route)) for path in paths)
     return app
 

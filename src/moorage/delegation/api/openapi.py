@@ -37,6 +37,7 @@ _FORMS: Final = {
         subject_token=_TEXT,
         subject_token_type={"enum": [KEYSTONE_TOKEN, ACCESS_TOKEN]},
         scope=_TEXT,
+        roles=_TEXT,
         audience={"type": "array", "items": _TEXT},
         **_CLIENT_FIELDS,
     ),

@@ -32,6 +32,7 @@ class QuotaExceeded(ApiError):
 async def create_grant(
     ctx: Context, caller: Caller, request: GrantCreate, idempotency_key: str = "", *, cap_roles: bool = False
 ) -> Grant:
+    request = request.normalized()
     rules.check_not_delegated(caller, ctx.config.delegation)
     rules.check_target(caller, request.project_id, ctx.config.delegation)
     grantee, policy = await _find_grantee(ctx, caller, request)

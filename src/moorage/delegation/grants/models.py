@@ -107,6 +107,8 @@ class GrantCreate(RequestBody):
     grantee_user_id: Name | None = None
     roles: Annotated[tuple[RoleReference, ...], Field(min_length=1, max_length=100)] | None = None
     """Defaults to all of the caller's roles that the service may hold."""
+    role_ids: Annotated[tuple[Name, ...], Field(min_length=1, max_length=100)] | None = Field(None, exclude=True)
+    """The form of `roles` that keystone-rs takes."""
     expires_at: AwareDatetime | None = None
     """Defaults to the latest time allowed, or never."""
     description: Description | None = None
@@ -115,9 +117,17 @@ class GrantCreate(RequestBody):
     def _check(self) -> Self:
         if (self.grantee_client_id is None) == (self.grantee_user_id is None):
             raise ValueError("set exactly one of grantee_client_id and grantee_user_id")
+        if self.roles and self.role_ids:
+            raise ValueError("set only one of roles and role_ids")
         if self.expires_at and self.expires_at.year > 9000:
             raise ValueError("expires_at must be before the year 9001; leave it out for no expiry")
         return self
+
+    def normalized(self) -> Self:
+        """Express `role_ids` as `roles`, so that both forms are one request, also under an idempotency key."""
+        if self.role_ids is None:
+            return self
+        return self.model_copy(update={"roles": tuple(RoleReference(id=id) for id in self.role_ids), "role_ids": None})
 
 
 class GrantCreateBody(RequestBody):

@@ -104,6 +104,18 @@ class Keystone:
 
         return await self._reads.read(("token", token), fetch) if TOKEN_SYNTAX.fullmatch(token) else None
 
+    async def login_time(self, token: KeystoneToken) -> int:
+        """Work out when the login behind a rescoped token happened. Rescoping keeps only that login's expiry."""
+        async with self._request():
+            text = await self.client.own_token()
+
+        own = await self.validate(text.reveal())
+        if own is None:
+            raise Unavailable("Keystone", "the service account's token was revoked")
+
+        lifetime = own.expires_at - own.issued_at
+        return int((token.expires_at - lifetime).timestamp()) - 1  # Keystone truncates both times separately
+
     async def revocations(self, since: int) -> list[RevocationEvent]:
         """Return at least the revocation events recorded after `since`."""
         start = (since // _REVOCATION_OVERLAP - 1) * _REVOCATION_OVERLAP  # rounded, so that requests share reads

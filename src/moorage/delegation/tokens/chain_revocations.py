@@ -2,6 +2,7 @@
 
 revoked-chain/{user id}/root/{audit id}      the chains that started from this token, or from one rescoped from it
 revoked-chain/{user id}/client/{client id}   this client's chains from tokens issued up to the stored time
+revoked-chain/{user id}/login/{audit id}     not a revocation: the audit ID of the login behind this rescoped token
 
 Each key names the user, so that nobody can end the chains of another by naming their audit ID.
 """
@@ -43,6 +44,29 @@ async def is_revoked(store: Store, user_id: str, root: ExchangeContext) -> bool:
         *(_key(user_id, "root", audit_id) for audit_id in filter(None, (root.root_jti, root.root_chain_id))),
     )
     return any(by_root) or (by_client is not None and root.auth_time <= int(by_client.value))
+
+
+async def revoked_until(store: Store, user_id: str, client_id: str) -> int | None:
+    """When the user last ended all chains with this client, if that still matters."""
+    [entry] = await store.get(_key(user_id, "client", client_id))
+    return None if entry is None else int(entry.value)
+
+
+async def record_login(store: Store, user_id: str, root: ExchangeContext, keep_until: float) -> None:
+    """Remember the login of a rescoped token. Tokens that are rescoped from it name only that login."""
+    key = _key(user_id, "login", root.root_jti)
+    if root.root_chain_id is None or any(await store.get(key)):
+        return
+
+    transaction = Transaction()
+    transaction.put(key, root.root_chain_id.encode(), keep_until=keep_until)
+    await store.commit(transaction)
+
+
+async def login_of(store: Store, user_id: str, audit_id: str) -> str:
+    """The audit ID that covers this token and all that were rescoped from it."""
+    [entry] = await store.get(_key(user_id, "login", audit_id))
+    return audit_id if entry is None else entry.value.decode()
 
 
 def _key(user_id: str, kind: str, name: str) -> str:

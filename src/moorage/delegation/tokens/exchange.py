@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import time
+from contextlib import suppress
 from dataclasses import replace
 
 from moorage.delegation.clients.authentication import AuthenticatedClient, reload_client
 from moorage.delegation.clients.models import TOKEN_EXCHANGE
 from moorage.delegation.context import Context
-from moorage.delegation.errors import forbidden, invalid_grant
+from moorage.delegation.errors import Unavailable, forbidden, invalid_grant
 from moorage.delegation.identity.caller import FIRST_PARTY, caller_from_keystone
 from moorage.delegation.identity.models import KeystoneToken
 from moorage.delegation.roles import effective_roles, narrow_roles
 
+from . import chain_revocations
 from .chains import Chain, chain_access, chain_from_claims
 from .claims import Actor, Claims, ExchangeContext
 from .redemption import resolve_audience
@@ -38,7 +40,7 @@ async def exchange(ctx: Context, service: AuthenticatedClient, domain_id: str, r
     if not roles:
         raise forbidden("this client may hold none of the user's roles", "access_denied")
     authorization = Authorization(
-        access=replace(access, roles=narrow_roles(roles, request.scope)),
+        access=replace(access, roles=narrow_roles(roles, request.scope, request.role_ids)),
         actor=Actor(client_id=client.client_id, sub_type="spiffe", sub=str(service.spiffe_id)),
         delegation=chain.root,
         methods=chain.methods,
@@ -55,7 +57,22 @@ async def _read_subject(ctx: Context, request: ExchangeRequest, client_id: str) 
     token = None if is_delegated_token(ctx, text) else await ctx.keystone.validate(text)
     if token is None:
         raise InvalidToken("not a valid Keystone token")
-    return start_chain(token, client_id)
+
+    chain = start_chain(token, client_id)
+    if chain.root.root_chain_id:
+        await _trace_login(ctx, token, chain.root)
+    return chain
+
+
+async def _trace_login(ctx: Context, token: KeystoneToken, root: ExchangeContext) -> None:
+    """Rescoping gives a token a new audit ID and issue time, which must not let it escape a revocation."""
+    revoked_until = await chain_revocations.revoked_until(ctx.store, token.user.id, root.actor_client_id)
+    if revoked_until is not None and await ctx.keystone.login_time(token) <= revoked_until:
+        raise InvalidToken("the user has ended this operation; a new login is needed")
+
+    keep_until = token.expires_at.timestamp() + ctx.config.delegation.max_operation_lifetime_limit
+    with suppress(Unavailable):  # exchanges go on while the store is full
+        await chain_revocations.record_login(ctx.store, token.user.id, root, keep_until)
 
 
 def start_chain(token: KeystoneToken, client_id: str) -> Chain:

@@ -21,11 +21,11 @@ from .chain_revocations import ChainRevocation
 
 class OperationRevocation(RequestBody):
     root_jti: Annotated[str, Field(pattern=r"^[A-Za-z0-9_=-]{1,64}$")] | None = None
-    """End the chains that started from the Keystone token with this audit ID."""
+    """End the chains that started from the Keystone token with this audit ID, or from another of the same login."""
     client_id: Id | None = None
     """End this service's chains that started from any token issued until now."""
     user_id: Name | None = None
-    """Whose chains to end; default: the caller's. Required with a system-scoped token, the only kind that may name another."""
+    """Whose chains to end; default: the caller's. Required for administrators. Naming another needs system scope."""
 
     @model_validator(mode="after")
     def _check_target(self) -> Self:
@@ -43,8 +43,12 @@ async def revoke_operations(ctx: Context, caller: Caller, request: OperationRevo
     # The rule for grants, so that a customized policy needs no new one. It is the same decision for every project.
     await ctx.policy.enforce_change("service_grant:delete", caller, {"grantor_user_id": user_id})
     # Chains cannot be listed, so nobody would notice a revocation for the wrong user.
-    if caller.system and not request.user_id:
-        raise invalid_request("user_id: is required with a system-scoped token")
+    is_administrator = caller.system or "admin" in map(str.lower, caller.roles.values())
+    if is_administrator and not request.user_id:
+        raise invalid_request(
+            "user_id: an administrator must name the user (--user); naming another user needs a system-scoped token"
+        )
+
     if request.user_id and ((user := await ctx.keystone.user(user_id)) is None or user.id != user_id):
         raise not_found("user_id: user with this ID")
     if request.client_id and await ctx.clients.get(request.client_id) is None:
@@ -53,7 +57,7 @@ async def revoke_operations(ctx: Context, caller: Caller, request: OperationRevo
     now = max(int(time.time()), caller.issued_at)  # Keystone dates the tokens, and its clock may be ahead
     revocation = ChainRevocation(
         user_id=user_id,
-        root_jti=request.root_jti,
+        root_jti=request.root_jti and await chain_revocations.login_of(ctx.store, user_id, request.root_jti),
         client_id=request.client_id,
         issued_before=now,
         keep_until=now + ctx.config.delegation.max_operation_lifetime_limit + 2 * MAX_TOKEN_LIFETIME,

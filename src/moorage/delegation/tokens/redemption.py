@@ -62,7 +62,7 @@ async def authorize_grant(
     if isinstance(access, rules.Refusal):
         raise access.error()
     return Authorization(
-        access=replace(access, roles=narrow_roles(access.roles, request.scope)),
+        access=replace(access, roles=narrow_roles(access.roles, request.scope, request.role_ids)),
         actor=actor,
         delegation=GrantContext(grant_id=grant.id, delegated_project_id=grant.target.project_id),
         methods=(),

@@ -64,6 +64,7 @@ class RedemptionRequest:
     grant_id: str
     scope: str = ""
     audience: tuple[str, ...] = ()
+    role_ids: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,6 +73,7 @@ class ExchangeRequest:
     is_renewal: bool
     scope: str = ""
     audience: tuple[str, ...] = ()
+    role_ids: tuple[str, ...] = ()
 
 
 def parse_token_request(form: Form) -> RedemptionRequest | ExchangeRequest:
@@ -79,8 +81,12 @@ def parse_token_request(form: Form) -> RedemptionRequest | ExchangeRequest:
     if grant_type not in (SERVICE_GRANT, TOKEN_EXCHANGE):
         raise ApiError(400, "unsupported_grant_type", f"grant_type: use {SERVICE_GRANT} or {TOKEN_EXCHANGE}")
     # Ignoring these would issue a broader token than the caller asked for.
-    form.refuse("actor_token", "actor_token_type", "resource", "authorization_details")
-    scope, audience = form.optional("scope"), tuple(form.all("audience"))
+    form.refuse("actor_token", "actor_token_type", "resource", "authorization_details", "role", "role_ids", "scopes")
+
+    scope = form.optional("scope")
+    roles = form.optional("roles")
+    role_ids = tuple(roles.split(" ")) if roles else ()
+    audience = tuple(form.all("audience"))
     if len(audience) > _MAX_AUDIENCES or not all(map(_SERVICE_TYPE.fullmatch, audience)):
         message = f"audience: send up to {_MAX_AUDIENCES} catalog service types such as image, one per parameter"
         raise ApiError(400, "invalid_target", message)
@@ -89,11 +95,11 @@ def parse_token_request(form: Form) -> RedemptionRequest | ExchangeRequest:
         grant_id = form.required("grant_id")
         if not _ID.fullmatch(grant_id):
             raise invalid_request("grant_id: must be the ID of a grant")
-        return RedemptionRequest(grant_id, scope, audience)
+        return RedemptionRequest(grant_id, scope, audience, role_ids)
     form.refuse("grant_id")
     subject_type = form.required("subject_token_type")
     if subject_type not in (KEYSTONE_TOKEN, ACCESS_TOKEN):
         raise invalid_request(f"subject_token_type: use {KEYSTONE_TOKEN} or {ACCESS_TOKEN}")
     if form.optional("requested_token_type") not in ("", ACCESS_TOKEN):
         raise invalid_request(f"requested_token_type: only {ACCESS_TOKEN} is issued")
-    return ExchangeRequest(form.required("subject_token"), subject_type == ACCESS_TOKEN, scope, audience)
+    return ExchangeRequest(form.required("subject_token"), subject_type == ACCESS_TOKEN, scope, audience, role_ids)

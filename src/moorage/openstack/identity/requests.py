@@ -165,6 +165,9 @@ class Caller:
             raise _failure_type(error)(f"{method} {path}", redact(_cause(error, where), self._secrets(token))) from None
         return _Response(response.status, response.headers, _decoded(response.body))
 
+    async def own_token(self) -> SecretText:
+        return (await self._token()).text
+
     async def _token(self) -> Token:
         return await self._tokens.get(self._login, self._log_in)
 

@@ -83,5 +83,5 @@ class EndOperationsForm(ServiceForm):
     feature = "on_behalf_of"
 
     def submit(self, delegation: Client, data: dict[str, Any]) -> str:
-        delegation.revoke_operations(client_id=data["service"])
+        delegation.revoke_operations(client_id=data["service"], user_id=self.request.user.id)
         return str(_("Ended the operations of %s. Log in again before you use it."))

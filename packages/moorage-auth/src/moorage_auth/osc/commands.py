@@ -208,7 +208,9 @@ class RevokeOperations(command.Command):
             "--audit-id", metavar="<id>", help="End only those that the token with this audit ID started"
         )
         parser.add_argument(
-            "--user", metavar="<user-id>", help="End this user's operations; needs a system-scoped login"
+            "--user",
+            metavar="<user-id>",
+            help="End this user's operations. Required for administrators; another user's need a system-scoped login",
         )
         return parser
 
