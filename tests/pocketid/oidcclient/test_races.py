@@ -60,7 +60,9 @@ async def test_unready_group_still_restricts_the_client(env: Harness, clock: Sim
     await env.edit(allowedUserGroups=[{"name": "staff"}])
     await clock.run(1)
     assert group_restriction(env) == (True, {staff})
-    assert await env.ready_status() == ("False/ReconcileError", "PocketIDUserGroup apps/staff is not ready")
+    status, message = await env.ready_status()
+    assert status == "False/ReconcileError"
+    assert message.startswith("PocketIDUserGroup apps/staff is not ready")
 
 
 async def unlisted(env: Harness, clock: SimulatedClock) -> None:

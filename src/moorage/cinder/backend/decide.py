@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from moorage.cinder.types.service import Cinder
 from moorage.core.meta import JsonObject, is_terminating
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
 from moorage.core.secret_data import secret_data
@@ -17,7 +18,7 @@ from moorage.runtime.spec import Finalized
 from . import manifests
 from .detach import detach, stop_service, sweep_secrets
 from .render import Unrenderable
-from .rotation import key_hold, remove_key_job, running_backend
+from .rotation import edit_lacks_key, key_hold, remove_key_job, running_backend
 from .state import BackendState, Plan
 
 POLL: Final = 15.0
@@ -32,7 +33,7 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
     cinder, files = state.cinder, state.files
     if cinder is None:
         return Waiting(state.credentials.reason, state.credentials.message, after=POLL)
-    if files is None:
+    if files is None and not edit_lacks_key(state):
         return _skip(state) or Waiting(state.credentials.reason, state.credentials.message, after=POLL)
     if isinstance(files, Unrenderable):
         return _skip(state) or Stalled("WaitingForProjection", files.cause)
@@ -43,18 +44,20 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
         return Waiting("WaitingForProjection", message, after=POLL)
     if state.deployment is not None and is_terminating(state.deployment):
         return Waiting("WaitingForProjection", "the previous volume service is still stopping", after=POLL)
+
     hold = key_hold(state)
     if "VolumeService" not in state.done:
         # A held key holds back the backend's other edits, but not those of the Cinder, such as an upgrade.
-        backend, mounted = (running_backend(state), state.mounted_secret) if hold else (state.backend, None)
-        deployment = manifests.volume_deployment(
-            cinder, backend, state.baseline, mounted or files.name, state.host_mounts
-        )
-        secret = Project(SECRET, manifests.projection_secret(cinder, state.backend, files))
-        return Plan("VolumeService", (*_tampered(state, files), secret, Ensure(DEPLOYMENT, deployment)))
+        backend = running_backend(state) if hold else state.backend
+        secret = state.mounted_secret if hold or files is None else files.name
+        assert secret is not None, "only a service that mounts a Secret is held"
+        deployment = manifests.volume_deployment(cinder, backend, state.baseline, secret, state.host_mounts)
+        projection = _projection(state, cinder, files) if files else []
+        return Plan("VolumeService", (*projection, Ensure(DEPLOYMENT, deployment)))
+
     return (
         state.once("KeyCheck", *(filter(None, [hold.action]) if hold else remove_key_job(state)))
-        or _prune(state, files)
+        or (_prune(state, files) if files else None)
         or Done(after=POLL / 3 if _is_starting(state.deployment) else POLL)
     )
 
@@ -69,10 +72,11 @@ def _skip(state: BackendState) -> Plan | None:
     return stop_service(state) or sweep_secrets(state)
 
 
-def _tampered(state: BackendState, files: Bundle) -> list[Remove]:
-    """A Secret can have the right name and other data only if someone recreated it."""
+def _projection(state: BackendState, cinder: Cinder, files: Bundle) -> list[Remove | Project]:
+    """Write the files' Secret. One with the right name and other data was recreated by someone, and is replaced."""
     named = (secret for secret in state.secrets if secret["metadata"]["name"] == files.name)
-    return [Remove(SECRET, secret) for secret in named if secret_data(secret) != files.data]
+    tampered = [Remove(SECRET, secret) for secret in named if secret_data(secret) != files.data]
+    return [*tampered, Project(SECRET, manifests.projection_secret(cinder, state.backend, files))]
 
 
 def _prune(state: BackendState, files: Bundle) -> Plan | None:

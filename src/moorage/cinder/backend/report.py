@@ -68,10 +68,10 @@ def _detaching(state: BackendState, outcome: Outcome) -> Report:
 
 
 def _config_projected(state: BackendState, outcome: Outcome) -> Condition | None:
-    if state.cinder is not None and not state.credentials.is_true:
-        return find(state.stored, CONFIG_PROJECTED)  # not observed until the credentials are ready
     if isinstance(outcome, Done) and (hold := key_hold(state)):
         return false(CONFIG_PROJECTED, hold.reason, hold.message)
+    if state.cinder is not None and not state.credentials.is_true:
+        return find(state.stored, CONFIG_PROJECTED)  # not observed until the credentials are ready
     if isinstance(outcome, Done) and state.option_fault:
         return false(
             CONFIG_PROJECTED, CHANGE_HELD_BACK, f"the service keeps the previous value of {state.option_fault}"

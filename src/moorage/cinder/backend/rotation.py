@@ -6,6 +6,7 @@ from moorage.cinder.types.backend import CinderBackend
 from moorage.cinder.workload import key_check, names
 from moorage.cinder.workload.key_check import Hold
 from moorage.core.conditions import find
+from moorage.core.edits import CHANGE_HELD_BACK
 from moorage.openstack.options import read_ini
 from moorage.runtime.children import Remove
 
@@ -16,6 +17,10 @@ _MOUNTED_FIELDS = {"cluster_name": "rbd_cluster_name", "user": "rbd_user", "pool
 
 
 def key_hold(state: BackendState) -> Hold | None:
+    if edit_lacks_key(state):
+        message = f"the service keeps its previous settings: spec.rbd.keySecretRef: {state.credentials.message}"
+        return Hold(CHANGE_HELD_BACK, message)
+
     cinder, change = state.cinder, state.key_change
     if cinder is None or change is None or state.baseline is None or change.new.secret == state.mounted_secret:
         return None
@@ -23,6 +28,18 @@ def key_hold(state: BackendState) -> Hold | None:
     marks = labels(cinder, state.backend, key_check.KEY_CHECK)
     job = key_check.key_check_job(cinder, state.baseline, cinder.spec.volume.deployment, name, marks, change)
     return key_check.hold(change, job, state.key_job, find(state.stored, CONFIG_PROJECTED))
+
+
+def edit_lacks_key(state: BackendState) -> bool:
+    """Whether a running backend was edited and has no usable key, as after a typo in the name of its Secret.
+
+    A key that this generation did have was withdrawn instead, which stops the service.
+    """
+    if state.credentials.is_true or state.backend.spec.rbd is None or not state.mounted_files:
+        return False
+
+    before = find(state.stored, state.credentials.type)
+    return not (before and before.is_true and before.observed_generation == state.backend.metadata.generation)
 
 
 def running_backend(state: BackendState) -> CinderBackend:

@@ -107,7 +107,9 @@ class GrantCreate(RequestBody):
     grantee_user_id: Name | None = None
     roles: Annotated[tuple[RoleReference, ...], Field(min_length=1, max_length=100)] | None = None
     """Defaults to all of the caller's roles that the service may hold."""
-    role_ids: Annotated[tuple[Name, ...], Field(min_length=1, max_length=100)] | None = Field(None, exclude=True)
+    role_ids: Annotated[tuple[Name, ...], Field(min_length=1, max_length=100)] | None = Field(
+        default=None, exclude=True
+    )
     """The form of `roles` that keystone-rs takes."""
     expires_at: AwareDatetime | None = None
     """Defaults to the latest time allowed, or never."""

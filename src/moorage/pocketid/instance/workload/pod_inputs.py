@@ -9,12 +9,17 @@ from moorage.pocketid.types.instance import PocketIDInstance
 from moorage.pocketid.types.named_objects import NamedObject, named_objects
 from moorage.runtime.context import ReconcileContext
 
+from .children import ENCRYPTION_KEY, name_of
+
 
 async def missing_pod_inputs(ctx: ReconcileContext, instance: PocketIDInstance) -> tuple[str, ...]:
     """Return an error message for each required object or key that does not exist."""
-    errors = []
+    spec = dict(instance.spec.to_wire())
+    if ctx.cache.get(SECRETS, Key(instance.metadata.namespace, name_of(instance, ENCRYPTION_KEY))):
+        spec.pop("encryptionKey", None)  # the pod gets the held key, whatever this field names
 
-    for item in named_objects(instance.spec.to_wire()):
+    errors = []
+    for item in named_objects(spec):
         # The operator copies the Secrets of all other fields, and checks them when it does.
         read_by_pod = item.kind == "ConfigMap" or item.path.startswith(("spec.env[", "spec.podTemplate."))
         if item.optional or not read_by_pod:
