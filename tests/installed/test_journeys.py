@@ -3,6 +3,7 @@
 import json
 
 import pytest
+import yaml
 from tests.docs.commands import ONE_MACHINE, blocks
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
@@ -13,6 +14,17 @@ UP, LOGIN = START.splitlines()[0], START[START.index("curl ") :]
 
 def user_of(output):
     return json.loads(output.splitlines()[-1])["token"]["user"]
+
+
+def post(shell, path, body):
+    (shell.home / "body.json").write_text(json.dumps(body))
+    return shell(f"curl -sS http://127.0.0.1:5000/v3/{path} --json @body.json")
+
+
+def admin_login(shell, password):
+    user = {"name": "admin", "password": password, "domain": {"id": "default"}}
+    body = {"auth": {"identity": {"methods": ["password"], "password": {"user": user}}}}
+    return json.loads(post(shell, "auth/tokens", body).splitlines()[-1])
 
 
 def test_readme_login_survives_a_repeat_a_restart_and_a_restore(shell):
@@ -28,7 +40,18 @@ def test_readme_login_survives_a_repeat_a_restart_and_a_restore(shell):
     assert user_of(shell(f"{UP}\n{LOGIN}")) == fry
 
     shell(f"{STOP}moorage restore backup.tar.gz --data restored")
-    assert user_of(shell(f"{UP.replace('/var/lib/moorage', 'restored')}\n{LOGIN}")) == fry
+    up, stop = (command.replace("/var/lib/moorage", "restored") for command in (UP, STOP))
+    assert user_of(shell(f"{up}\n{LOGIN}")) == fry
+
+    [cloud] = yaml.safe_load(credentials)["clouds"].values()
+    first_password = cloud["auth"]["password"]
+    admin = admin_login(shell, first_password)["token"]["user"]["id"]
+    post(shell, f"users/{admin}/password", {"user": {"original_password": first_password, "password": "changed"}})
+    for _ in range(2):
+        assert user_of(shell(f"{stop}{up}\n{LOGIN}")) == fry
+        assert admin_login(shell, "changed")["token"]["user"]["id"] == admin
+        assert admin_login(shell, first_password)["error"]["code"] == 401
+
     for name in ("data", "restored"):
         assert "background task failed" not in (shell.home / name / "up.log").read_text()
 

@@ -11,9 +11,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from tests.node.support import FOREVER, container_id, left_running
+from tests.node.support import FOREVER, container_id, container_status, left_running
 from tests.waiting import until
 
+from moorage.core.exclusive_pods import add_exclusion
 from moorage.core.meta import Key
 from moorage.kube.errors import ConnectionFailed
 from moorage.kube.resources import ENDPOINTS, PODS, SERVICES
@@ -81,6 +82,31 @@ def _fifo(data: Path) -> dict[str, object]:
         "volumes": [{"name": "go", "hostPath": {"path": str(data / "fifo")}}],
         "container": {"volumeMounts": [{"name": "go", "mountPath": "/go"}]},
     }
+
+
+@pytest.mark.parametrize("restart", [False, True])
+async def test_exclusive_pod_waits_for_its_terminating_predecessor(machine: Machine, restart: bool) -> None:
+    old = pod("old", "/bin/sh", "-c", "trap '' TERM; echo busy; read x < /go", **_fifo(machine.data.parent))
+    old["spec"]["terminationGracePeriodSeconds"] = 60
+    new = pod("new", *FOREVER, nodeName=machine.options.name)
+    old["metadata"]["labels"] = new["metadata"]["labels"] = {"host": "a"}
+    add_exclusion(new["spec"], {"host": "a"})
+    other = await other_node(machine) if restart else None
+    await machine.client.create(PODS, old)
+    await until(lambda: asyncio.to_thread(machine.log, "old"))
+    if other:
+        other.kill()
+        await other.wait()
+
+    await machine.client.delete(PODS, Key("default", "old"))
+    await machine.client.create(PODS, new)
+    if restart:
+        await machine.start()
+    state = container_status(await machine.until(PODS, "new", container_status))["state"]
+    (machine.data.parent / "fifo").write_text("go\n")
+
+    assert '"old"' in state["waiting"]["message"]
+    await machine.until(PODS, "new", is_ready)
 
 
 async def test_adopted_pod_stays_ready(machine: Machine) -> None:

@@ -135,7 +135,7 @@ class Node:
         """
         self._stopping = True
         await self.traffic.drain()
-        workers = [worker for worker, _ in self._workers.values()]
+        workers = self._all_workers()
         await self._cancel_workers()
         ended = await asyncio.gather(*(worker.end() for worker in workers), return_exceptions=True)
         for worker, outcome in zip(workers, ended, strict=True):
@@ -188,7 +188,7 @@ class Node:
         if known is not None:
             known[0].changed(new)
         elif new is not None and not self._stopping and self._is_ours(new):
-            worker = Worker(host, new, lambda: self._forget(uid))
+            worker = Worker(host, new, lambda: self._forget(uid), self._all_workers)
             self._workers[uid] = (worker, supervise(worker.run, f"pod-{uid}"))
         if any(item is None or (item.get("status") or {}).get("podIP") is None for item in (old, new)):
             self._refresh_hosts()
@@ -198,6 +198,12 @@ class Node:
 
     def _forget(self, uid: str) -> None:
         self._workers.pop(uid, None)
+        for worker in self._all_workers():
+            if not worker.admitted:
+                worker.request_sync()
+
+    def _all_workers(self) -> list[Worker]:
+        return [worker for worker, _ in self._workers.values()]
 
     def _named_changed(self, old: JsonObject | None, new: JsonObject | None) -> None:
         namespace = (new or old or {})["metadata"]["namespace"]

@@ -54,7 +54,7 @@ async def read_log(api: Api, request: Request, served: ServedType) -> Response:
         if not files:
             raise bad_request(f'previous terminated container "{options.container}" in pod "{key.name}" not found')
     if not files:
-        raise bad_request(_waiting(pod, options.container))
+        raise bad_request(_why_no_log(pod, options.container))
     first, size = await asyncio.to_thread(_read, files[-1], options)
     if not options.follow or options.previous:
         return Response(200, first, _PLAIN)
@@ -105,10 +105,12 @@ def _container(pod: JsonObject, requested: str) -> str:
     raise bad_request(text + (f" or one of the init containers: [{' '.join(first)}]" if first else ""))
 
 
-def _waiting(pod: JsonObject, container: str) -> str:
+def _why_no_log(pod: JsonObject, container: str) -> str:
     name = pod["metadata"]["name"]
     status = pod.get("status") or {}
     for item in (status.get("containerStatuses") or []) + (status.get("initContainerStatuses") or []):
+        if item["name"] == container and "terminated" in (item.get("state") or {}):
+            return f'container "{container}" in pod "{name}" has finished, and its log was not kept'
         reason = ((item.get("state") or {}).get("waiting") or {}).get("reason")
         if item["name"] == container and reason:
             return f'container "{container}" in pod "{name}" is waiting to start: {reason}'

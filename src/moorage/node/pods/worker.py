@@ -7,18 +7,20 @@ from __future__ import annotations
 
 import asyncio
 import shutil
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
 import structlog
 
 from moorage.core.errors import InputError, MoorageError
-from moorage.core.meta import JsonObject, is_terminating
+from moorage.core.exclusive_pods import exclusions
+from moorage.core.meta import JsonObject, controller_of, is_terminating
 from moorage.core.timestamps import format_timestamp
 from moorage.files import create_directory, write_if_changed
 from moorage.kube.errors import NotFound
-from moorage.kube.resources import PODS
+from moorage.kube.resources import JOBS, PODS
 from moorage.node import times
+from moorage.node.controllers import job_rules
 from moorage.node.network.names import hosts_text, write_hosts
 from moorage.node.pods import container as containers
 from moorage.node.pods import status
@@ -45,9 +47,11 @@ _RETRY_DELAY = 5.0
 
 
 class Worker:
-    """Manages one pod. `forget` is called once the pod has been removed."""
+    """Manages one pod. `forget` is called once the pod has been removed, and `peers` lists the node's workers."""
 
-    def __init__(self, host: Host, pod: JsonObject, forget: Callable[[], None]) -> None:
+    def __init__(
+        self, host: Host, pod: JsonObject, forget: Callable[[], None], peers: Callable[[], Iterable[Worker]]
+    ) -> None:
         self.host, self.pod, self.uid = host, pod, str(pod["metadata"]["uid"])
         self.folder = host.pod_folder(self.uid)
         self.pod_volumes = PodVolumes(self.folder / "volumes", host.claims, forbidden=host.data)
@@ -62,6 +66,9 @@ class Worker:
         """Whether the pod's status comes from this node, and not from an earlier one."""
         self._sync_requested, self._forget, self._next_sync = asyncio.Event(), forget, 0.0
         self._recovered = False
+        self._peers = peers
+        self.admitted = False
+        """Whether the pod no longer waits for one that it excludes."""
 
     def request_sync(self) -> None:
         """Sync soon."""
@@ -120,12 +127,14 @@ class Worker:
         if self.gone or is_terminating(self.pod):
             await self._finish()
             return True
-        if (self.pod.get("status") or {}).get("phase") in ("Succeeded", "Failed"):
+        if self._finished:
             self._release_resources()
+            return False
+        if self._job_finished():  # the Job controller is about to delete the pod
             return False
         if self._deadline_exceeded():
             await stop_pod(self)
-        elif self._prepare():
+        elif self._admit() and self._prepare():
             await self._advance()
             if status.phase_of(self.pod, self._view()) in ("Succeeded", "Failed"):
                 await stop_pod(self)  # stop the sidecars once the main containers finish
@@ -139,7 +148,7 @@ class Worker:
         noted = self.folder / "pod.json"
         known = read_state(noted) or {}
         address = known.get("ip") or (self.pod.get("status") or {}).get("podIP", "")
-        if (self.pod.get("status") or {}).get("phase") not in ("Succeeded", "Failed"):
+        if not self._finished:
             kept = bool(address) and self.host.addresses.keep(self.uid, address)
             self.pod_ip = address if kept else self.host.addresses.take(self.uid)
         if self.pod_ip:
@@ -165,6 +174,32 @@ class Worker:
             if record.running:
                 self.watch(record)
         self._recovered = True
+
+    @property
+    def _finished(self) -> bool:
+        return (self.pod.get("status") or {}).get("phase") in ("Succeeded", "Failed")
+
+    def _job_finished(self) -> bool:
+        owner = controller_of(self.pod)
+        job = self.host.api.get(JOBS, owner.key) if owner is not None and owner.kind == JOBS.kind else None
+        return job is not None and job_rules.finished(job) is not None
+
+    @property
+    def is_active(self) -> bool:
+        """Whether the pod has or may start containers. A force-deleted pod counts until they have exited."""
+        return not self._finished and (self.admitted or bool(live_runs(self.folder)))
+
+    def _admit(self) -> bool:
+        """Hold the pod back while one that it excludes is active. In a cluster, the scheduler does this."""
+        for selector in () if self.is_active else exclusions(self.pod["spec"]):
+            for peer in self._peers():
+                other = peer.pod["metadata"]
+                same_namespace = other["namespace"] == self.pod["metadata"]["namespace"]
+                if same_namespace and selector.matches(other.get("labels")) and peer.is_active:
+                    self._block_all("ContainerCreating", f'waiting for pod "{other["name"]}" to stop')
+                    return False
+        self.admitted = True
+        return True
 
     def _prepare(self) -> bool:
         """Prepare the hosts file and volumes. On failure, record the cause and return False."""
@@ -323,6 +358,8 @@ class Worker:
         self.host.cgroups.remove(self.uid)
 
     async def _report(self) -> None:
+        if self._finished:  # without local records, as after a restore, the pod would turn Pending and run again
+            return
         try:
             await self.host.api.set_status(PODS, self.pod, status.pod_status(self.pod, self._view()))
             self.reported = True
