@@ -11,6 +11,8 @@ from tests.keystone.service.harness import api_server, keystone_harness
 from moorage.core.meta import Key, ResourceType, is_terminating, owner_reference, ref_of
 from moorage.keystone.service.takeover import FINALIZERS
 from moorage.keystone.types.service import KIND as KEYSTONE
+from moorage.kube.client import Client
+from moorage.kube.errors import Forbidden
 from moorage.openstack.external.kinds import DATABASE, GRANT, MARIADB, PUSH_SECRET, USER
 
 CHILDREN = (DATABASE, USER, GRANT)
@@ -82,6 +84,25 @@ async def test_database_of_a_terminating_service_is_protected(service):
 
     await service.harness.drive()
     assert (await service.get(DATABASE))["spec"] == PROTECTED
+
+
+@only_keystone
+async def test_deletion_waits_while_the_protection_is_refused(service, monkeypatch):
+    patch = Client.patch
+
+    async def refuse_databases(client, kind, *args, **options):
+        if kind == DATABASE:
+            raise Forbidden(403, "Forbidden", "denied by a policy")
+        return await patch(client, kind, *args, **options)
+
+    await service.inherit(DATABASE, INHERITED)
+    await service.client.patch(service.kind, service.key, {"metadata": {"finalizers": list(FINALIZERS)}})
+    await service.client.delete(service.kind, service.key)
+    monkeypatch.setattr(Client, "patch", refuse_databases)
+
+    await service.harness.drive()
+    assert condition(await service.get(service.kind), "Ready")[:2] == ("False", "WriteRefused")
+    assert not is_terminating(await service.get(DATABASE))
 
 
 @only_keystone
