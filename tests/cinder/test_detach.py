@@ -182,3 +182,14 @@ async def about_to_detach(harness):
 @pytest.mark.parametrize(("prepare", "least"), [(about_to_attach, 8), (about_to_rotate, 6), (about_to_detach, 10)])
 async def test_a_crash_between_any_two_writes_converges(tmp_path, prepare, least):
     assert await every_crash_point(copies(tmp_path, prepare), Harness.drive, Harness.state) >= least
+
+
+async def test_a_foreign_job_with_the_removal_jobs_name_is_kept(harness):
+    template = {"spec": {"restartPolicy": "Never", "containers": [{"name": "main", "image": "other"}]}}
+    manifest = {"metadata": harness.key(REMOVAL)._asdict(), "spec": {"template": template}}
+    foreign = await harness.client.create(JOB, manifest)
+    harness.held.add(REMOVAL)
+
+    await detach(harness)
+    assert await harness.get(JOB, REMOVAL) == foreign
+    assert (await harness.get(BACKEND, "nfs-a"))["status"]["volumeService"]["reason"] == "ServiceRemoveJobFailed"

@@ -154,3 +154,16 @@ def kubernetes(
             command = _controllers(programs, folder, kubeconfig, manager_port, controllers)
             processes += (stack.enter_context(running(command, port=manager_port)),)
         yield Kubernetes(url, token, None, kubeconfig, folder, processes)
+
+
+@contextmanager
+def scheduler(server: Kubernetes) -> Iterator[Process]:
+    """Add kube-scheduler to a control plane."""
+    port = free_port()
+    argv = [
+        str(built(BIN / "kube-scheduler")),
+        *("--kubeconfig", str(server.kubeconfig), "--leader-elect=false"),
+        *("--bind-address", "127.0.0.1", "--secure-port", str(port)),
+    ]
+    with running(Command("kube-scheduler", argv, server.folder), port=port) as process:
+        yield process

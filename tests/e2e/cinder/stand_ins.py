@@ -1,6 +1,8 @@
 """Stand-ins for Nova, Glance and Barbican, which validate tokens with the real Keystone."""
 
+import asyncio
 import contextlib
+import hashlib
 import uuid
 from dataclasses import dataclass, field
 
@@ -10,6 +12,20 @@ from aiohttp.test_utils import TestServer
 
 SERVICE_OR_ADMIN = {"service", "admin"}
 """Nova's default policy for os_compute_api:os-server-external-events:create, from 2025.2 on."""
+IMAGE_DATA = b"an image" * 2**17
+IMAGE = {
+    "id": str(uuid.uuid4()),
+    "name": "image",
+    "status": "active",
+    "visibility": "public",
+    "disk_format": "raw",
+    "container_format": "bare",
+    "size": len(IMAGE_DATA),
+    "checksum": hashlib.md5(IMAGE_DATA).hexdigest(),
+    "min_disk": 0,
+    "min_ram": 0,
+}
+IMAGE_PATH = f"/glance/v2/images/{IMAGE['id']}"
 
 
 @dataclass
@@ -20,6 +36,8 @@ class StandIns:
     token: str
     url: str = ""
     requests: list = field(default_factory=list)
+    download_started: asyncio.Event = field(default_factory=asyncio.Event)
+    download_allowed: asyncio.Event = field(default_factory=asyncio.Event)
 
     def to(self, path):
         return [(user, status, body) for user, called, status, body in self.requests if called.startswith(path)]
@@ -34,6 +52,10 @@ class StandIns:
             if response.status != 200:
                 return web.json_response({}, status=401)
             token = (await response.json())["token"]
+        if request.path == f"{IMAGE_PATH}/file":
+            self.download_started.set()
+            await self.download_allowed.wait()
+            return web.Response(body=IMAGE_DATA)
         body = await request.json() if request.can_read_body else None
         status, result = self._respond(request.path, {role["name"] for role in token["roles"]}, body)
         self.requests.append((token["user"]["name"], request.path, status, body))
@@ -48,7 +70,11 @@ class StandIns:
             order = {"order_ref": f"{self.url}/barbican/v1/orders/{uuid.uuid4()}"}
             secret = {"secret_ref": f"{self.url}/barbican/v1/secrets/{uuid.uuid4()}"}
             return (202, order) if body else (200, {**order, **secret, "type": "key", "status": "ACTIVE", "meta": {}})
-        return 404, {}
+        if path == "/glance/v2/schemas/image":
+            return 200, {"name": "image", "properties": {name: {} for name in IMAGE}}
+        if path == "/glance/versions":
+            return 200, {"versions": [{"id": "v2.16", "status": "CURRENT"}]}
+        return (200, IMAGE) if path == IMAGE_PATH else (404, {})
 
 
 @contextlib.asynccontextmanager

@@ -8,11 +8,15 @@ import aiohttp
 import pytest
 from tests.e2e.cinder.deployment import BACKEND, CINDER, NFS_SERVER, PASSWORD, deployed, session
 from tests.e2e.cinder.facade import behind_facade
+from tests.e2e.cinder.stand_ins import IMAGE, IMAGE_DATA, stand_ins
+from tests.e2e.cinder.volume_api import reaches, volume_api
 from tests.e2e.cloud import condition, holds
 from tests.real.mariadb import CLIENT
 from tests.real.process import TICK
 
+from moorage.core.meta import key_of
 from moorage.core.secret_data import secret_data
+from moorage.demo.openstack import log_in_as_admin
 from moorage.kube import resources
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(1800)]
@@ -93,6 +97,45 @@ async def test_an_rbd_backend_from_attach_to_detach(deployment, api):
     assert ceph.images("volumes") == [f"volume-{first['id']}"]
     await api.until(CINDER, "cinder", holds("VolumeServicesReady"))
     assert any(text.startswith("1 volume is left on cinder@rbd.a") for text in await api.events("VolumesLeftOnBackend"))
+
+
+async def test_a_reimage_on_ceph_finishes_before_its_deleted_pod_is_replaced(deployment, api, tmp_path):
+    deployment.ceph.create_pool("boot")
+    await api.store_key("boot", deployment.ceph.create_user("boot", "boot"))
+    await api.attach("boot", "rbd", deployment.pool("boot", "boot"))
+    await api.up("boot")
+    volume = create_volume(deployment, "root", "boot")["id"]
+    url = await api.url()
+    admin = await log_in_as_admin(url, {"system": {"all": True}})
+
+    async def pods():
+        labels = "cinder.openstack.c5c3.io/backend=boot,app.kubernetes.io/component=volume"
+        return (await api.client.list(resources.PODS, api.namespace, labels=labels)).items
+
+    async with stand_ins(url, admin.token) as others:
+        glance = await admin.create("service", type="image", name="glance")
+        for interface in ("public", "internal"):
+            endpoint = {"interface": interface, "region_id": "RegionOne", "url": f"{others.url}/glance"}
+            await admin.create("endpoint", service_id=glance, **endpoint)
+        call = await volume_api(api, (await log_in_as_admin(url)).token)
+        await call("POST", f"/volumes/{volume}/action", {"os-reimage": {"image_id": IMAGE["id"]}})
+        async with asyncio.timeout(60):
+            await others.download_started.wait()
+
+        [old] = map(key_of, await pods())
+        await api.client.delete(resources.PODS, old)
+        await api.until(BACKEND, "boot", lambda obj: old.name in condition(obj, "ServiceUp")[2])
+        [new] = set(map(key_of, await pods())) - {old}
+        await api.until(resources.PODS, new.name, lambda pod: old.name in str(pod["status"]))
+
+        others.download_allowed.set()
+        await reaches(call, volume, status="available")
+
+    deployment.ceph.run("rbd", "export", f"boot/volume-{volume}", tmp_path / "volume")
+    with (tmp_path / "volume").open("rb") as stored:
+        assert stored.read(len(IMAGE_DATA)) == IMAGE_DATA
+    await api.up("boot")
+    await api.detach("boot")
 
 
 async def test_nfs_backend_is_edited_and_reattached_without_affecting_another(deployment, api):

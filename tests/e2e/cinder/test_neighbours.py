@@ -4,14 +4,13 @@ import asyncio
 import uuid
 from urllib.parse import quote
 
-import aiohttp
 import pytest
 from tests.e2e.cinder.deployment import CINDER, deployed, session
 from tests.e2e.cinder.facade import add_user
 from tests.e2e.cinder.stand_ins import stand_ins
+from tests.e2e.cinder.volume_api import eventually, reaches, volume_api
 from tests.e2e.cloud import condition, holds
 from tests.real.keystone import PASSWORD
-from tests.real.process import TICK
 
 from moorage.cinder.workload.baseline import baseline_of
 from moorage.core.secret_data import secret_data
@@ -31,33 +30,6 @@ def deployment(tmp_path_factory):
 async def api(deployment):
     async with session(deployment) as opened:
         yield opened
-
-
-async def volume_api(api, token):
-    address = (await api.client.get(resources.SERVICES, api.key("cinder")))["spec"]["clusterIP"]
-    headers = {"X-Auth-Token": token, "OpenStack-API-Version": "volume 3.67"}
-
-    async def call(method, path, body=None, status=(200, 202, 204)):
-        async with aiohttp.request(method, f"http://{address}:8776/v3{path}", headers=headers, json=body) as response:
-            assert response.status in status, await response.text()
-            return await response.json() if await response.read() else None
-
-    return call
-
-
-async def eventually(check):
-    async with asyncio.timeout(120):
-        while not await check():  # noqa: ASYNC110  Cinder offers nothing to wait on
-            await asyncio.sleep(TICK)
-
-
-async def reaches(call, volume, **fields):
-    async def check():
-        shown = (await call("GET", f"/volumes/{volume}"))["volume"]
-        assert not shown["status"].startswith("error"), shown
-        return fields.items() <= shown.items()
-
-    await eventually(check)
 
 
 async def test_cinder_calls_its_neighbours(deployment, api):

@@ -16,6 +16,7 @@ from moorage.cinder.workload.monitor import (
     monitor_container,
     service_probes,
 )
+from moorage.core.exclusive_pods import add_exclusion
 from moorage.core.meta import JsonObject
 from moorage.openstack.kinds import JOB
 from moorage.openstack.pods import SECRET_MODE, Volume, secret_volume
@@ -65,6 +66,7 @@ def volume_deployment(
     template["spec"]["initContainers"].append(monitor)
     selector = labels(cinder, backend, names.VOLUME)
     template["metadata"]["labels"] |= selector
+    add_exclusion(template["spec"], selector)  # a starting service fails the operations in progress on its host
     manifest = pods.deployment(instance, baseline, template, names.VOLUME)
     manifest["spec"]["selector"] = {"matchLabels": selector}
     manifest["metadata"]["labels"] |= selector

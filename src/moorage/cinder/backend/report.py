@@ -100,6 +100,8 @@ def _service_up(state: BackendState) -> Condition:
         return _one_machine_fault(state, diagnosis.reason) or false(SERVICE_UP, diagnosis.reason, message)
     if rolled_out(deployment):
         return true(SERVICE_UP, "ServiceUp", "; ".join(filter(None, (_not_nfs(state), _unmounted(state)))))
+    if state.pods.waits_for:
+        return false(SERVICE_UP, "ServiceStarting", state.pods.waits_for)
     stuck = failure or any(
         (item["type"], item["status"]) in (("ReplicaFailure", "True"), ("Progressing", "False"))
         for item in (deployment.get("status") or {}).get("conditions") or ()

@@ -13,6 +13,7 @@ from moorage.cinder.workload import exports, pods
 from moorage.cinder.workload.baseline import Baseline
 from moorage.cinder.workload.monitor import Export, monitor_container, service_probes
 from moorage.cinder.workload.names import BACKUP
+from moorage.core.exclusive_pods import add_exclusion
 from moorage.core.meta import JsonObject
 from moorage.core.outcome import Stalled
 from moorage.core.secret_data import SecretFault
@@ -122,6 +123,7 @@ def backup_deployment(
     elif shares:
         exports.add_mount_sidecar(template, monitor, nfs, secret if files.shares else None)
     template["spec"]["initContainers"].append(monitor)
+    add_exclusion(template["spec"], instance.selector(BACKUP))  # a starting service fails its host's running backups
     return pods.deployment(instance, baseline, template, BACKUP)
 
 

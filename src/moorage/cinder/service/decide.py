@@ -164,6 +164,8 @@ def _backup_fault(state: CinderState) -> Waiting | None:
             f"volumes on NFS cannot be backed up, because the backup pod cannot mount {redact(diagnosis.unmounted)}"
         )
         return Waiting("MountRefused", message, after=_POLL)
+    if state.backup_pod.waits_for:
+        return Waiting("WaitingForBackup", state.backup_pod.waits_for, after=_POLL)
     return _rollout(state, BACKUP, "WaitingForBackup", "the pod becomes ready after its first heartbeats")
 
 

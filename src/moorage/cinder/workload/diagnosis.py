@@ -46,6 +46,7 @@ class PodReport:
         failure: the last output of a failed container, or why one cannot start.
         obstacle: another cause, such as a pod that has no node yet.
         volumes_left: the count that the removal Job's pod reported.
+        waits_for: a message that names the previous pod, while that keeps its replacement from starting.
     """
 
     diagnosis: Diagnosis | None = None
@@ -53,3 +54,4 @@ class PodReport:
     failure: str | None = None
     volumes_left: int | None = None
     obstacle: str | None = None
+    waits_for: str | None = None

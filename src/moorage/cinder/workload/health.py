@@ -63,8 +63,9 @@ class HealthCache:
                 return known.report
             if known.pod is not None and known.report.diagnosis is not None and rolled_out(deployment):
                 pod, report = known.pod, PodReport(await _diagnosis(ctx, known.pod, host))
-        if report.diagnosis is None and replaced(deployment):  # an old pod would report on the old settings
-            pod, report = await _find_pod(ctx, cinder, labels, host)
+        may_have_pods = replaced(deployment) or deployment["metadata"].get("generation", 1) > 1
+        if report.diagnosis is None and may_have_pods:
+            pod, report = await _find_pod(ctx, cinder, deployment, labels, host)
         unreachable = report.diagnosis is None and rolled_out(deployment)
         expires = ctx.now() + (_REUSE_UNREACHABLE if unreachable else _REUSE)
         self._entries[key] = _Entry(version, expires, pod, report)
@@ -72,12 +73,19 @@ class HealthCache:
 
 
 async def _find_pod(
-    ctx: ReconcileContext, cinder: Cinder, labels: Mapping[str, str], host: str
+    ctx: ReconcileContext, cinder: Cinder, deployment: JsonObject, labels: Mapping[str, str], host: str
 ) -> tuple[JsonObject | None, PodReport]:
     try:
         pods = await list_pods(ctx, cinder, labels)
     except Forbidden:
         return None, PodReport()
+
+    previous = next(filter(_is_stopping, pods), None)
+    if previous is not None and not rolled_out(deployment):
+        return None, PodReport(waits_for=_waiting_message(previous, host))
+    if not replaced(deployment):  # an old pod would report on the old settings
+        return None, PodReport()
+
     cause = (await pod_failures(ctx, cinder, pods)).get(SERVING) if pods else None
     report = PodReport(failure=cause) if any(map(has_container_error, pods)) else PodReport(obstacle=cause)
     for pod in pods:
@@ -87,6 +95,17 @@ async def _find_pod(
             slim = {"metadata": location, "status": {"podIP": address}}
             return slim, replace(report, diagnosis=await _diagnosis(ctx, slim, host))
     return None, report
+
+
+def _is_stopping(pod: JsonObject) -> bool:
+    return is_terminating(pod) and text_at(pod, "status", "phase") not in ("Succeeded", "Failed")
+
+
+def _waiting_message(previous: JsonObject, host: str) -> str:
+    return (
+        f'waiting for pod "{previous["metadata"]["name"]}" to stop, because only one pod may work as {host}. If its node'
+        f' "{text_at(previous, "spec", "nodeName")}" is lost, power that off and then force-delete the pod'
+    )
 
 
 async def _diagnosis(ctx: ReconcileContext, pod: JsonObject, host: str) -> Diagnosis | None:
