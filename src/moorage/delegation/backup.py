@@ -7,18 +7,22 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import AsyncExitStack, aclosing
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import Final
 
 from moorage.core.errors import InputError, RefusedError, StorageError
 from moorage.core.listing import join_limited
 
+from .audit.checkpoint import BASELINE, CHANGES, Checkpoint
 from .audit.coverage import Coverage
 from .audit.events import Event
+from .audit.history import History, read_history
 from .audit.log import AuditLog
-from .audit.nodes import NODES, registered_nodes
+from .audit.nodes import NODES, PROCESSES, missing_nodes
 from .audit.reader import read_available
-from .audit.replay import OVERLAP, History, Replayed, read_history, replay
+from .audit.replay import OVERLAP, Replayed, replay
+from .audit.rollback import ROLLED_BACK_KEY, reported_missing
 from .clients.repository import ClientRepository
 from .config import Config
 from .master_key import MasterKey
@@ -30,7 +34,10 @@ from .tokens.keys import RETIREMENT_DELAY, KeyRepository, Keyring
 from .tokens.rotation import key_status
 
 RESTORED_AT_KEY: Final = "meta/restored_at"
+_NOT_COPIED: Final = (FORMAT_KEY, ROLLED_BACK_KEY, CHANGES, NODES, PROCESSES)
+"""These describe the old store. The nodes of the new one register themselves."""
 _MAX_LISTED: Final = 5
+_MAX_AUDITED_GRANTS: Final = 10_000
 _BATCH_KEYS: Final = 120
 _BATCH_BYTES: Final = 512 * 1024
 """etcd allows 128 operations and 1.5 MiB per transaction."""
@@ -53,7 +60,7 @@ async def restore_backup(
     """Restore into an empty store. The backup and the audit logs are verified before the first write."""
     master_key = MasterKey(config.storage.master_key_file)
     archive = read_archive(path, master_key)
-    history, losses = _read_audit(config, archive, audit_directories, master_key)
+    history, known, losses = _read_audit(config, archive, audit_directories, master_key)
     if not (audit_directories or accept_lost_revocations):
         fix = f"Give it once for every node. This node's is {config.delegation.audit_directory}"
         raise RefusedError("--audit-directory", "is needed to keep later revocations", fix)
@@ -65,6 +72,7 @@ async def restore_backup(
             " --accept-lost-revocations",
         )
     async with AsyncExitStack() as stack:
+        # Without a guard: after a trial restore, the nodes must not expect these changes in their own store.
         audit = AuditLog(config.delegation.audit_directory, master_key.audit_key)
         stack.push_async_callback(audit.close)
         store = await stack.enter_async_context(closing_store(await connect(config.storage, create=True)))
@@ -75,30 +83,64 @@ async def restore_backup(
             if not await store.commit(Transaction({FORMAT_KEY: claim}, writes)):
                 raise StorageError(where, "was changed during the restore", "Delete it and restore again")
 
-        for batch in _batches(archive):
+        for batch in _batches(archive, known):
             await write(batch)
-        replayed = await replay(store, history)
+        replayed = await replay(store, history, archive.created_at)
         replayed.losses = losses
         await rotate(store, master_key, audit)  # an old backup must not bring a retired master key back into use
         await _replace_signing_keys(store, master_key, audit, archive, history)
+
+        event = _restore_event(where, path, archive, replayed, accept_lost_revocations=accept_lost_revocations)
+        await audit.record(event, "pending")
         await write({RESTORED_AT_KEY: b"%d" % time.time(), FORMAT_KEY: b"%d" % FORMAT})
+        audit.enqueue(event)
     return replayed
+
+
+def _restore_event(
+    where: str, path: Path, archive: Archive, replayed: Replayed, *, accept_lost_revocations: bool
+) -> Event:
+    details = {
+        "backup": str(path),
+        "restored_from": archive.created_at.isoformat(),
+        "accept_lost_revocations": accept_lost_revocations,
+        "losses": replayed.losses,
+        "replayed": dict(replayed.counts),
+        "disabled_client_ids": [client.client_id for client in replayed.uncertain_clients],
+        "lost_client_ids": [client.client_id for client in replayed.lost_clients],
+        "lost_grant_count": len(replayed.lost_grants),
+        "lost_grants": [grant._asdict() for grant in replayed.lost_grants[:_MAX_AUDITED_GRANTS]],
+        "lost_ec2_credential_count": len(replayed.lost_credentials),
+    }
+    return Event("store.restore", None, where, details)
 
 
 def _read_audit(
     config: Config, archive: Archive, directories: Sequence[Path], master_key: MasterKey
-) -> tuple[History, list[str]]:
-    """Return the changes to replay, and a description of each part of the log that is missing."""
+) -> tuple[History, Checkpoint, list[str]]:
+    """Return the changes to replay, the IDs of all known changes, and a description of each missing part of the log."""
     # The given directories may hold only archived files, while the newest are still in this node's own.
     own = [config.delegation.audit_directory] if config.delegation.audit_directory.is_dir() else []
-    coverage, start = Coverage(), archive.created_at
-    history = read_history(read_available([*directories, *own], master_key.audit_keys, coverage), start)
+    coverage = Coverage()
+    start = archive.created_at
+    metadata = [(key, value) for key, value in archive.entries() if key.startswith(_NOT_COPIED)]
+    backed_up = Checkpoint.from_entries(metadata)
+    history = read_history(read_available([*directories, *own], master_key.audit_keys, coverage), start, backed_up)
+
+    known = Checkpoint()
+    known.merge(backed_up)
+    known.merge(coverage.checkpoint)
+    known.add(BASELINE, *history.later_changes, *reported_missing(metadata))
+
     losses = [f"{directory} holds no audit log" for directory in directories if not coverage.has_log(directory)]
     if not (history.reaches_backup or coverage.reaches(start)):
         losses.append(f"no audit log reaches back to {start:%Y-%m-%dT%H:%M:%SZ}")
-    nodes = registered_nodes(archive.entries())
-    losses += [f"the audit log of {place} is missing" for id, place in nodes.items() if id not in coverage.nodes]
-    return history, [*losses, *coverage.losses(start - OVERLAP)]
+    losses += [f"the audit log of {place} is missing" for place in missing_nodes(metadata, coverage)]
+    losses += coverage.losses(start - OVERLAP)
+    # The checks above can name a file or node. This one also finds what a wrong clock or a new node hides from them.
+    if not losses and (count := history.count_missing(known, backed_up)):
+        losses.append(f"the log of a node or a file is missing, with at least {count} of the changes since the backup")
+    return history, known, losses
 
 
 async def _claim(store: Store, where: str) -> int:
@@ -110,16 +152,16 @@ async def _claim(store: Store, where: str) -> int:
     raise RefusedError(where, "is not empty", "Set storage.path or storage.prefix to a new value, and skip `init`")
 
 
-def _batches(archive: Archive) -> Iterator[dict[str, bytes | None]]:
+def _batches(archive: Archive, known: Checkpoint) -> Iterator[dict[str, bytes | None]]:
     batch: dict[str, bytes | None] = {}
     size = 0
-    for key, value in archive.entries():
+    copied = ((key, value) for key, value in archive.entries() if not key.startswith(_NOT_COPIED))
+    for key, value in chain(copied, known.entries()):
         if len(batch) == _BATCH_KEYS or size + len(value) > _BATCH_BYTES:
             yield batch
             batch, size = {}, 0
-        if key != FORMAT_KEY and not key.startswith(NODES):  # the nodes of the new store register themselves
-            batch[key] = value
-            size += len(key) + len(value)
+        batch[key] = value
+        size += len(key) + len(value)
     yield batch
 
 
@@ -139,6 +181,8 @@ async def _replace_signing_keys(
         states = {"old": key_status(old).model_dump(), "new": key_status(new).model_dump()}
         return Event("signing_key.rotate", None, domain_id, {**states, "restored_from": archive.created_at.isoformat()})
 
+    for domain_id in history.revoked_jtis:
+        await keys.ensure(domain_id)  # its keys may be newer than the backup
     for keyring in await keys.all():
         await audit.transact(store, partial(prepare, keyring))
     for client in await ClientRepository(store).all():

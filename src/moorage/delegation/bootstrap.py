@@ -12,9 +12,11 @@ from urllib.parse import urlsplit
 from moorage.core.errors import InputError
 from moorage.files import create_directory, write_atomic
 
+from .audit.checkpoint import Checkpoint
 from .config import Config, load_config
-from .master_key import MasterKey, generate_master_key
+from .master_key import FINGERPRINT_KEY, MasterKey, generate_master_key
 from .spiffe.dev import DevAuthority
+from .store.base import Transaction
 from .store.opening import open_store
 
 CONFIG_NAME: Final = "delegation.conf"
@@ -49,6 +51,10 @@ async def create_store(config: Config) -> None:
     master_key = MasterKey(config.storage.master_key_file)
     store = await open_store(config.storage, create=True)
     try:
+        if not any(await store.get(FINGERPRINT_KEY)):
+            # A new store holds nothing that was revoked, so the log of an earlier store must not stop it.
+            for key, value in Checkpoint.load(config.delegation.audit_directory).entries():
+                await store.commit(Transaction({key: 0}, {key: value}))
         await master_key.bind(store)
     finally:
         await store.close()

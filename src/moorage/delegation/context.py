@@ -13,6 +13,7 @@ import structlog
 from moorage.http.client import Calls
 
 from .audit.log import AuditLog
+from .audit.rollback import RollbackGuard
 from .clients.repository import ClientRepository
 from .config import Config
 from .grants.repository import GrantRepository
@@ -45,6 +46,7 @@ class Context:
     keystone_tls: ssl.SSLContext | None
     restored_at: int
     """When the store was restored from a backup, which lacks the record of JWT-SVIDs used after it was taken."""
+    rollback: RollbackGuard
     limiter: RateLimiter = field(default_factory=RateLimiter)
 
     @property
@@ -69,8 +71,13 @@ async def open_context(config: Config) -> AsyncIterator[Context]:
         if exposure := master_key.exposure():
             structlog.get_logger(__name__).warning("master_key_exposed", detail=str(exposure))
         (restored,) = await store.get("meta/restored_at")
+        rollback = RollbackGuard(store, config.delegation.audit_directory)
+        stack.push_async_callback(rollback.close)
         audit = AuditLog(
-            config.delegation.audit_directory, lambda: master_key.audit_key, stdout=config.delegation.audit_stdout
+            config.delegation.audit_directory,
+            lambda: master_key.audit_key,
+            stdout=config.delegation.audit_stdout,
+            guard=rollback,
         )
         stack.push_async_callback(audit.close)
         bundles = TrustBundles(config.spiffe)
@@ -82,7 +89,7 @@ async def open_context(config: Config) -> AsyncIterator[Context]:
             master_key=master_key,
             clients=ClientRepository(store),
             grants=GrantRepository(store),
-            keys=KeyRepository(store, master_key),
+            keys=KeyRepository(store, master_key, rollback),
             audit=audit,
             writability=Writability(config, store, audit),
             policy=policy,
@@ -91,4 +98,5 @@ async def open_context(config: Config) -> AsyncIterator[Context]:
             http=http,
             keystone_tls=tls_context(config.keystone),
             restored_at=int(restored.value) if restored else 0,
+            rollback=rollback,
         )

@@ -28,6 +28,19 @@ class Unavailable(ApiError):
         self.dependency, self.detail = dependency, detail
 
 
+class StoreRolledBack(Unavailable):
+    """The store has lost acknowledged changes. Retrying does not help, so callers and /readyz get the detail too."""
+
+    def __init__(self) -> None:
+        super().__init__(
+            "the store",
+            "the store was rolled back: it is older than the audit log and may lack revocations. To recover, stop every"
+            " node, run `moorage delegation backup`, then `moorage delegation restore` into an empty store with the"
+            " audit directory of every node",
+        )
+        self.what = self.detail
+
+
 def invalid_request(message: str) -> ApiError:
     return ApiError(400, "invalid_request", message)
 

@@ -9,6 +9,7 @@ from typing import Final
 from .api.application import report_failure
 from .audit.nodes import register_node
 from .audit.retention import apply_retention
+from .clock import ClockWatch
 from .context import Context
 from .ec2.credentials import purge_orphans
 from .errors import Unavailable
@@ -22,21 +23,20 @@ _INTERVAL: Final = 45
 """Shorter than the lifetime of the cached role inference rules, so that redemptions do not have to read them."""
 
 
-async def maintain(ctx: Context) -> None:
+async def maintain(ctx: Context, *, trust_clock: bool = True) -> None:
     """Run every step once. A failed step does not stop the others."""
-    for step in (
-        _follow_master_key,
-        _refresh_implied_roles,
-        register_node,
-        _delete_expired_keys,
-        _finish_client_deletions,
-        disable_expired,
-        sweep_grants,
-        purge_disabled,
-        purge_orphans,
-        rotate_old_keys,
-        _apply_audit_retention,
-    ):
+    steps = [_follow_master_key, _refresh_implied_roles, register_node, _finish_client_deletions]
+    if trust_clock:  # what these expire does not come back when the clock is corrected
+        steps += [
+            _delete_expired_keys,
+            disable_expired,
+            sweep_grants,
+            purge_disabled,
+            rotate_old_keys,
+            _apply_audit_retention,
+        ]
+
+    for step in (*steps, purge_orphans):
         try:
             await step(ctx)
         except Exception as error:  # noqa: BLE001  it is retried in the next round
@@ -45,9 +45,10 @@ async def maintain(ctx: Context) -> None:
 
 
 async def maintain_periodically(ctx: Context) -> None:
+    clock = ClockWatch()
     while True:
         await asyncio.sleep(_INTERVAL)
-        await maintain(ctx)
+        await maintain(ctx, trust_clock=clock.is_trusted())
 
 
 async def _follow_master_key(ctx: Context) -> None:

@@ -64,6 +64,7 @@ async def serve(ctx: Context) -> AsyncIterator[list[asyncio.Task[None]]]:
     public_tls, internal_tls = _load_tls(ctx)
     if config.notifications.transport_url_file:
         notifications.validate(config.notifications)
+    await ctx.rollback.poll()
     with suppress(Unavailable):  # maintenance tries again and logs the cause
         await register_node(ctx)
     async with AsyncExitStack() as stack:
@@ -79,7 +80,11 @@ async def serve(ctx: Context) -> AsyncIterator[list[asyncio.Task[None]]]:
             await _listen(
                 stack, create_monitoring(ctx), "interface_metrics", config.interface_metrics.tcp_address, None
             )
-        tasks = [spawn(maintain_periodically(ctx), "maintenance"), spawn(ctx.bundles.watch(), "trust-bundle")]
+        tasks = [
+            spawn(maintain_periodically(ctx), "maintenance"),
+            spawn(ctx.bundles.watch(), "trust-bundle"),
+            spawn(ctx.rollback.watch(), "rollback-guard"),
+        ]
         if config.notifications.transport_url_file:
             tasks.append(spawn(notifications.consume(config.notifications, partial(recheck, ctx)), "notifications"))
         try:
@@ -93,6 +98,7 @@ async def serve(ctx: Context) -> AsyncIterator[list[asyncio.Task[None]]]:
 async def check(config: Config, passed: Callable[[str], None]) -> None:
     """Test every dependency without listening, and raise at the first failure."""
     async with open_context(config) as ctx:
+        await ctx.rollback.check()
         await ctx.writability.check(probe=True)
         passed("store, master key, audit directory and trust bundle")
         _load_tls(ctx)

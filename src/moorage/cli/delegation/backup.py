@@ -6,6 +6,8 @@ from pathlib import Path
 
 import click
 
+from moorage.cli.output import print_table
+
 from .options import config_option, run
 
 
@@ -57,6 +59,17 @@ def restore(file: Path, config_path: Path, directories: tuple[Path, ...], accept
         click.echo(f"  {change}: {count}")
     if replayed.last_event:
         click.echo(f"The audit log ends at {replayed.last_event:%Y-%m-%dT%H:%M:%SZ}")
+    for kind, lost in (("Grants", replayed.lost_grants), ("EC2 credentials", replayed.lost_credentials)):
+        if lost:
+            click.echo(f"{kind} lost because they were created after the backup: {len(lost)}. Create them again")
+            print_table(("GRANT", "USER", "PROJECT", "GRANTEE"), lost)
+
+    for client in replayed.lost_clients:
+        click.echo(
+            f"warning: client {client.provider_id} ({client.client_id}) in domain {client.domain_id} is not restored"
+            " because another client has its name or SPIFFE ID. Review the clients of that domain",
+            err=True,
+        )
     for loss in replayed.losses:
         click.echo(f"warning: {loss}", err=True)
     for client in replayed.uncertain_clients:

@@ -51,6 +51,7 @@ def rotate(config_path: Path) -> None:
     """
     from moorage.delegation import master_key_rotation
     from moorage.delegation.audit.log import AuditLog
+    from moorage.delegation.audit.rollback import RollbackGuard
     from moorage.delegation.config import load_config
     from moorage.delegation.master_key import MasterKey, key_id
     from moorage.delegation.store.base import closing_store
@@ -61,7 +62,8 @@ def rotate(config_path: Path) -> None:
 
     async def work() -> int:
         async with closing_store(await open_store(config.storage)) as store, AsyncExitStack() as stack:
-            audit = AuditLog(config.delegation.audit_directory, lambda: keys.audit_key)
+            directory = config.delegation.audit_directory
+            audit = AuditLog(directory, lambda: keys.audit_key, guard=RollbackGuard(store, directory))
             stack.push_async_callback(audit.close)
             return await master_key_rotation.rotate(store, keys, audit)
 

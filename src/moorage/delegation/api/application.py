@@ -90,6 +90,8 @@ async def _handle(ctx: Context, route: Route, request: web.Request) -> web.Respo
         for name, value in request.match_info.items():
             if not _PATH_PATTERNS[name].fullmatch(value):
                 raise ApiError(404, "not_found", f"{name}: must match {PATH_PARAMETERS[name]}")
+        if ctx.rollback.detected and route.path.startswith("/v4/"):  # requests for Keystone do not need the store
+            await ctx.rollback.check()
         response = await route.handler(ctx, request)
     except Exception as exception:  # noqa: BLE001  every failure becomes a JSON error
         error = report_failure(exception, operation)

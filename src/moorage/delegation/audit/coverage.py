@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, date, datetime
 from pathlib import Path
 
+from .checkpoint import Checkpoint
 from .index import Position
 
 
@@ -36,6 +37,10 @@ class Coverage:
     """The segment and number of the event that would follow in each file that is empty or ends within a line."""
     kept_from: dict[Path, date] = field(default_factory=dict)
     """The day before which retention has deleted the files of a directory."""
+    checkpoint: Checkpoint = field(default_factory=Checkpoint)
+    """The checkpoints of all directories, merged."""
+    processes: set[str] = field(default_factory=set)
+    """The processes that wrote the events."""
     _directories: set[Path] = field(default_factory=set)
     _segments: dict[str, _Segment] = field(default_factory=lambda: defaultdict(_Segment))
 
@@ -45,6 +50,12 @@ class Coverage:
     def has_log(self, directory: Path) -> bool:
         """Whether an event or an index was found in or below a directory."""
         return any(found.is_relative_to(top) for found in self._directories for top in (directory, directory.resolve()))
+
+    def has_process(self, process_id: str, registration: int) -> bool:
+        """Whether a process's directory was read, and not just a copy from before the given registration."""
+        if process_id in self.checkpoint.processes:
+            return self.checkpoint.processes[process_id] >= registration
+        return process_id in self.processes
 
     def reaches(self, time: datetime) -> bool:
         """Whether an index starts before `time`. It then accounts for older files, which may have been deleted."""

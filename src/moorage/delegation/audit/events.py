@@ -12,6 +12,8 @@ from typing import Any, Final, Literal, TypeAlias
 from moorage.core.meta import JsonObject
 from moorage.delegation.identity.caller import Caller
 
+from .checkpoint import ChangeId
+
 Outcome: TypeAlias = Literal["pending", "success", "failure", "unknown"]
 
 request_id: ContextVar[str | None] = ContextVar("request_id", default=None)
@@ -32,11 +34,12 @@ _CADF_ACTIONS: Final = {
     "signing_key.stage_emergency": "update",
     "signing_key.confirm_emergency": "revoke",
     "master_key.rotate": "renew",
+    "store.restore": "restore",
     "ec2_credential.create": "create",
     "ec2_credential.delete": "delete",
     "ec2_credential.redeem": "authenticate",
 }
-_CRITICAL_TARGETS: Final = frozenset({"oauth2_client", "client_assertion", "signing_key", "master_key"})
+_CRITICAL_TARGETS: Final = frozenset({"oauth2_client", "client_assertion", "signing_key", "master_key", "store"})
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,6 +50,7 @@ class Event:
     initiator: Caller | None
     target_id: str
     details: Mapping[str, Any]
+    change: ChangeId | None = None
 
 
 def to_cadf(event: Event, outcome: Outcome, reason: str, observer: JsonObject) -> JsonObject:
@@ -66,6 +70,8 @@ def to_cadf(event: Event, outcome: Outcome, reason: str, observer: JsonObject) -
         "attachments": [{"typeURI": "mime:application/json", "name": "delegation", "content": event.details}],
         "correlation_id": request_id.get(),
     }
+    if event.change:
+        record["change"] = str(event.change)
     if reason:
         record["reason"] = {"reasonType": "error", "reasonCode": reason}
     return record

@@ -58,7 +58,7 @@ def parse_node(header: bytes) -> str:
 def append(directory: Path, positions: Iterable[Position] = ()) -> tuple[str, Position | None]:
     """Add to the index, creating it if needed. Return the node's ID and the position that was last before."""
     flags = os.O_RDWR | os.O_APPEND | os.O_CREAT
-    with _locked(directory), os.fdopen(os.open(directory / INDEX_NAME, flags, 0o600), "r+b", 0) as file:
+    with locked(directory), os.fdopen(os.open(directory / INDEX_NAME, flags, 0o600), "r+b", 0) as file:
         size = os.fstat(file.fileno()).st_size
         tail = os.pread(file.fileno(), _TAIL_BYTES, max(size - _TAIL_BYTES, 0))
         # A line starts with its newline, so that it is never joined to one that a crash cut off.
@@ -85,7 +85,7 @@ def segments_before(directory: Path, day: date) -> set[str]:
 def prune(directory: Path, day: date) -> None:
     """Record that the files before `day` are deleted, and drop their lines."""
     append(directory)
-    with _locked(directory):
+    with locked(directory):
         header, *lines = (directory / INDEX_NAME).read_bytes().splitlines()
         day = max(day, parse_kept_from(lines) or day)
         positions = parse_positions(lines)
@@ -96,8 +96,8 @@ def prune(directory: Path, day: date) -> None:
 
 
 @contextmanager
-def _locked(directory: Path) -> Iterator[None]:
-    """Keep a line from being added to an index that is being replaced."""
+def locked(directory: Path) -> Iterator[None]:
+    """Keep other processes from changing the index or the checkpoint."""
     descriptor = os.open(directory, os.O_RDONLY | os.O_DIRECTORY)
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX)

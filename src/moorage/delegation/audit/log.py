@@ -15,6 +15,7 @@ import tempfile
 import uuid
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 from typing import BinaryIO, Final
@@ -33,6 +34,7 @@ from moorage.files import create_directory, sync_directory
 
 from . import index
 from .events import Event, Outcome, to_cadf
+from .rollback import RollbackGuard
 from .stdout import StdoutCopy
 
 FORMAT: Final = 1
@@ -47,13 +49,22 @@ def signature(record: JsonObject, key: bytes) -> str:
 
 
 class AuditLog:
-    def __init__(self, directory: Path, key: bytes | Callable[[], bytes], *, stdout: bool = False) -> None:
+    def __init__(
+        self,
+        directory: Path,
+        key: bytes | Callable[[], bytes],
+        *,
+        stdout: bool = False,
+        guard: RollbackGuard | None = None,
+    ) -> None:
         with suppress(OSError):
             create_directory(directory, 0o700)
         if not (directory.is_dir() and os.access(directory, os.W_OK)):
             raise InputError("delegation.audit_directory", f"cannot write to {directory}", "Check its permissions")
         self._directory, self._key = directory, key
-        self._observer = {"typeURI": "service/security", "id": str(uuid.uuid4()), "name": socket.gethostname()}
+        self._guard = guard
+        self.process_id = str(uuid.uuid4())
+        self._observer = {"typeURI": "service/security", "id": self.process_id, "name": socket.gethostname()}
         self._batcher = Batcher(self._flush)
         self._queued = 0
         self._file: BinaryIO | None = None
@@ -107,25 +118,45 @@ class AuditLog:
 
         `prepare` returns None if there is nothing to change. The result says whether something changed.
         """
+        guard = self._guard
+        change = guard.next_change() if guard else None
         pending: Event | None = None
+        is_announced = False
 
         async def announce(transaction: Transaction) -> Event | None:
-            nonlocal pending
+            nonlocal pending, is_announced
+            if guard:
+                await guard.check()  # "not found" and "nothing to change" must not rest on an old store either
             event = await prepare(transaction)
-            if event is not None and event != pending:
+            if event is None:
+                return None
+
+            if guard and change:
+                await guard.stamp(transaction, change)
+                event = replace(event, change=change)
+            if event != pending:
+                is_announced = True  # even a failed write may leave the event on disk
                 await self.record(event, "pending")
                 pending = event
             return event
 
+        committed = None
         try:
             committed = await transact(store, announce)
         except ApiError as error:
             if pending is not None:
                 self._submit(pending, "unknown" if isinstance(error, Unavailable) else "failure", error.code)
             raise
+        finally:
+            if guard and change and (committed or not is_announced):
+                guard.release(change, committed=committed is not None)
+
         if pending is not None:
             with suppress(Unavailable):  # the change cannot be undone, and the pending event is its trace
                 await self.record(pending, "success" if committed else "failure")
+        if guard:
+            with suppress(Unavailable):  # the guard keeps it in memory and tries again
+                await guard.save()
         return committed is not None
 
     async def close(self) -> None:

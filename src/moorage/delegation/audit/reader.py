@@ -20,6 +20,7 @@ from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject
 
 from . import index
+from .checkpoint import CHECKPOINT_NAME, CHECKPOINT_START, Checkpoint
 from .coverage import Coverage
 from .files import MIDNIGHT_MARGIN, find_files, read_lines
 from .log import FORMAT, signature
@@ -106,6 +107,9 @@ def _inspect(path: Path, key: Keys, coverage: Coverage) -> str | None:
             coverage.expected.update(positions)
             coverage.indexed.update(at.segment for at in positions)
             return None
+        if first.startswith(CHECKPOINT_START) or path.name == CHECKPOINT_NAME:
+            coverage.checkpoint.merge(Checkpoint.parse(first, path))
+            return None
         if first.startswith(_STORE_STARTS) or path.name.endswith(("-wal", "-shm")):
             return None
         named = index.SEGMENT.search(path.name)
@@ -137,6 +141,7 @@ def _read_file(path: Path, segment: str, key: Keys, coverage: Coverage) -> Itera
         latest[segment] = seq, where
         if "node" in event:
             coverage.nodes.add(event["node"])
+            coverage.processes.add(event["observer"]["id"])
             coverage.expected.update(index.parse_positions([event["follows"].encode()]))
         if coverage.add(index.Position(segment, seq, datetime.fromisoformat(event["eventTime"])), where):
             yield event

@@ -2,51 +2,29 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from collections.abc import Iterable, Sequence
+from collections import Counter
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from functools import partial
-from operator import itemgetter
 from typing import Final
 
-from moorage.core.meta import JsonObject
 from moorage.delegation.clients.models import Client
 from moorage.delegation.clients.repository import ClientRepository
+from moorage.delegation.clients.rules import check_conflicts
 from moorage.delegation.ec2.credentials import Credential, storage_key
-from moorage.delegation.grants.repository import GrantRepository
+from moorage.delegation.errors import ApiError
+from moorage.delegation.grants.repository import ALL_GRANTS, GrantRepository
 from moorage.delegation.models import utcnow
 from moorage.delegation.store.base import Store, Transaction, transact
 from moorage.delegation.tokens import chain_revocations
-from moorage.delegation.tokens.chain_revocations import ChainRevocation
 
-from .reader import details
+from .client_history import ClientChange, last_state
+from .history import Creation, History, read_history
+
+__all__ = ["OVERLAP", "ClientChange", "History", "Replayed", "last_state", "read_history", "replay"]
 
 OVERLAP: Final = timedelta(minutes=15)
-"""Events this much older than the backup count too, to cover clock differences and changes in progress."""
-
-
-@dataclass(slots=True)
-class ClientChange:
-    old: Client | None
-    new: Client
-    outcome: str
-
-
-@dataclass(slots=True)
-class History:
-    """The audited changes that a backup may lack."""
-
-    reaches_backup: bool = False
-    """Whether the log starts before the backup."""
-    last_event: datetime | None = None
-    deleted_grants: set[str] = field(default_factory=set)
-    disabled_grants: dict[str, str] = field(default_factory=dict)
-    deleted_credentials: set[str] = field(default_factory=set)
-    revoked_chains: set[ChainRevocation] = field(default_factory=set)
-    revoked_jtis: dict[str, set[str]] = field(default_factory=lambda: defaultdict(set))
-    """By domain ID."""
-    clients: dict[str, list[ClientChange]] = field(default_factory=dict)
+"""A margin for the checks that compare times. They cover changes without an ID, and only make a restore stricter."""
 
 
 @dataclass(slots=True)
@@ -57,71 +35,16 @@ class Replayed:
     losses: list[str] = field(default_factory=list)
     """Missing parts of the log, which the operator accepted."""
     last_event: datetime | None = None
+    lost_grants: list[Creation] = field(default_factory=list)
+    """Created after the backup and not revoked since."""
+    lost_credentials: list[Creation] = field(default_factory=list)
+    lost_clients: list[Client] = field(default_factory=list)
+    """Not created again, because another client has the same name or SPIFFE ID."""
 
 
-def read_history(events: Iterable[JsonObject], backup_time: datetime) -> History:
-    """Collect the relevant events. A revocation counts as soon as it is pending."""
-    history = History()
-    client_events = []
-    for event in events:
-        name, target, time = event["name"], event["target"]["id"], datetime.fromisoformat(event["eventTime"])
-        history.reaches_backup |= time <= backup_time
-        history.last_event = max(time, history.last_event or time)
-        if time < backup_time - OVERLAP:
-            continue
-        if name.startswith("oauth2_client.") and "new" in details(event):
-            client_events.append(event)
-        elif event["outcome"] == "failure":
-            continue
-        elif name == "service_grant.revoke":
-            history.deleted_grants.add(target)
-        elif name == "service_grant.disable":
-            history.disabled_grants.setdefault(target, details(event)["disabled_reason"])
-        elif name == "on_behalf_of.revoke":
-            history.revoked_chains.add(ChainRevocation(**details(event)["revocation"]))
-        elif name == "ec2_credential.delete":
-            history.deleted_credentials.add(target)
-        elif name == "signing_key.confirm_emergency":
-            history.revoked_jtis[target].update(details(event)["revoked_jtis"])
-    # Files that were joined into one are not read in time order.
-    history.clients = _client_changes(sorted(client_events, key=itemgetter("eventTime")))
-    return history
-
-
-def _client_changes(events: Iterable[JsonObject]) -> dict[str, list[ClientChange]]:
-    changes = defaultdict(list)
-    pending: dict[tuple[str, str, str], ClientChange] = {}
-    for event in events:
-        target = event["target"]["id"]
-        request = (event["observer"]["id"], event["correlation_id"], target)
-        if earlier := pending.pop(request, None):
-            # A second pending event of one request means that its first attempt lost a conflict.
-            earlier.outcome = "failure" if event["outcome"] == "pending" else event["outcome"]
-        if event["outcome"] == "pending":
-            old, new = details(event)["old"], details(event)["new"]
-            pending[request] = ClientChange(old and Client(**old), Client(**new), "pending")
-            changes[target].append(pending[request])
-    return changes
-
-
-def last_state(stored: Client | None, changes: Sequence[ClientChange]) -> tuple[Client | None, bool]:
-    """Return a client's last known state, and whether an unbroken chain of changes from the backup confirms it."""
-    changes = [change for change in changes if change.outcome != "failure"]
-    if not changes or (stored and stored.deleted_at):
-        return stored, True
-    if deleted := next((change.new for change in changes if change.new.deleted_at), None):
-        return deleted, True
-    unbroken = any(stored in (change.old, change.new) for change in changes)
-    possible = [changes[0].old]
-    for change in changes:
-        unbroken &= change.old in possible
-        possible = [change.new] if change.outcome == "success" else [change.old, change.new]
-    return possible[0] or stored, unbroken and len(possible) == 1
-
-
-async def replay(store: Store, history: History) -> Replayed:
+async def replay(store: Store, history: History, backup_time: datetime | None = None) -> Replayed:
     result = Replayed(last_event=history.last_event)
-    grants, clients = GrantRepository(store), ClientRepository(store)
+    grants = GrantRepository(store)
 
     async def revoke_grant(grant_id: str, transaction: Transaction) -> None:
         old = await grants.get(grant_id, transaction)
@@ -144,24 +67,68 @@ async def replay(store: Store, history: History) -> Replayed:
             transaction.put(index.key, b" ".join(key for key in index.value.split() if key != access.encode()))
         result.counts["EC2 credentials deleted"] += 1
 
-    async def update_client(client_id: str, transaction: Transaction) -> None:
-        stored = await clients.get(client_id)
-        client, certain = last_state(stored, history.clients[client_id])
-        if client and not certain:
-            client = client.model_copy(update={"enabled": False})
-            result.uncertain_clients.append(client)
-        if client and client != stored:
-            clients.save(transaction, client)
-            if client.deleted_at:
-                grants.schedule_client_cleanup(transaction, client_id)
-            result.counts["clients changed"] += 1
-
-    for grant_id in history.deleted_grants | history.disabled_grants.keys():
-        await transact(store, partial(revoke_grant, grant_id))
+    for grant in await grants.get_many(list(history.deleted_grants | history.disabled_grants.keys())):
+        await transact(store, partial(revoke_grant, grant.id))
     for access in history.deleted_credentials:
         await transact(store, partial(delete_credential, access))
     for revocation in history.revoked_chains:  # the user's token may still be valid, and could start the chain again
         await transact(store, partial(chain_revocations.save, store, revocation=revocation))
-    for client_id in history.clients:
-        await transact(store, partial(update_client, client_id))
+    await _replay_clients(store, history, backup_time, result)
+    await _list_lost(store, history, result)
     return result
+
+
+async def _replay_clients(store: Store, history: History, backup_time: datetime | None, result: Replayed) -> None:
+    clients = ClientRepository(store)
+    stored = {client_id: await clients.get(client_id) for client_id in history.clients}
+    states = {client_id: last_state(stored[client_id], changes) for client_id, changes in history.clients.items()}
+    registered = [client for client in await clients.all() if client.client_id not in states]
+    registered += [client for client, _ in states.values() if client and not client.deleted_at]
+
+    async def save(client: Client, transaction: Transaction) -> None:
+        clients.save(transaction, client)
+        if client.deleted_at:
+            GrantRepository(store).schedule_client_cleanup(transaction, client.client_id)
+
+    def may_be_of_another_store(client: Client) -> bool:
+        """The directory may have been kept when its store was replaced with an empty one."""
+        has_no_id = all(change.in_backup is None for change in history.clients[client.client_id])
+        return has_no_id and backup_time is not None and client.created_at < backup_time - OVERLAP
+
+    for client_id, (last, certain) in states.items():
+        if last is None:
+            continue
+        is_new = stored[client_id] is None and not last.deleted_at
+        if is_new and _conflicts(last, registered):
+            result.lost_clients.append(last)
+            continue
+
+        client = last
+        if not certain or (is_new and may_be_of_another_store(last)):
+            client = last.model_copy(update={"enabled": False})
+            result.uncertain_clients.append(client)
+        if client != stored[client_id]:
+            await transact(store, partial(save, client))
+            result.counts["clients changed"] += 1
+
+
+def _conflicts(client: Client, registered: list[Client]) -> bool:
+    try:
+        check_conflicts(client, registered)
+    except ApiError:
+        return True
+    return False
+
+
+async def _list_lost(store: Store, history: History, result: Replayed) -> None:
+    names = {client.client_id: client.provider_id for client in await ClientRepository(store).all()}
+    revoked = history.deleted_grants | history.disabled_grants.keys()
+
+    async def absent(created: dict[str, Creation]) -> list[Creation]:
+        keys = [key for key, creation in created.items() if creation.grant_id not in revoked]
+        lost = [created[key] for key, entry in zip(keys, await store.get(*keys), strict=True) if entry is None]
+        return [creation._replace(grantee=names.get(creation.grantee, creation.grantee)) for creation in lost]
+
+    access_keys = sorted(history.created_credentials.keys() - history.deleted_credentials)
+    result.lost_grants = await absent({ALL_GRANTS + id: creation for id, creation in history.created_grants.items()})
+    result.lost_credentials = await absent({storage_key(key): history.created_credentials[key] for key in access_keys})

@@ -14,6 +14,7 @@ from typing import Final
 from joserfc.jwk import ECKey
 
 from moorage.core.meta import JsonObject
+from moorage.delegation.audit.rollback import RollbackGuard
 from moorage.delegation.config import MAX_CLOCK_SKEW, MAX_TOKEN_LIFETIME
 from moorage.delegation.master_key import MasterKey
 from moorage.delegation.models import Record
@@ -97,12 +98,18 @@ def verification_key(key: PublicKey) -> ECKey:
 
 
 class KeyRepository:
-    def __init__(self, store: Store, master_key: MasterKey) -> None:
-        self._store, self._master_key = store, master_key
+    def __init__(self, store: Store, master_key: MasterKey, guard: RollbackGuard | None = None) -> None:
+        self._store = store
+        self._master_key = master_key
+        self._guard = guard
         self._decrypted: dict[str, tuple[str, ECKey]] = {}
 
     async def get(self, domain_id: str, transaction: Transaction | None = None) -> Keyring | None:
-        (entry,) = await self._store.get(_PREFIX + domain_id)
+        """No token is signed or accepted without this read, so it also checks that the store was not rolled back."""
+        if self._guard:
+            entry = await self._guard.get(_PREFIX + domain_id)
+        else:
+            (entry,) = await self._store.get(_PREFIX + domain_id)
         if transaction is not None:
             transaction.expect(_PREFIX + domain_id, entry)
             await self._master_key.follow(self._store, transaction)  # the caller may generate a key
