@@ -111,6 +111,14 @@ async def test_the_backup_is_restored_with_later_revocations(directory, config, 
         assert not [key for key in (await service.admin("GET", "jwks"))["keys"] if key in expected["jwks"]["keys"]]
 
 
+async def test_putting_the_store_of_the_release_back_is_a_rollback(directory, config):
+    released = config.storage.path.read_bytes()
+    for status in (200, 503):
+        config.storage.path.write_bytes(released)
+        async with start(directory) as service:
+            assert (await service.request("GET", "/readyz")).status == status
+
+
 async def test_a_truncated_audit_file_is_refused(directory, config, expected):
     newest = directory / "audit" / f"{expected['events'][-1]['segment']}.jsonl"
     newest.write_bytes(newest.read_bytes()[:99])

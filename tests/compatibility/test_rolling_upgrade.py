@@ -11,6 +11,7 @@ from types import SimpleNamespace
 
 import aiohttp
 import pytest
+from tests.compatibility.interface import RELEASES
 from tests.delegation.harness import Service, configure
 from tests.delegation.static_keystone import STATIC_CLOUD, static_user
 from tests.real.etcd import etcd
@@ -47,10 +48,10 @@ def python(release, *arguments):
     return ["env", "-C", str(release), f"PYTHONPATH={release}/src:{release}", sys.executable, *map(str, arguments)]
 
 
-@pytest.fixture
-def earlier(tmp_path):
+@pytest.fixture(params=RELEASES[1:])  # 0.1.0 had no delegation service
+def earlier(request, tmp_path):
     (tmp_path / "release").mkdir()
-    source = subprocess.check_output(["git", "archive", "1aa9512", "src", "tests"], cwd=ROOT)
+    source = subprocess.check_output(["git", "archive", request.param, "src", "tests"], cwd=ROOT)
     subprocess.run(["tar", "-x"], input=source, cwd=tmp_path / "release", check=True)
     return tmp_path / "release"
 
@@ -109,6 +110,25 @@ async def test_upgrade_and_rollback_keep_serving(nodes, earlier):
     await roll(nodes, earlier, kept, revoked)
     for release in (earlier, ROOT):
         assert "service_grant.revoke" in nodes[0].run(release, "audit", "--limit=0")
+
+
+async def test_a_restore_replays_the_logs_of_mixed_releases(nodes, earlier, tmp_path):
+    first, second = nodes
+    revoked = [await node.grant(ALICE) for node in nodes]
+    kept = [await first.grant(ALICE)]
+    first.restart(ROOT)
+    second.run(earlier, "backup", tmp_path / "backup")
+    await assert_nodes_agree(nodes, [], [])
+    for node, grant in zip(nodes, revoked, strict=True):
+        assert (await node.delete(grant, token=ALICE.token)).status == 204
+        node.process.close()
+        path = node.directory / "delegation.conf"
+        path.write_text(path.read_text().replace("[storage]", "[storage]\nprefix = /restored/"))
+
+    first.run(ROOT, "restore", tmp_path / "backup", "--audit-directory", second.directory / "audit")
+    first.restart(ROOT)
+    second.restart(earlier)
+    await assert_nodes_agree(nodes, kept, revoked)
 
 
 async def test_the_master_key_rotates_after_an_upgrade(nodes, earlier):

@@ -13,8 +13,9 @@ from typing import Final
 
 from moorage.core.errors import InputError, RefusedError, StorageError
 from moorage.core.listing import join_limited
+from moorage.core.meta import JsonObject
 
-from .audit.checkpoint import BASELINE, CHANGES, Checkpoint
+from .audit.checkpoint import BASELINE, CHANGES, ChangeId, Checkpoint
 from .audit.coverage import Coverage
 from .audit.events import Event
 from .audit.history import History, read_history
@@ -22,7 +23,7 @@ from .audit.log import AuditLog
 from .audit.nodes import NODES, PROCESSES, missing_nodes
 from .audit.reader import read_available
 from .audit.replay import OVERLAP, Replayed, replay
-from .audit.rollback import ROLLED_BACK_KEY, reported_missing
+from .audit.rollback import LAST_CHANGE_KEY, ROLLED_BACK_KEY, reported_missing
 from .clients.repository import ClientRepository
 from .config import Config
 from .master_key import MasterKey
@@ -90,20 +91,21 @@ async def restore_backup(
         await rotate(store, master_key, audit)  # an old backup must not bring a retired master key back into use
         await _replace_signing_keys(store, master_key, audit, archive, history)
 
-        event = _restore_event(where, path, archive, replayed, accept_lost_revocations=accept_lost_revocations)
+        # The backup's last change does not imply the replayed ones, so the restore takes its place.
+        change = ChangeId.of_new_writer(0)
+        details = _audit_details(path, archive, replayed) | {"accept_lost_revocations": accept_lost_revocations}
+        event = Event("store.restore", None, where, details, change)
         await audit.record(event, "pending")
+        await write({change.key: b"%d" % change.number, LAST_CHANGE_KEY: str(change).encode()})
         await write({RESTORED_AT_KEY: b"%d" % time.time(), FORMAT_KEY: b"%d" % FORMAT})
         audit.enqueue(event)
     return replayed
 
 
-def _restore_event(
-    where: str, path: Path, archive: Archive, replayed: Replayed, *, accept_lost_revocations: bool
-) -> Event:
-    details = {
+def _audit_details(path: Path, archive: Archive, replayed: Replayed) -> JsonObject:
+    return {
         "backup": str(path),
         "restored_from": archive.created_at.isoformat(),
-        "accept_lost_revocations": accept_lost_revocations,
         "losses": replayed.losses,
         "replayed": dict(replayed.counts),
         "disabled_client_ids": [client.client_id for client in replayed.uncertain_clients],
@@ -112,7 +114,6 @@ def _restore_event(
         "lost_grants": [grant._asdict() for grant in replayed.lost_grants[:_MAX_AUDITED_GRANTS]],
         "lost_ec2_credential_count": len(replayed.lost_credentials),
     }
-    return Event("store.restore", None, where, details)
 
 
 def _read_audit(

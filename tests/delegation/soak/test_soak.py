@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from tests.delegation.histories import run_history
 from tests.delegation.parsers import TARGETS
+from tests.delegation.revocation_machine import run_machine
 from tests.delegation.trusts import running_with_trusts
 
 pytestmark = [pytest.mark.soak, pytest.mark.timeout(0)]
@@ -74,3 +75,7 @@ async def test_the_trust_routes_match_their_schema_and_never_fail(cloud, alice, 
 async def test_authority_never_widens_in_many_histories(tmp_path):
     issued = [await run_history(tmp_path / str(seed), seed) for seed in range(100, 100 + scaled(300))]
     assert sum(issued) > 5 * len(issued)
+
+
+def test_no_revocation_is_undone():
+    run_machine(examples=scaled(300), steps=40, shrink=True)

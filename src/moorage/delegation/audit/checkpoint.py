@@ -8,6 +8,7 @@ change/{writer}   the number of this writer's last change
 
 from __future__ import annotations
 
+import secrets
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Final, Literal, NamedTuple, Self
@@ -29,6 +30,11 @@ class ChangeId(NamedTuple):
 
     writer: str
     number: int
+
+    @classmethod
+    def of_new_writer(cls, number: int = 1) -> Self:
+        """Number 0 marks a state of the store, and has no event that a restore would need."""
+        return cls(secrets.token_hex(8), number)
 
     @classmethod
     def parse(cls, text: str) -> Self:

@@ -46,7 +46,7 @@ class History:
 
     def count_missing(self, known: Checkpoint, backup: Checkpoint) -> int:
         """Count the changes that are neither in the backup nor in the log. `known` includes those that are."""
-        logged = Counter(change.writer for change in self.later_changes)
+        logged = Counter(change.writer for change in self.later_changes if change.number)
         return sum(last - backup.writers.get(writer, 0) - logged[writer] for writer, last in known.writers.items())
 
 

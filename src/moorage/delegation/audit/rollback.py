@@ -9,7 +9,6 @@ meta/rolled_back   the IDs of changes that a node found missing. It stops the ot
 from __future__ import annotations
 
 import asyncio
-import secrets
 from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
@@ -26,7 +25,7 @@ from moorage.delegation.store.opening import FORMAT_KEY, RESTORING
 from .checkpoint import BASELINE, ChangeId, Checkpoint
 
 ROLLED_BACK_KEY: Final = "meta/rolled_back"
-_LAST_CHANGE_KEY: Final = "meta/last_change"
+LAST_CHANGE_KEY: Final = "meta/last_change"
 _POLL_SECONDS: Final = 1
 _log = structlog.get_logger(__name__)
 
@@ -47,7 +46,7 @@ class RollbackGuard:
 
     async def get(self, key: str) -> Entry | None:
         """Read a key, or raise StoreRolledBack. This takes one request, unless the store has a new change."""
-        entry, last = await self._store.get(key, _LAST_CHANGE_KEY)
+        entry, last = await self._store.get(key, LAST_CHANGE_KEY)
         if last is None or self._required != {ChangeId.parse(last.value.decode())}:
             await self.check()
         return entry
@@ -56,7 +55,7 @@ class RollbackGuard:
         """Return the store's latest change. Raise StoreRolledBack if it lacks one that this or another node knows of."""
         required = list(self._required)
         keys = [change.key for change in required]
-        last, reported, *entries = await self._store.get(_LAST_CHANGE_KEY, ROLLED_BACK_KEY, *keys)
+        last, reported, *entries = await self._store.get(LAST_CHANGE_KEY, ROLLED_BACK_KEY, *keys)
         stored = Checkpoint.from_entries((entry.key, entry.value) for entry in entries if entry)
         missing = [change for change in required if not stored.includes(change)]
 
@@ -75,14 +74,14 @@ class RollbackGuard:
 
     def next_change(self) -> ChangeId:
         """Reserve an ID. Its writer is used again only after `release`, because a failed commit may still arrive."""
-        return self._idle_writers.pop() if self._idle_writers else ChangeId(secrets.token_hex(8), 1)
+        return self._idle_writers.pop() if self._idle_writers else ChangeId.of_new_writer()
 
     async def stamp(self, transaction: Transaction, change: ChangeId) -> None:
         """Add a change's ID to its transaction, which then fails if the store loses the writer's previous change."""
         transaction.expect(change.key, await self.get(change.key))
         transaction.expect(ROLLED_BACK_KEY, None)
         transaction.put(change.key, b"%d" % change.number)
-        transaction.put(_LAST_CHANGE_KEY, str(change).encode())
+        transaction.put(LAST_CHANGE_KEY, str(change).encode())
 
     def release(self, change: ChangeId, *, committed: bool) -> None:
         """Finish a change that was committed, or whose ID was never written anywhere."""
@@ -120,7 +119,7 @@ class RollbackGuard:
         self.checkpoint.add(change)
 
     async def _write_baseline(self) -> None:
-        transaction = Transaction({_LAST_CHANGE_KEY: 0})
+        transaction = Transaction({LAST_CHANGE_KEY: 0})
         await self.stamp(transaction, BASELINE)
         await self._store.commit(transaction)
         await self.check()
@@ -140,7 +139,7 @@ class RollbackGuard:
             if format_entry and format_entry.value != RESTORING:  # an empty store must stay empty for a restore
                 transaction = Transaction({FORMAT_KEY: format_entry.revision})
                 transaction.put(ROLLED_BACK_KEY, " ".join(map(str, missing)).encode())
-                transaction.delete(_LAST_CHANGE_KEY)  # so that `get` on the other nodes makes a full check
+                transaction.delete(LAST_CHANGE_KEY)  # so that `get` on the other nodes makes a full check
                 await self._store.commit(transaction)
 
     async def _save(self, waiters: list[None]) -> list[None]:

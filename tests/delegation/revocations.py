@@ -1,0 +1,223 @@
+"""Every kind of access that can be revoked, and nodes whose shared SQLite store can be rolled back and restored."""
+
+import shutil
+import sqlite3
+import uuid
+from contextlib import AsyncExitStack, closing
+from dataclasses import replace
+
+import aiohttp
+from tests.delegation.harness import Service, configure, spiffe_id
+from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
+
+from moorage.delegation.backup import create_backup, restore_backup
+from moorage.delegation.bootstrap import create_store
+from moorage.delegation.clients.authentication import authenticate_svid
+from moorage.delegation.context import open_context
+from moorage.delegation.ec2 import credentials
+from moorage.delegation.errors import ApiError
+from moorage.delegation.identity.caller import AuthType, Caller
+from moorage.delegation.server import serve
+from moorage.delegation.spiffe.ids import parse_id
+from moorage.delegation.tokens.exchange import exchange
+from moorage.delegation.tokens.redemption import redeem_as_service
+from moorage.delegation.tokens.request import ExchangeRequest, RedemptionRequest
+from moorage.delegation.tokens.rotation import ConfirmBody, confirm_rotation
+
+
+class Nodes:
+    """The nodes `a` and `b`, each with its own audit directory."""
+
+    def __init__(self, directory):
+        self.directory = directory
+        self.database = directory / "delegation.db"
+        self.configs = {
+            name: configure(directory, STATIC_CLOUD.url, delegation={"audit_directory": name}) for name in "ab"
+        }
+        self.running = {}
+        self._stacks = {name: AsyncExitStack() for name in self.configs}
+        self._client_ids = {}
+
+    async def set_up(self):
+        """Start `a` on a new store with the client `heat`."""
+        await create_store(self.configs["a"])
+        node = await self.start("a")
+        assert (await node.register()).status == 201
+
+    async def start(self, name, *, background=False):
+        """Start or restart a node. Without its background tasks, it reads the store only when the test uses it."""
+        await self.stop(name)
+        enter = self._stacks[name].enter_async_context
+        ctx = replace(await enter(open_context(self.configs[name])), keystone=StaticKeystone())
+        tasks = await enter(serve(ctx))
+        for task in () if background else tasks:
+            task.cancel()
+
+        node = Service(ctx, STATIC_CLOUD, self.directory, await enter(aiohttp.ClientSession()))
+        node.client_ids = self._client_ids
+        self.running[name] = node
+        return node
+
+    async def stop(self, names="ab"):
+        for name in names:
+            await self._stacks[name].aclose()
+
+    async def start_clone(self):
+        shutil.copytree(self.directory / "a", self.directory / "b")
+        return await self.start("b")
+
+    def snapshot(self):
+        path = self.directory / uuid.uuid4().hex
+        copy_database(self.database, path)
+        return path
+
+    def roll_back(self, snapshot):
+        copy_database(snapshot, self.database)
+
+    async def back_up(self):
+        path = self.directory / uuid.uuid4().hex
+        await create_backup(self.configs["a"], path)
+        return path
+
+    async def restore(self, backup, logs="a", **options):
+        """Stop every node, and replace the store unless the restore is refused."""
+        await self.stop()
+        config = self.configs[logs[0]]
+        storage = config.storage.model_copy(update={"path": self.directory / "restored.db"})
+        directories = [self.directory / name for name in logs]
+        replayed = await restore_backup(config.model_copy(update={"storage": storage}), backup, directories, **options)
+        storage.path.replace(self.database)
+        return replayed
+
+
+def copy_database(source, target):
+    with closing(sqlite3.connect(source)) as reader, closing(sqlite3.connect(target)) as writer:
+        reader.backup(writer)
+
+
+class Access:
+    """Tokens are requested in process, because OpenSSL checks certificates against the real clock."""
+
+    client = "heat"
+
+    def __init__(self):
+        self.user = static_user(uuid.uuid4().hex)
+
+    def __repr__(self):
+        return type(self).__name__
+
+    async def create(self, node):
+        pass
+
+    async def works(self, node):
+        try:
+            token = await self.issue(node)
+        except ApiError:
+            return False
+        return token is not None and "member" in token.claims.roles
+
+    async def issue(self, node):
+        request = ExchangeRequest(self.user.token, is_renewal=False)
+        return await exchange(node.ctx, await self.authenticate(node), "default", request)
+
+    async def authenticate(self, node):
+        return await authenticate_svid(node.ctx, parse_id(spiffe_id(self.client)), "tls_client_auth", "default", "")
+
+
+class DeletedGrant(Access):
+    async def create(self, node):
+        self.grant = await node.grant(self.user)
+
+    async def issue(self, node):
+        request = RedemptionRequest(self.grant["id"])
+        return await redeem_as_service(node.ctx, await self.authenticate(node), "default", request)
+
+    async def revoke(self, node):
+        assert (await node.delete(self.grant, token=self.user.token)).status == 204
+
+
+class DisabledGrant(DeletedGrant):
+    async def revoke(self, node):
+        node.ctx.keystone.live.clear()
+        assert not await self.works(node)
+        node.ctx.keystone.live.update(("member", "reader"))
+        assert await node.state(self.grant) == "role_lost"
+
+
+class DeletedCredential(DeletedGrant):
+    async def create(self, node):
+        await super().create(node)
+        self.claims = (await super().issue(node)).claims
+        self.key, _ = await credentials.create_credential(node.ctx, self.claims)
+
+    async def issue(self, node):
+        return await credentials.redeem_credential(node.ctx, {"access": self.key}, lambda *_: True)
+
+    async def revoke(self, node):
+        await credentials.delete_credential(node.ctx, self.claims, self.key)
+
+
+class RevokedChain(Access):
+    async def revoke(self, node):
+        body = {"operation_revocation": {"root_jti": "root"}}
+        assert (await node.request("POST", "/v4/operation-revocations", json=body, token=self.user.token)).status == 204
+
+
+class DeletedClient(Access):
+    async def create(self, node):
+        self.client = self.user.id
+        assert (await node.register(self.client)).status == 201
+
+    async def revoke(self, node):
+        assert (await node.admin("DELETE", f"clients/{self.client}")).status == 204
+
+
+class DisabledClient(DeletedClient):
+    async def revoke(self, node):
+        assert (await node.update(self.client, enabled=False)).status == 200
+
+    async def reinstate(self, node):
+        assert (await node.update(self.client, enabled=True, delegation={"max_role_ids": []})).status == 200
+
+
+class NarrowedClient(DisabledClient):
+    async def revoke(self, node):
+        await node.set_policy(self.client, max_role_ids=["reader"])
+
+
+class WithdrawnKey(Access):
+    """The signing key of a domain of its own."""
+
+    async def create(self, node):
+        await node.ctx.keys.ensure(self.user.id)
+        self.kid = (await node.admin("POST", "rotate-signing-key", domain=self.user.id))["signing_key"]["kid"]
+
+    async def works(self, node):
+        response = await node.admin("GET", "jwks", domain=self.user.id)
+        return self.kid in [key["kid"] for key in response.body.get("keys", ())]
+
+    async def revoke(self, node):
+        body = {"emergency": True, "withdraw_previous": True, "revoke_jtis": ["stolen"]}
+        staged = await node.admin("POST", "rotate-signing-key", body, domain=self.user.id)
+        request = ConfirmBody(rotation_id=staged["signing_key"]["emergency"]["rotation_id"])
+        other = Caller(AuthType.PLAIN, user_id="other", system=True, roles={"admin": "admin"})
+        await confirm_rotation(node.ctx, other, self.user.id, request)
+
+
+KINDS = [
+    DeletedGrant,
+    DisabledGrant,
+    DeletedCredential,
+    RevokedChain,
+    DeletedClient,
+    DisabledClient,
+    NarrowedClient,
+    WithdrawnKey,
+]
+
+
+async def create(kind, node):
+    access = kind()
+    await access.create(node)
+    assert await access.works(node)
+    return access
