@@ -118,7 +118,8 @@ def _current(obj: JsonObject) -> bool:
 
 def _holds(obj: JsonObject, condition: str) -> bool:
     found = conditions.find(conditions.from_wire((obj.get("status") or {}).get("conditions")), condition)
-    return found is not None and found.is_true and _current(obj)
+    generation = int(obj["metadata"].get("generation", 0))
+    return found is not None and found.is_true and not found.predates(generation) and _current(obj)
 
 
 def _line(obj: JsonObject, condition: str) -> str:

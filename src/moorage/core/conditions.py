@@ -24,6 +24,10 @@ class Condition:
     def is_true(self) -> bool:
         return self.status == "True"
 
+    def predates(self, generation: int) -> bool:
+        """Whether it was carried over from an earlier generation."""
+        return 0 < self.observed_generation < generation
+
     def to_wire(self) -> dict[str, Any]:
         wire: dict[str, Any] = {
             "type": self.type,
@@ -90,6 +94,21 @@ def merge(
         observed = want.observed_generation or generation
         merged.append(Condition(type_, want.status, want.reason, want.message, observed, since))
     return tuple(merged)
+
+
+def for_generation(conditions: Sequence[Condition], generation: int, cause: str = "") -> tuple[Condition, ...]:
+    """Make Ready False while a True condition predates the generation.
+
+    A failed lookup keeps a stored condition, which says nothing about an edit that was made since.
+    """
+    carried = [item.type for item in conditions if item.is_true and item.predates(generation)]
+    if not carried:
+        return tuple(conditions)
+
+    cause = cause or f"{', '.join(carried)} could not be checked"
+    message = f"generation {generation} is not known to be in effect, so any removal of access is pending: {cause}"
+    pending = false("Ready", "NotAllReady", message)
+    return tuple(pending if item.type == "Ready" and item.is_true else item for item in conditions)
 
 
 def aggregate(conditions: Sequence[Condition], required: Sequence[str]) -> Condition:

@@ -51,6 +51,7 @@ _CONSEQUENCES: Final = frozenset(
 )
 """Reasons caused by another condition, which Ready lists first."""
 _DISABLED: Final = "; it is disabled, and mode Adopt never changes that"
+"""Never change this text: `_disabled` finds it in conditions that any release may have stored."""
 
 REASONS: Final = {
     DOMAIN_READY: (
@@ -115,7 +116,8 @@ def report(state: BackendState, outcome: Outcome) -> Report:
     ready = _disabled(state, domain) or conditions.aggregate(required, _causes_first(required))
     if ready.is_true and state.directory is not None and state.directory.status == "False":
         ready = replace(ready, message=f"configured, but the directory probe fails: {state.directory.message}")
-    found = (*required, ready, *_directory(state))
+    cause = f"{outcome.reason}: {outcome.message}" if isinstance(outcome, Waiting | Failed) else ""
+    found = conditions.for_generation((*required, ready, *_directory(state)), state.backend.metadata.generation, cause)
     status = {**_status(state, domain), **_details(state), **_applied(state), **_rejection(state)}
     status |= _accepted(state, found) | _domain_config(state, outcome)
     return Report(found, status, _events(state, outcome, found))
