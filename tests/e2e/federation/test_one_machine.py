@@ -203,7 +203,9 @@ def _hostile(env: FederatedKeystone) -> Iterator[tuple[str, str]]:
 
 
 @pytest.mark.case("B41", "S6", "P4")
-async def test_invalid_metadata_disables_only_its_backend_until_fixed(api: Cloud, env: FederatedKeystone) -> None:
+async def test_bad_changes_are_held_and_only_expired_metadata_stops_logins(api: Cloud, env: FederatedKeystone) -> None:
+    conflict = {"spec": {"oidc": {"sessionType": "client-cookie-persistent"}}}
+    await api.client.patch(BACKEND, api.key(ACME), conflict)
     await api.set_secret(
         "beta-ca", **{"ca.crt": "-----BEGIN CERTIFICATE-----\nbm90aGluZw==\n-----END CERTIFICATE-----\n"}
     )
@@ -215,15 +217,22 @@ async def test_invalid_metadata_disables_only_its_backend_until_fixed(api: Cloud
         )
         assert "passwd" not in str(found["status"])
         assert "elsewhere" not in str(found["status"])
-    for name in (BETA, CORP):
-        await api.until(BACKEND, name, holds("FederationObjectsReady", "False"))
-        assert not await _can_log_in(env, name)
+        if fragment != "validUntil":
+            assert await _can_log_in(env, CORP)
+
+    await api.until(BACKEND, CORP, holds("FederationObjectsReady", "False"))
+    await api.rolled()  # so that pods which started during the holds serve the logins
+    assert not await _can_log_in(env, CORP)
+    for name in (ACME, BETA):
+        await api.until(BACKEND, name, holds("ConfigProjected", "False", "ChangeHeldBack"))
+        assert await env.token_of(name)
     assert (await env.bearer(env.idp.token(ACME, "alice", "cli"))).status == 201
-    assert await env.token_of(ACME)
+
+    await api.client.patch(BACKEND, api.key(ACME), {"spec": {"oidc": {"sessionType": "client-cookie"}}})
     env.idp.realm(CORP).rotate()
     await api.set_secret("corp-metadata", **{"idp-metadata.xml": env.idp.metadata(CORP).decode()})
     await api.set_secret("beta-ca", **{"ca.crt": env.idp.authority.pem.decode()})
-    for name in (BETA, CORP):
+    for name in (CORP, BETA, ACME):
         await api.until(BACKEND, name, holds("Ready"))
         assert await env.token_of(name)
 

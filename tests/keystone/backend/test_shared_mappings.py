@@ -37,6 +37,19 @@ async def adopt(env: Harness) -> None:
     await env.client.patch(BACKENDS, KEY, {"metadata": {"annotations": {ADOPT: "true"}}})
 
 
+async def test_teardown_keeps_a_foreign_provider_that_took_the_recorded_name(env: Harness) -> None:
+    await attached(env)
+    provider(env, "acme", "default", "https://theirs.example.org")
+    theirs = dict(env.stub.federated.providers["acme"])
+
+    await env.client.delete(BACKENDS, KEY)
+    await env.attach()
+    await settle(env)
+
+    assert await env.stored() is None
+    assert env.stub.federated.providers == {"acme": theirs}
+
+
 @pytest.mark.case("S5", "K3")
 @pytest.mark.parametrize("user", [("theirs", "saml2"), ("acme", "saml2")])
 async def test_adoption_refuses_a_mapping_that_a_foreign_protocol_uses(env: Harness, user: tuple[str, str]) -> None:

@@ -150,7 +150,7 @@ def _versions(objects):
 @asynccontextmanager
 async def harness(folder, auth_url, **options):
     """An API server with the Secrets `admin`, `bind` and `client`."""
-    async with prepared_apiserver(folder, _prepare) as client:
+    async with prepared_apiserver(folder, prepare) as client:
         yield Harness(client, auth_url, **options)
 
 
@@ -168,7 +168,7 @@ async def stub_harness(folder):
         yield env
 
 
-async def _prepare(client):
+async def prepare(client):
     kinds = (service.KIND, backend.KIND, external.KIND)
     for kind in kinds:
         await client.create(CRDS, kind.crd())

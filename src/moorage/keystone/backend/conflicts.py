@@ -1,9 +1,12 @@
-"""Find conflicts between backends of the same Keystone. Terminating backends are ignored."""
+"""Find conflicts between backends of the same Keystone. Terminating backends are ignored.
+
+`claims` and `shared_settings` are the rules. Admission and projection both derive their decisions from them.
+"""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from itertools import chain
 from typing import Final, NamedTuple
 
@@ -11,11 +14,12 @@ from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Spec
 from moorage.runtime.parsing import text_at, value_at
-from moorage.schema.fielderror import duplicate, invalid
+from moorage.schema.fielderror import FieldError, duplicate, invalid
 from moorage.schema.review import Finding
 
+from .federation.native_claims import ISSUER
 from .federation.sidecar import provider_key, server_of
-from .reference import keystone_key, keystone_type
+from .reference import is_external, keystone_key, keystone_type
 
 _EPHEMERAL_HINT: Final = "ephemeral users cannot join LDAP groups: set user.type to local"
 _SHOWN: Final = 3
@@ -36,6 +40,83 @@ class Sibling(NamedTuple):
     state_input_headers: str
     bundle: str
     """Name of its CA bundle Secret, if any."""
+    external: bool
+
+
+class Claim(NamedTuple):
+    """Something that only one backend of a Keystone can have.
+
+    Args:
+        key: equal for the claims that conflict.
+        what: names it in the Keystone's status.
+        refusal: builds the admission error, given the backend that has it.
+    """
+
+    key: tuple[str, str]
+    what: str
+    refusal: Callable[[Sibling], FieldError]
+
+
+def claims(mine: Sibling) -> Iterator[Claim]:
+    yield domain_claim(mine)
+    if mine.type == "LDAP":
+        return
+
+    yield _provider_claim(mine)
+    yield _remote_id_claim(mine)
+    if mine.type == "SAML":
+        yield Claim(("SAML", ""), "the only SAML backend slot", _second_saml)
+    if mine.introspects:
+        yield Claim(("introspection", ""), "oauth2Introspection", _second_introspection)
+
+
+def shared_settings(mine: Sibling) -> dict[str, str]:
+    """Return the settings that Apache has once for all OIDC backends, by field name."""
+    if mine.type != "OIDC":
+        return {}
+    return {
+        "remoteIDAttribute": ISSUER if mine.external else mine.remote_id_attribute,
+        "sessionType": mine.session_type,
+        "stateInputHeaders": mine.state_input_headers,
+    }
+
+
+def domain_claim(mine: Sibling) -> Claim:
+    def refusal(theirs: Sibling) -> FieldError:
+        detail = f"domain name collides with backend {theirs.name} of the same Keystone (letter case is ignored)"
+        return duplicate("spec.domain.name", mine.domain, detail)
+
+    return Claim(("domain", mine.domain.lower()), f'domain "{mine.domain}"', refusal)
+
+
+def _provider_claim(mine: Sibling) -> Claim:
+    def refusal(theirs: Sibling) -> FieldError:
+        case = "" if mine.provider == theirs.provider else " (letter case is ignored)"
+        detail = f"identity provider name collides with backend {theirs.name}{case}"
+        return duplicate(f"spec.{mine.type.lower()}.identityProviderName", mine.provider, detail)
+
+    return Claim(("provider", provider_key(mine.provider)), f'identity provider name "{mine.provider}"', refusal)
+
+
+def _remote_id_claim(mine: Sibling) -> Claim:
+    """mod_auth_openidc names an issuer's documents without the scheme and the trailing slash."""
+
+    def refusal(theirs: Sibling) -> FieldError:
+        path = "spec.oidc.issuer" if mine.type == "OIDC" else "spec.saml.idpEntityID"
+        detail = f"is the remote id of backend {theirs.name} already (scheme and trailing slash are ignored)"
+        return duplicate(path, mine.remote_id, detail)
+
+    what = "its remote id (issuer or entityID, which names the metadata documents without scheme and slash)"
+    return Claim(("remote ID", _comparable(mine.remote_id)), what, refusal)
+
+
+def _second_saml(theirs: Sibling) -> FieldError:
+    return invalid("spec.type", "SAML", f"at most one SAML backend per Keystone: {theirs.name} is attached already")
+
+
+def _second_introspection(theirs: Sibling) -> FieldError:
+    detail = f"at most one OIDC backend per Keystone may enable introspection: {theirs.name} has it already"
+    return invalid("spec.oidc.oauth2Introspection.enabled", True, detail)
 
 
 def others(obj: JsonObject, candidates: Sequence[JsonObject]) -> list[JsonObject]:
@@ -59,17 +140,15 @@ def conflict_keys(obj: JsonObject) -> Iterator[str]:
     """Yield index keys that any two backends share if they can conflict.
 
     The keys cover the backend's domain, the domains it maps ephemeral users into, whether it is federated, and its
-    provider's name and remote ID.
+    claims.
     """
     spec = obj["spec"]
     keystone = _keystone(obj)
     yield f"{keystone}/{spec['domain']['name'].lower()}"
     yield from (f"{keystone}/{domain}" for domain in _mapped(spec.get("mappings") or ()))
     if spec.get("type") != "LDAP":
-        mine = _facts_of(obj)
         yield keystone
-        yield f"{keystone} provider {provider_key(mine.provider)}"
-        yield f"{keystone} remote ID {_comparable(mine.remote_id)}"
+        yield from (" ".join((keystone, *claim.key)) for claim in claims(_facts_of(obj)))
 
 
 def agreements(obj: JsonObject) -> dict[str, Hashable]:
@@ -78,64 +157,52 @@ def agreements(obj: JsonObject) -> dict[str, Hashable]:
     foreign = set(_mapped(obj["spec"].get("mappings") or ())) - {mine.domain.lower()}
     values: dict[str, Hashable] = {f"{keystone}/{domain}": "mapped" for domain in foreign}
     if mine.type == "OIDC" and obj["spec"].get("oidc") and not mine.introspects:
-        values[keystone] = (mine.remote_id_attribute, mine.session_type, mine.state_input_headers, mine.bundle)
+        values[keystone] = (*shared_settings(mine).values(), mine.bundle)
     return values
 
 
 def check(backend: KeystoneIdentityBackend, found: Iterable[JsonObject]) -> Iterator[Finding]:
-    mine = _facts(backend.metadata.name, backend.spec)
-    desired, is_ldap = mine.domain.lower(), mine.type == "LDAP"
+    mine = facts(backend)
     ldap_domains: dict[str, str] = {}
     federated: list[Sibling] = []
     for other in found:
-        spec = other["spec"]
-        domain = text_at(spec, "domain", "name").lower()
-        if domain == desired:
-            owner = other["metadata"]["name"]
-            detail = f"domain name collides with backend {owner} of the same Keystone (letter case is ignored)"
-            yield duplicate("spec.domain.name", mine.domain, detail)
-        if is_ldap:
-            if desired in _mapped(spec.get("mappings") or ()):
-                yield f"spec.domain.name: backend {other['metadata']['name']} maps ephemeral users onto groups of this domain; {_EPHEMERAL_HINT}"
-            continue
-        if spec.get("type") == "LDAP":
-            ldap_domains[domain] = other["metadata"]["name"]
+        theirs = _facts_of(other)
+        yield from _conflicts(mine, theirs)
+
+        if mine.type == "LDAP":
+            if mine.domain.lower() in _mapped(other["spec"].get("mappings") or ()):
+                problem = f"backend {theirs.name} maps ephemeral users onto groups of this domain"
+                yield f"spec.domain.name: {problem}; {_EPHEMERAL_HINT}"
+        elif theirs.type == "LDAP":
+            ldap_domains[theirs.domain.lower()] = theirs.name
         else:
-            federated.append(theirs := _facts_of(other))
-            yield from _federation(mine, theirs, external=backend.spec.keystone_ref.is_external)
+            federated.append(theirs)
+
     yield from _shared_ca_warnings(mine, federated, server_of(backend.spec))
     yield from _groups_in_directories(backend.spec, ldap_domains)
 
 
-def _federation(mine: Sibling, theirs: Sibling, *, external: bool) -> Iterator[Finding]:
-    block = f"spec.{mine.type.lower()}"
-    if provider_key(mine.provider) == provider_key(theirs.provider):
-        case = "" if mine.provider == theirs.provider else " (letter case is ignored)"
-        detail = f"identity provider name collides with backend {theirs.name}{case}"
-        yield duplicate(f"{block}.identityProviderName", mine.provider, detail)
-    if _comparable(mine.remote_id) == _comparable(theirs.remote_id):
-        field = "issuer" if mine.type == "OIDC" else "idpEntityID"
-        detail = f"is the remote id of backend {theirs.name} already (scheme and trailing slash are ignored)"
-        yield duplicate(f"{block}.{field}", mine.remote_id, detail)
-    if mine.type == theirs.type == "SAML":
-        yield invalid("spec.type", "SAML", f"at most one SAML backend per Keystone: {theirs.name} is attached already")
-    if mine.type == theirs.type == "OIDC":
-        yield from _oidc(mine, theirs, external=external)
+def between(backend: KeystoneIdentityBackend, other: JsonObject) -> list[str]:
+    """Describe what keeps two backends from being served together."""
+    found = _conflicts(facts(backend), _facts_of(other))
+    return [f"{item.path} {item.detail}" if isinstance(item, FieldError) else str(item) for item in found]
 
 
-def _oidc(mine: Sibling, theirs: Sibling, *, external: bool) -> Iterator[Finding]:
-    if mine.remote_id_attribute != theirs.remote_id_attribute and not external:  # there, both mean OIDC-iss
-        detail = f"remoteIDAttribute must be uniform: backend {theirs.name} has {theirs.remote_id_attribute}"
-        yield invalid("spec.oidc.remoteIDAttribute", mine.remote_id_attribute, detail)
-    if mine.introspects and theirs.introspects:
-        detail = f"at most one OIDC backend per Keystone may enable introspection: {theirs.name} has it already"
-        yield invalid("spec.oidc.oauth2Introspection.enabled", True, detail)
-    for field, own, other in (
-        ("sessionType", mine.session_type, theirs.session_type),
-        ("stateInputHeaders", mine.state_input_headers, theirs.state_input_headers),
-    ):
-        if own != other:
-            yield f"spec.oidc.{field}: must be the same for all OIDC backends of a Keystone; backend {theirs.name} has {other}"
+def _conflicts(mine: Sibling, theirs: Sibling) -> Iterator[Finding]:
+    taken = {claim.key for claim in claims(theirs)}
+    yield from (claim.refusal(theirs) for claim in claims(mine) if claim.key in taken)
+
+    for field, own in shared_settings(mine).items():
+        other = shared_settings(theirs).get(field, own)
+        if own == other:
+            continue
+        if field == "remoteIDAttribute":
+            yield invalid(f"spec.oidc.{field}", own, f"{field} must be uniform: backend {theirs.name} has {other}")
+        else:  # only a warning, or two backends could never change the value
+            yield (
+                f"spec.oidc.{field}: must be the same for all OIDC backends of a Keystone;"
+                f" backend {theirs.name} has {other}, so these settings are not served until all agree"
+            )
 
 
 def _shared_ca_warnings(mine: Sibling, federated: Iterable[Sibling], server: str) -> Iterator[str]:
@@ -179,7 +246,9 @@ def _items(value: object) -> Sequence[object]:
     return value if isinstance(value, list | tuple) else ()
 
 
-def _facts(name: str, spec: Spec) -> Sibling:
+def facts(backend: KeystoneIdentityBackend) -> Sibling:
+    name = backend.metadata.name
+    spec = backend.spec
     oidc, block = spec.oidc, spec.oidc or spec.saml
     return Sibling(
         name=name,
@@ -192,6 +261,7 @@ def _facts(name: str, spec: Spec) -> Sibling:
         session_type=oidc.session_type if oidc else "",
         state_input_headers=oidc.state_input_headers if oidc else "",
         bundle=oidc.ca_bundle_secret_ref.name if oidc and oidc.ca_bundle_secret_ref else "",
+        external=spec.keystone_ref.is_external,
     )
 
 
@@ -211,4 +281,5 @@ def _facts_of(obj: JsonObject) -> Sibling:
         session_type=text_at(oidc, "sessionType") or "client-cookie",
         state_input_headers=text_at(oidc, "stateInputHeaders") or "none",
         bundle=text_at(oidc, "caBundleSecretRef", "name"),
+        external=is_external(obj),
     )

@@ -9,7 +9,7 @@ from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.outcome import Outcome
 from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.types.backend import FINALIZER, KIND, READY
-from moorage.keystone.types.external import DOMAINS_SUFFIX
+from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
@@ -91,12 +91,12 @@ def _by_secret(secret: JsonObject, caches: Caches) -> Iterable[Key]:
     yield from _REFERRING(secret, caches)
     for keystone in caches.list(KEYSTONE.resource, index=BY_ADMIN_SECRET, value=_own_name(secret)):
         yield from _ATTACHED(keystone, caches)
-    cloud = caches.get(
-        EXTERNAL.resource, Key(key_of(secret).namespace, key_of(secret).name.removesuffix(DOMAINS_SUFFIX))
-    )
+    namespace, name = key_of(secret)
+    owners = {name.removesuffix(suffix) for suffix in (DOMAINS_SUFFIX, FEDERATION_SUFFIX)}
+    clouds = [caches.get(EXTERNAL.resource, Key(namespace, owner)) for owner in owners]
     for keystone in (
         *caches.list(EXTERNAL.resource, index=BY_CREDENTIAL, value=_own_name(secret)),
-        *filter(None, [cloud]),
+        *filter(None, clouds),
     ):
         yield from _ATTACHED_TO_EXTERNAL(keystone, caches)
 

@@ -23,6 +23,18 @@ def identities_are_kept(state: BackendState) -> RuleResult:
     return Waiting(CHANGE_HELD_BACK, why, after=POLL) if why else None
 
 
+def declared_settings_are_usable(state: BackendState) -> RuleResult:
+    if state.fallback is None:
+        return None
+
+    cause = state.fallback.cause
+    if cause.pending:
+        return Waiting("WaitingForProjection", cause.message, after=POLL)
+
+    message = f"Keystone keeps the previous configuration, because the declared one cannot be served: {cause.message}"
+    return Waiting(CHANGE_HELD_BACK, message, after=POLL)
+
+
 def configuration_renders(state: BackendState) -> RuleResult:
     """Skip a backend that cannot be rendered. The Secret watch triggers a retry."""
     return Waiting("WaitingForProjection", state.desired.message) if isinstance(state.desired, Fault) else None
@@ -119,10 +131,15 @@ _PROJECTION_RULES: Final[tuple[Rule, ...]] = (
     configuration_renders, has_no_conflicts, sidecar_is_declared, keystone_accepts_backend, change_is_accepted,
     configuration_is_mounted, domain_is_known_to_the_pods, every_replica_runs_it,
 )  # fmt: skip
-CONFIG_RULES: Final[tuple[Rule, ...]] = (identities_are_kept, *_PROJECTION_RULES)
+_HOLD_RULES: Final[tuple[Rule, ...]] = (identities_are_kept, declared_settings_are_usable)
+CONFIG_RULES: Final[tuple[Rule, ...]] = (*_HOLD_RULES, *_PROJECTION_RULES)
 
 _RENDER_RULES: Final[tuple[Rule, ...]] = (configuration_renders, has_no_conflicts, keystone_accepts_backend)
-_WEB_SERVER_RULES: Final[tuple[Rule, ...]] = (*_RENDER_RULES, external.web_server_is_configured)
+_WEB_SERVER_RULES: Final[tuple[Rule, ...]] = (
+    *_RENDER_RULES,
+    external.web_files_are_published,
+    external.web_server_is_configured,
+)
 _DIRECTORY_RULES: Final[tuple[Rule, ...]] = (
     *external.CLEANUP_RULES,
     *_RENDER_RULES,
@@ -135,13 +152,13 @@ def directory_is_in_effect(state: BackendState) -> RuleResult:
     """A held edit does not stop the accepted settings from being written, but it is reported first."""
     result = evaluate(_DIRECTORY_RULES, state)
     continues = result is external.ANNOUNCEMENT or not isinstance(result, Outcome | None)
-    return result if continues else identities_are_kept(state) or result
+    return result if continues else evaluate(_HOLD_RULES, state) or result
 
 
 def config_rules(state: BackendState) -> Sequence[Rule]:
     if not state.is_external:
         return CONFIG_RULES
-    return (directory_is_in_effect,) if state.desired_objects is None else (identities_are_kept, *_WEB_SERVER_RULES)
+    return (directory_is_in_effect,) if state.desired_objects is None else (*_HOLD_RULES, *_WEB_SERVER_RULES)
 
 
 def is_projected(state: BackendState) -> bool:

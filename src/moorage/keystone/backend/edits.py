@@ -62,7 +62,7 @@ def identity_edits(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend, s
     """List the edits that are held back. `sources` are the last `id_sources` that users could log in with."""
     if old.spec.ldap is not None and new.spec.ldap is not None:
         return ldap_edits(old.spec.ldap, new.spec.ldap, sources)
-    return [*_renames(old, new), *_source_edits(tuple(sources), id_sources(new.spec))]
+    return [*renames(old, new), *_source_edits(tuple(sources), id_sources(new.spec))]
 
 
 def ldap_edits(old: Ldap, new: Ldap, sources: Sequence[str] = ()) -> list[Edit]:
@@ -79,7 +79,7 @@ def _attribute(block: LdapUsers | LdapGroups) -> str:
     return (block.id_attribute or _DEFAULT_ID_ATTRIBUTE).lower()
 
 
-def _renames(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend) -> Iterator[Edit]:
+def renames(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend) -> Iterator[Edit]:
     before, after, path = federated(old), federated(new), f"spec.{new.spec.type.lower()}"
     if before is None or after is None:
         return

@@ -20,7 +20,7 @@ from moorage.keystone.types.backend import (
     Spec,
 )
 
-from .edits import id_sources, identity_edits
+from .edits import id_sources, identity_edits, renames
 from .federation.sidecar import federated, provider_name
 from .ldap.options import unreadable
 
@@ -100,6 +100,19 @@ def record(backend: KeystoneIdentityBackend) -> Accepted:
     """Build the record of a backend whose settings are in effect."""
     settings = backend.spec.model_dump(mode="json", by_alias=True, exclude_none=True, exclude=set(_NEVER_HELD))
     return Accepted(settings=settings, id_sources=_last_sources(backend), forced=_annotation(backend) == "true" or None)
+
+
+def with_served_provider(accepted: Accepted, backend: KeystoneIdentityBackend) -> Accepted:
+    """Keep the recorded `oidc` or `saml` block until its files are replaced, since the edit may yet be held back.
+
+    A forced rename is recorded at once, or it would need to be forced again.
+    """
+    previous = accepted_backend(backend)
+    if previous is None or any(renames(previous, backend)):
+        return accepted
+
+    block = backend.spec.type.lower()
+    return accepted.model_copy(update={"settings": accepted.settings | {block: record(previous).settings.get(block)}})
 
 
 def _last_sources(backend: KeystoneIdentityBackend) -> tuple[str, ...]:

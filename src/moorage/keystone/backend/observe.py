@@ -32,6 +32,7 @@ from .federation.observe import observe_objects
 from .federation.status_details import details_of
 from .ldap import rollout_gate
 from .observe_conflicts import conflicts_of, successors_of
+from .observe_fallback import with_fallback
 from .observe_files import data_of, external_keystone, mount_of, read_inputs
 from .observe_pods import old_pods_remain
 from .reference import EXTERNAL_KEYSTONES, keystone_key
@@ -66,6 +67,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> BackendState | None:
         successors=successors_of(ctx, obj),
         deletion_age=_deletion_age(backend, ctx.now()),
     )
+    state = with_fallback(ctx, state, inputs)
     metrics.document(key, state.details.document, ctx.now())
     if cloud is None:
         return await _with_draining(ctx, await _query(ctx, state, inputs))

@@ -1,6 +1,6 @@
 """Find the backends that take priority over this one, or that adopt its domain.
 
-Admission rejects conflicts, so they exist only if it was bypassed.
+Admission only warns about shared settings that differ, and it can be bypassed.
 """
 
 from __future__ import annotations
@@ -11,7 +11,6 @@ from typing import Final
 from moorage.core.meta import JsonObject
 from moorage.keystone.types.backend import KIND, KeystoneIdentityBackend
 from moorage.runtime.context import ReconcileContext
-from moorage.schema.fielderror import FieldError
 
 from . import conflicts
 from .federation.status_details import BY_KEYSTONE
@@ -37,9 +36,8 @@ def conflicts_of(
         return ()
     found: list[ConflictingBackend] = []
     for other in conflicts.others(obj, _candidates(ctx, backend, obj)):
-        errors = [item for item in conflicts.check(backend, [other]) if isinstance(item, FieldError)]
-        if errors and precedence(without_spec(other)) < precedence(backend):
-            why = "; ".join(f"{error.path} {error.detail}" for error in errors)
+        why = "; ".join(conflicts.between(backend, other))
+        if why and precedence(without_spec(other)) < precedence(backend):
             found.append(ConflictingBackend(other["metadata"]["name"], why))
     return tuple(sorted(found, key=lambda conflict: conflict.name))
 

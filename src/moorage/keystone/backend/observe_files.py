@@ -13,7 +13,7 @@ from moorage.core.meta import JsonObject, Key, controller_of
 from moorage.core.secret_data import secret_data
 from moorage.keystone.addresses import SAML_SUFFIX
 from moorage.keystone.types.backend import KeystoneIdentityBackend
-from moorage.keystone.types.external import DOMAINS_SUFFIX, ExternalKeystone
+from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.keystone.types.service import KIND as KEYSTONE
 from moorage.kube.resources import DEPLOYMENTS, SECRETS
@@ -21,6 +21,7 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.projection import replaced, rolled_out
 
 from .federation import metadata as documents
+from .federation.served import ServedFiles, is_published, mounted_files, published_files
 from .federation.sidecar import data_key
 from .identity_gate import gate
 from .ldap.variant import conf_key
@@ -80,13 +81,25 @@ def _document(
 
 def _last_good(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> bytes | None:
     """Return the mounted document, which is used after a restart until the first fetch completes."""
+    served = served_files(ctx, backend)
+    return served.document if served else None
+
+
+def served_files(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> ServedFiles | None:
+    """Return a federated backend's files as they are mounted or published, if they are."""
+    if backend.spec.type == "LDAP":
+        return None
     if backend.spec.keystone_ref.is_external:
-        return None  # its Secret stays unchanged until then
+        return published_files(backend, _federation_secret(ctx, backend))
+
     namespace = backend.metadata.namespace
     deployment = ctx.cache.get(DEPLOYMENTS, Key(namespace, backend.spec.keystone_ref.name))
     name = mounted_secret(deployment, VOLUMES[backend.spec.type]) if deployment else ""
-    key = data_key(backend, VARIANTS[backend.spec.type].document)
-    return (data_of(ctx, namespace, name, (key,)) or {}).get(key) if name else None
+    return mounted_files(backend, ctx.cache.get(SECRETS, Key(namespace, name))) if name else None
+
+
+def _federation_secret(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> JsonObject | None:
+    return ctx.cache.get(SECRETS, Key(backend.metadata.namespace, backend.spec.keystone_ref.name + FEDERATION_SUFFIX))
 
 
 def mount_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend, desired: Projection) -> Mount:
@@ -112,8 +125,12 @@ def mount_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend, desired: P
 
 
 def _published(ctx: ReconcileContext, backend: KeystoneIdentityBackend, desired: Projection) -> Mount:
-    """An ExternalKeystone has no Deployment that we know of, so only a domain file in its Secret counts."""
-    secret = domains_secret(ctx, backend) if backend.spec.type == "LDAP" else ""
+    """An ExternalKeystone has no Deployment that we know of, so only the files in its Secrets count."""
+    if backend.spec.type != "LDAP":
+        current = isinstance(desired, Projected) and is_published(backend, _federation_secret(ctx, backend))
+        return replace(_NOTHING, current=current)
+
+    secret = domains_secret(ctx, backend)
     data = data_of(ctx, backend.metadata.namespace, secret, _marker_keys(backend)) if secret else None
     return replace(_NOTHING, current=data is not None and isinstance(desired, Projected) and desired.stands_in(data))
 

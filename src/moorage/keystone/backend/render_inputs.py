@@ -25,6 +25,10 @@ class Fault(NamedTuple):
     pending: bool = False
 
 
+class Expired(Fault):
+    """The provider's metadata has passed its validUntil, so the served copy must not be used either."""
+
+
 @dataclass(frozen=True, slots=True)
 class Document:
     """A validated OIDC discovery document or SAML EntityDescriptor.

@@ -110,12 +110,15 @@ def report(state: BackendState, outcome: Outcome) -> Report:
     if state.terminating:
         return _deletion_report(state, outcome)
     domain = _domain(state)
-    config = _config(state)
     federated = _federated(state, domain)
+    config = _with_pending_access(state, _config(state), federated)
     required = (domain, *federated, config)
     ready = _disabled(state, domain) or conditions.aggregate(required, _causes_first(required))
     if ready.is_true and state.directory is not None and state.directory.status == "False":
         ready = replace(ready, message=f"configured, but the directory probe fails: {state.directory.message}")
+    if not ready.is_true and domain.predates(state.backend.metadata.generation):
+        ready = replace(ready, message=f"{ready.message}; the latest edit, with any removal of access, is pending")
+
     cause = f"{outcome.reason}: {outcome.message}" if isinstance(outcome, Waiting | Failed) else ""
     found = conditions.for_generation((*required, ready, *_directory(state)), state.backend.metadata.generation, cause)
     status = {**_status(state, domain), **_details(state), **_applied(state), **_rejection(state)}
@@ -137,7 +140,14 @@ def _accepted(state: BackendState, found: Sequence[Condition]) -> JsonObject:
         in_effect = enabled or state.backend.status.accepted is not None
     if not in_effect and not state.held_edit:
         return {}
-    return {"accepted": identity_gate.record(state.backend).model_dump(mode="json", by_alias=True, exclude_none=True)}
+
+    record = identity_gate.record(state.backend)
+    stored = state.backend.status.accepted
+    if stored and state.fallback and record.settings == stored.settings:
+        return {}  # so that a force-rollout annotation still applies once the fault is fixed
+    if state.serves_previous:
+        record = identity_gate.with_served_provider(record, state.backend)
+    return {"accepted": record.model_dump(mode="json", by_alias=True, exclude_none=True)}
 
 
 def _domain_config(state: BackendState, outcome: Outcome) -> JsonObject:
@@ -191,6 +201,20 @@ def _config(state: BackendState) -> Condition:
     if state.is_external and not isinstance(result, Outcome):
         return conditions.false(CONFIG_PROJECTED, "WaitingForProjection", f"{DOMAIN_READY} comes first")
     return _false(CONFIG_PROJECTED, result)
+
+
+def _with_pending_access(state: BackendState, config: Condition, federated: Sequence[Condition]) -> Condition:
+    """Say which part of a held edit is not in effect, because the edit may be meant to lock someone out."""
+    if config.reason != CHANGE_HELD_BACK:
+        return config
+
+    mappings = conditions.find(federated, MAPPINGS_READY)
+    applied = mappings is not None and mappings.is_true and not mappings.predates(state.backend.metadata.generation)
+    if applied and state.fallback and state.fallback.declared_rules and not state.held_edit:
+        note = "spec.mappings and spec.groups are applied; any other removal of access is still pending"
+    else:
+        note = "any removal of access in the held change is still pending"
+    return replace(config, message=f"{config.message} ({note})")
 
 
 def _proof(state: BackendState) -> str:

@@ -21,7 +21,7 @@ from .external.state import ConfigPlan, DirectoryState
 from .federation.desired import DesiredObjects, desired_objects_of
 from .federation.state import FederationObjects, ObjectPlan
 from .render import VARIANTS, Projection
-from .render_inputs import Document
+from .render_inputs import Document, Fault
 
 if TYPE_CHECKING:
     from moorage.openstack.identity.client import Domain, Identity
@@ -131,6 +131,18 @@ class Hold:
 
 
 @dataclass(frozen=True, slots=True)
+class Fallback:
+    """Why the declared settings cannot be served, so that the previous ones are.
+
+    Args:
+        declared_rules: the declared mappings and groups are used with them.
+    """
+
+    cause: Fault
+    declared_rules: bool = False
+
+
+@dataclass(frozen=True, slots=True)
 class CreateDomain:
     """Create the domain with an ID that proves ownership."""
 
@@ -193,7 +205,8 @@ class BackendState(Snapshot):
     """The state of one reconcile. Only `observe.recheck_deletion` replaces `backend`.
 
     Args:
-        backend: has the accepted settings in its spec while `held_edit` says why an edit is held back.
+        backend: has the accepted settings in its spec while `held_edit` or a federated backend's `fallback` is set.
+        serves_previous: a federated backend's previous files have not been replaced yet.
         desired: the files to project, or why there are none.
         admin_fault: why the admin password is unavailable, if it is.
         lookup: None if Keystone was not queried.
@@ -219,6 +232,8 @@ class BackendState(Snapshot):
     rejection: DirectoryRejection | None = None
     hold: Hold | None = None
     held_edit: str = ""
+    fallback: Fallback | None = None
+    serves_previous: bool = False
     conflicting: tuple[ConflictingBackend, ...] = ()
     successors: tuple[str, ...] = ()
     deletion_age: float = 0.0

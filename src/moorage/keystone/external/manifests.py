@@ -8,16 +8,14 @@ from typing import Final
 
 from moorage.core.meta import JsonObject, owner_reference
 from moorage.core.secret_data import SecretFault, secret_text
+from moorage.keystone.backend.federation.served import SERVED_BACKENDS
 from moorage.keystone.backend.federation.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.backend.render_inputs import Fault
 from moorage.keystone.types.external import FEDERATION_SUFFIX, ExternalKeystone
-from moorage.runtime.parsing import text_at
 
 from .web_server import WebServer
 
 PASSPHRASE: Final = "passphrase"  # noqa: S105  a data key
-_SERVED: Final = "moorage.internal/backends"
-"""Annotation of the federation Secret: the backends that its files serve."""
 
 
 def secret(keystone: ExternalKeystone, suffix: str, files: Mapping[str, bytes]) -> JsonObject:
@@ -35,12 +33,8 @@ def secret(keystone: ExternalKeystone, suffix: str, files: Mapping[str, bytes]) 
 
 def federation_secret(keystone: ExternalKeystone, files: WebServer) -> JsonObject:
     manifest = secret(keystone, FEDERATION_SUFFIX, files.data)
-    manifest["metadata"]["annotations"] = {_SERVED: ",".join(files.attached)}
+    manifest["metadata"]["annotations"] = {SERVED_BACKENDS: ",".join(files.attached)}
     return manifest
-
-
-def served_by(federation: JsonObject | None) -> frozenset[str]:
-    return frozenset(text_at(federation, "metadata", "annotations", _SERVED).split(","))
 
 
 def passphrase_of(keystone: ExternalKeystone, stored: JsonObject | None) -> str | Fault | None:

@@ -7,12 +7,14 @@ import base64
 import secrets
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret_data import secret_data
+from moorage.keystone.backend.federation.served import revisions, served_by
 from moorage.keystone.backend.federation.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.backend.ldap import rollout_gate
 from moorage.keystone.backend.ldap.variant import conf_key
@@ -21,6 +23,7 @@ from moorage.keystone.backend.reference import external_id, is_external, keyston
 from moorage.keystone.backend.render import secret_names
 from moorage.keystone.service.backends import AttachedBackend, ExcludedBackend
 from moorage.keystone.service.domains import project_all
+from moorage.keystone.service.holds import keep_served
 from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX, KIND, ExternalKeystone
 from moorage.kube.resources import SECRETS
@@ -87,9 +90,10 @@ async def _domains_secret(
     published = secret_data(live) if live else {}
     candidates = [rollout_gate.candidate_of(ctx, item.backend, item.inputs) for item in backends]
     checked = await asyncio.gather(*(_with_hold(ctx, *pair) for pair in zip(backends, candidates, strict=True)))
-    domains = project_all(checked)
+    kept, held = keep_served(ctx, checked, lambda items: project_all(items).excluded)
+    domains = project_all(kept)
     files = {**_files_to_keep(published, backends, stored), **domains.files}
-    return [Ensure(SECRETS, manifests.secret(keystone, DOMAINS_SUFFIX, files))], domains.excluded
+    return [Ensure(SECRETS, manifests.secret(keystone, DOMAINS_SUFFIX, files))], (*domains.excluded, *held)
 
 
 async def _with_hold(ctx: ReconcileContext, item: AttachedBackend, candidate: object) -> AttachedBackend:
@@ -120,9 +124,17 @@ def _federation_secrets(
     if passphrase is None and "OIDC" in types:
         data = {manifests.PASSPHRASE: base64.urlsafe_b64encode(secrets.token_bytes(32))}
         return [Create(SECRETS, manifests.secret(keystone, PASSPHRASE_SUFFIX, data))], ()
-    found = web_server.render(keystone, backends, manifests.passphrase_of(keystone, passphrase))
+
+    render = partial(web_server.render, keystone, passphrase=manifests.passphrase_of(keystone, passphrase))
+    backends, held = keep_served(ctx, backends, lambda items: render(items).excluded)
+    found = render(backends)
+    excluded = (*found.excluded, *held)
+
     unknown = {obj["metadata"]["name"] for obj in stored} - {item.name for item in backends}
     unknown |= {item.name for item in found.excluded if not item.fault or item.reason == "MetadataUnavailable"}
-    if unknown & manifests.served_by(live):  # for example after a restart, until the provider responds
-        return (), found.excluded
-    return [Ensure(SECRETS, manifests.federation_secret(keystone, found))], found.excluded
+    if unknown & served_by(live):
+        return (), excluded
+
+    secret = manifests.federation_secret(keystone, found)
+    secret["metadata"]["annotations"] |= revisions(item.backend for item in backends if item.name in found.attached)
+    return [Ensure(SECRETS, secret)], excluded

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from moorage.keystone.backend.federation.admission import STOCK_PROTOCOLS
+from moorage.keystone.backend.federation.served import CA_FILE, published_key
 from moorage.keystone.backend.federation.sidecar import REDIRECT_PATH, PublicUrl, SidecarPart, base_of
 from moorage.keystone.backend.render import project
 from moorage.keystone.backend.render_inputs import HOST_DIRECTORY, Fault
@@ -33,7 +34,6 @@ SECRETS_FILE: Final = "apache.secret.conf"
 KEYSTONE_FILE: Final = "keystone.conf"
 INDEX_FILE: Final = "index.txt"
 """Lists the name, path and mode of every other file, for those who install them from the Secret."""
-CA_FILE: Final = "oidc-ca-bundle.pem"
 METADATA_DIRECTORY: Final = "oidc-secrets"
 """mod_auth_openidc dictates the file names in it, so the directory's name marks them as secret."""
 _DIRECTORY: Final = re.compile(r"(/[A-Za-z0-9_.@+-]+)+")
@@ -182,9 +182,7 @@ def _render_one(
 def _oidc_files(part: SidecarPart, documents: Mapping[str, bytes]) -> Iterator[tuple[str, WebFile]]:
     for name, content in documents.items():
         kind = name.rpartition(".")[2]
-        private = kind == "client"
-        key = f"oidc-{part.provider}.{kind}{'.secret' if private else ''}"
-        yield key, WebFile(f"{METADATA_DIRECTORY}/{name}", content, private)
+        yield published_key(part.provider, kind), WebFile(f"{METADATA_DIRECTORY}/{name}", content, kind == "client")
 
 
 def _saml_files(part: SidecarPart, documents: Mapping[str, bytes], base: PublicUrl) -> Iterator[WebFile]:

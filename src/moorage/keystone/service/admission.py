@@ -217,7 +217,7 @@ def _endpoint_warnings(keystone: Keystone) -> Iterator[str]:
     from moorage.keystone.backend.federation.sidecar import endpoint_problem  # defers loading the backend models
 
     if why := endpoint_problem(url):
-        yield f"spec.bootstrap.publicEndpoint: {why}: OIDC and SAML backends are not served, and attached ones are disabled"
+        yield f"spec.bootstrap.publicEndpoint: {why}: OIDC and SAML backends are not served; while one is in use, the change is held back"
 
 
 def _sidecar_removed(keystone: Keystone, old: JsonObject | None) -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""The backends attached to a Keystone, and conflicts between those that bypassed admission.
+"""The backends attached to a Keystone, and which of them loses a conflict.
 
 An active backend takes priority over a new one, and otherwise the older one wins. See `backend.precedence`.
 """
@@ -7,10 +7,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import TypeAlias
 
-from moorage.keystone.backend.federation.native_claims import remote_id_key
-from moorage.keystone.backend.federation.sidecar import federated, issuer_basename, provider_key, provider_name
+from moorage.keystone.backend import conflicts
+from moorage.keystone.backend.conflicts import Claim
 from moorage.keystone.backend.identity_gate import gate
 from moorage.keystone.backend.precedence import NEW, precedence, serving_rank
 from moorage.keystone.backend.render_inputs import RenderInputs
@@ -30,6 +29,8 @@ class AttachedBackend:
     """The mounted files to keep while an LDAP change is held back. `backend.spec` then describes these files."""
     recovered: bool = False
     """Whether the spec was rebuilt from the mounted files because the stored backend cannot be parsed."""
+    kept: bool = False
+    """Whether this is what the backend was last served with. It then wins every conflict with declared settings."""
 
     def __post_init__(self) -> None:
         """Substitute the accepted settings for an edit that changes IDs, so that no renderer can see it."""
@@ -61,23 +62,21 @@ class AttachedBackend:
 
 @dataclass(frozen=True, slots=True)
 class ExcludedBackend:
-    """A backend that is not projected. A `fault` needs user action and emits an event."""
+    """A backend that is not projected as declared. A `fault` needs user action and emits an event."""
 
     name: str
     why: str
     fault: bool = False
     reason: str = ""
+    held: bool = False
+    """Whether its previous configuration is served instead."""
 
     def __str__(self) -> str:
         return f"{self.name} ({self.why[:MAX_CAUSE_LENGTH]})"
 
 
-Claim: TypeAlias = tuple[str, str, str]
-"""An exclusive value: its kind, comparison key and description."""
-
-
 def ranked(backends: Iterable[AttachedBackend]) -> list[AttachedBackend]:
-    return sorted(backends, key=lambda item: precedence(item.backend))
+    return sorted(backends, key=lambda item: (not item.kept, precedence(item.backend)))
 
 
 def collisions(backends: Sequence[AttachedBackend]) -> Mapping[str, str]:
@@ -95,16 +94,16 @@ def collisions(backends: Sequence[AttachedBackend]) -> Mapping[str, str]:
             if not item.terminating:
                 found[item.name] = why
             continue
-        for kind, key, _ in claims:
-            holders[kind, key] = item
+        for claim in claims:
+            holders[claim.key] = item
         for name, value in _settings(item):
             settled.setdefault(name, (value, item))
     return found
 
 
 def _taken(claims: Iterable[Claim], holders: Mapping[tuple[str, str], AttachedBackend]) -> str:
-    for kind, key, what in claims:
-        if holder := holders.get((kind, key)):
+    for key, what, _ in claims:
+        if holder := holders.get(key):
             return f"{what} is claimed by backend {holder.name} too, which {_priority_reason(holder)}: change or delete one of the two"
     return ""
 
@@ -116,34 +115,17 @@ def _priority_reason(first: AttachedBackend) -> str:
 
 
 def _claims(item: AttachedBackend) -> Iterator[Claim]:
-    spec, domain = item.backend.spec, item.domain.lower()
-    if spec.type == "LDAP":
-        yield "file", domain, f'domain "{item.domain}"'
-    if item.terminating:
-        return
-    yield "domain", domain, f'domain "{item.domain}"'
-    block = federated(item.backend)
-    if block is None:
-        return
-    provider = provider_name(item.backend)
-    yield "provider", provider_key(provider), f'identity provider name "{provider}"'
-    yield "remote id", block.remote_id, "its remote id (issuer or entityID)"
-    if spec.oidc is None:
-        yield "SAML", "", "the only SAML backend slot"
-        return
-    documents = "the name of its metadata documents (its issuer without scheme and slash)"
-    yield "documents", issuer_basename(spec.oidc.issuer), documents
-    if spec.oidc.introspects:
-        yield "introspection", "", "oauth2Introspection"
+    facts = conflicts.facts(item.backend)
+    if facts.type == "LDAP":
+        yield conflicts.domain_claim(facts)._replace(key=("file", item.domain.lower()))
+    if not item.terminating:
+        yield from conflicts.claims(facts)
 
 
-def _settings(item: AttachedBackend) -> Iterator[tuple[str, str]]:
-    """Yield the settings that all OIDC backends share in the sidecar."""
-    oidc = item.backend.spec.oidc
-    if oidc is not None and not item.terminating:
-        yield "remoteIDAttribute", remote_id_key(item.backend.spec)
-        yield "sessionType", oidc.session_type
-        yield "stateInputHeaders", oidc.state_input_headers
+def _settings(item: AttachedBackend) -> Iterable[tuple[str, str]]:
+    if item.terminating or item.backend.spec.oidc is None:
+        return ()
+    return conflicts.shared_settings(conflicts.facts(item.backend)).items()
 
 
 def _setting_conflict(item: AttachedBackend, settled: Mapping[str, tuple[str, AttachedBackend]]) -> str:

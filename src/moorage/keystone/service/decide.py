@@ -30,7 +30,7 @@ from moorage.runtime.projection import rolled_out
 
 from . import adoption, invariants, old_pods
 from .federation import secrets as federation_secrets
-from .federation.projection import CONFIG_VOLUME
+from .federation.projection import CONFIG_VOLUME, may_be_enabled
 from .keys import decide as key_rules
 from .keys.backup import key_backup_feature
 from .manifests import bootstrap, trust_flush
@@ -88,7 +88,8 @@ def identity_backends(state: KeystoneState) -> RuleResult:
     """Report whether every replica runs exactly the projected backends. This blocks nothing."""
     found = state.desired
     stale = "".join(f"; {text}" for text in found.stale[:MAX_LISTED])
-    if held := sorted(item.name for item in state.inputs.backends if item.held is not None):
+    rejected = {item.name for item in state.inputs.backends if item.held is not None and not item.kept}
+    if held := sorted(rejected | {item.name for item in found.held}):
         stale += f"; changes are held back for {_listed(tuple(held))}"
     if state.inputs.unparseable:
         message = f"Correct the backends that cannot be parsed: {_listed(state.inputs.unparseable, '; ')}"
@@ -157,7 +158,15 @@ def batched(state: KeystoneState) -> RuleResult:
 def config(state: KeystoneState) -> RuleResult:
     if isinstance(state.desired.config, ValueError):
         return Stalled("ConfigError", str(state.desired.config))
+    if why := _endpoint_fault(state):
+        return Stalled("ConfigError", f"Keystone keeps the previous configuration, because {why}")
     return _ensured(state, "Config", bundles(state.keystone, state.desired)) or Satisfied("SecretsAvailable")
+
+
+def _endpoint_fault(state: KeystoneState) -> str:
+    """Explain why the public endpoint would stop the logins of a federated backend that is in use, or return ""."""
+    faults = {item.name: item.why for item in state.desired.excluded if item.reason == "PublicEndpointUnsupported"}
+    return next((faults[item.name] for item in state.inputs.backends if item.name in faults and may_be_enabled(item)), "")
 
 
 def network(state: KeystoneState) -> RuleResult:

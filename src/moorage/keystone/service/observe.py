@@ -61,10 +61,11 @@ from .domains import data_of
 from .federation import pods
 from .federation.proxy import HEALTH_CHECK_PATH
 from .federation.secrets import PASSPHRASE_SECRET, STAGED_SECRET
+from .holds import keep_served
 from .keys.backup import key_backup_feature
 from .keys.repository import rotated_at
 from .plan import Probe
-from .render import Inputs, desired_state
+from .render import DesiredState, Inputs, desired_state, exclusions
 from .retention import keystones_named_by
 from .secret_store import NEXT_PASSWORD, password_push_feature
 from .state import Health, KeystoneState, mounted
@@ -120,9 +121,10 @@ async def observe(cache: HealthCache, ctx: ReconcileContext, key: Key) -> Keysto
     features = _features(ctx, keystone)
     external = await observe_features(ctx, key.namespace, features.values(), stored)
     inputs = await _with_holds(ctx, _inputs(ctx, keystone.resolved(referenced(external, features, "DatabaseCluster"))))
+    inputs, desired = _render(ctx, inputs)
     state = KeystoneState(
         inputs=inputs,
-        desired=desired_state(inputs),
+        desired=desired,
         now=ctx.now(),
         stored=stored,
         live={**live, **external.live},
@@ -134,6 +136,20 @@ async def observe(cache: HealthCache, ctx: ReconcileContext, key: Key) -> Keysto
         state = await _with_pods(ctx, state)
     _measure(state)
     return state
+
+
+def _render(ctx: ReconcileContext, inputs: Inputs) -> tuple[Inputs, DesiredState]:
+    """Render the declared backends, or the previous configuration of those that would be dropped."""
+    desired = desired_state(inputs)
+    if not desired.excluded:
+        return inputs, desired
+
+    backends, held = keep_served(ctx, inputs.backends, partial(exclusions, inputs))
+    if not any(item.kept for item in backends):
+        return inputs, desired
+
+    inputs = replace(inputs, backends=backends, held=held)
+    return inputs, desired_state(inputs)
 
 
 def _features(ctx: ReconcileContext, keystone: Keystone) -> dict[FeatureStep, Feature]:

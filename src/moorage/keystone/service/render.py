@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
 
 from moorage.core.meta import JsonObject
 from moorage.core.secret import SecretText
@@ -46,6 +46,7 @@ class Inputs:
         running_config: the keystone.conf that the Deployment mounts, if any.
         unparseable: each backend that cannot be parsed, with its invalid fields.
         held_federation: the mounted proxy configuration, if one of those backends depends on it.
+        held: why each backend that is served with its previous configuration is not served as declared.
     """
 
     keystone: Keystone
@@ -60,6 +61,7 @@ class Inputs:
     running_config: str = field(default="", repr=False)
     unparseable: tuple[str, ...] = ()
     held_federation: Federation | None = None
+    held: tuple[ExcludedBackend, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +85,7 @@ class DesiredState:
     overridden: tuple[str, ...] = ()
     sidecar: federated_pods.Sidecar | None = None
     stale: tuple[str, ...] = ()
+    held: tuple[ExcludedBackend, ...] = ()
 
     @property
     def mounts(self) -> pods.Mounts:
@@ -97,7 +100,9 @@ class DesiredState:
 
     @property
     def excluded(self) -> tuple[ExcludedBackend, ...]:
-        return tuple(sorted((*self.domains.excluded, *self.federation.excluded), key=lambda item: item.name))
+        return tuple(
+            sorted((*self.domains.excluded, *self.federation.excluded, *self.held), key=lambda item: item.name)
+        )
 
     @property
     def total(self) -> int:
@@ -124,7 +129,15 @@ def desired_state(inputs: Inputs) -> DesiredState:
         overridden=overridden(keystone, facts),
         sidecar=_sidecar(inputs, federation, files),
         stale=tuple(_stale(inputs.backends)),
+        held=inputs.held,
     )
+
+
+def exclusions(inputs: Inputs, backends: Sequence[AttachedBackend]) -> tuple[ExcludedBackend, ...]:
+    """Return those of `backends` that could not be served. A missing passphrase is about to be generated."""
+    settings = sidecar_settings(inputs)
+    settings = replace(settings, passphrase=settings.passphrase or "placeholder")
+    return (*domains_of(backends).excluded, *federation_of(backends, settings).excluded)
 
 
 def sidecar_settings(inputs: Inputs) -> SidecarSettings:

@@ -161,10 +161,11 @@ def _backend_events(state: KeystoneState) -> Iterator[Event]:
     for excluded in state.desired.excluded[:MAX_LISTED]:
         own = excluded.reason if excluded.reason in EVENTS else ""
         if (excluded.fault or own) and str(excluded) not in detail:
+            result = "keeps its previous configuration" if excluded.held else "is skipped"
             yield Event(
                 "Warning",
                 own or "IdentityBackendSkipped",
-                f"identity backend {excluded.name} is skipped: {excluded.why}",
+                f"identity backend {excluded.name} {result}: {excluded.why}",
             )
     for text in state.desired.stale[:MAX_LISTED]:
         if text not in detail:

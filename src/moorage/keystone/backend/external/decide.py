@@ -8,7 +8,7 @@ from moorage.core.outcome import Outcome, Waiting
 from moorage.keystone.backend.rule import OBJECT_POLL, POLL, Rule, RuleResult, failed
 from moorage.keystone.backend.state import BackendState, Impact, Lookup
 from moorage.keystone.types.backend import ADOPT_CONFIG, CHANGE_HELD_BACK, FORCE_ROLLOUT, LookupFailure
-from moorage.keystone.types.external import DOMAINS_SUFFIX
+from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX
 
 from . import record
 from .state import IGNORED, REFUSED, UNUSABLE, ConfigPlan, DeleteTrialDomain, DirectoryState, TryConfig, WriteConfig
@@ -208,6 +208,13 @@ def _ignored(state: BackendState) -> str:
         " in [identity] domain_config_dir on every Keystone host, set domain_specific_drivers_enabled to true, and restart"
         " Keystone. Files have no effect while domain_configurations_from_database is true"
     )
+
+
+def web_files_are_published(state: BackendState) -> RuleResult:
+    if state.mount.current:
+        return None
+    secret = state.backend.spec.keystone_ref.name + FEDERATION_SUFFIX
+    return Waiting("WaitingForProjection", f"Secret {secret} lacks this backend's current files", after=POLL)
 
 
 def web_server_is_configured(state: BackendState) -> RuleResult:

@@ -38,7 +38,8 @@ def fingerprint_of(state: BackendState) -> Fingerprint:
     """Identify the inputs that must be unchanged for a cached lookup to apply."""
     meta = state.backend.metadata
     notes = tuple(f"{name}={value}" for name, value in sorted((meta.annotations or {}).items()))
-    return (meta.uid, str(meta.generation), state.identity.url if state.identity else "", *notes)
+    settings = "previous" if state.fallback else "declared"
+    return (meta.uid, str(meta.generation), settings, state.identity.url if state.identity else "", *notes)
 
 
 @dataclass

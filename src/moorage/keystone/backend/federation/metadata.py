@@ -17,6 +17,7 @@ from typing import Final
 
 from moorage.core.meta import Key
 from moorage.http.ssrf import unusable
+from moorage.keystone.backend.identity_gate import accepted_backend
 from moorage.keystone.backend.ldap.probe import PROBE_AT
 from moorage.keystone.backend.oidc import metadata as metadata_oidc
 from moorage.keystone.backend.oidc.variant import metadata_url
@@ -51,9 +52,20 @@ def lookup(
     if not isinstance(found, Source):
         forget(ctx, backend.key)
         return found
-    found = replace(found, probe_at=(backend.metadata.annotations or {}).get(PROBE_AT, ""))
+    accepted = accepted_backend(backend)
+    edited = accepted is not None and origin(accepted) != origin(backend)
+    found = replace(found, edited=edited, probe_at=(backend.metadata.annotations or {}).get(PROBE_AT, ""))
     keystone = Key(backend.metadata.namespace, backend.spec.keystone_ref.name)
     return cache_of(ctx.http).lookup(ctx, (backend.key, keystone), found, last_good)
+
+
+def origin(backend: KeystoneIdentityBackend) -> tuple[object, ...]:
+    """Return the fields that say where a backend's metadata comes from."""
+    if oidc := backend.spec.oidc:
+        url = oidc.provider_metadata_url or metadata_url(oidc.issuer)
+        return oidc.issuer, oidc.endpoints or url, oidc.ca_bundle_secret_ref
+    saml = backend.spec.saml
+    return (saml.idp_entity_id, saml.idp_metadata) if saml else ()
 
 
 def forget(ctx: ReconcileContext, key: Key) -> None:
@@ -121,7 +133,7 @@ def _from_secret(name: str, secrets: Mapping[str, Data | None], entity: str, now
 
 
 def _named(where: str, found: Document | Fault) -> Document | Fault:
-    return Fault(found.reason, f"{where}: {found.message}") if isinstance(found, Fault) else found
+    return found._replace(message=f"{where}: {found.message}") if isinstance(found, Fault) else found
 
 
 def _roots(ref: SecretRef | None, secrets: Mapping[str, Data | None]) -> bytes | Fault | None:

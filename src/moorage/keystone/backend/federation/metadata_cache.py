@@ -18,7 +18,7 @@ from moorage.core.timestamps import format_timestamp
 from moorage.http.sessions import Sessions
 from moorage.http.ssrf import FetchFailed, UnusableRoots
 from moorage.keystone.backend.reference import EXTERNAL_KEYSTONES, KEYSTONES
-from moorage.keystone.backend.render_inputs import DOCUMENT_LIMIT, Document, Fault
+from moorage.keystone.backend.render_inputs import DOCUMENT_LIMIT, Document, Expired, Fault
 from moorage.keystone.types.backend import KIND
 from moorage.runtime.context import ReconcileContext
 from moorage.supervision import spawn
@@ -45,6 +45,7 @@ class Source:
         is_same: whether two valid documents are equivalent.
         roots: PEM trust roots, or None for the system's.
         probe_at: the annotation value, which triggers a fetch when it changes.
+        edited: the backend was last served from another source, whose document proves nothing about this one.
     """
 
     url: str
@@ -53,6 +54,7 @@ class Source:
     is_same: Callable[[bytes, bytes], bool] = field(compare=False)
     roots: bytes | None = field(default=None, repr=False)
     probe_at: str = ""
+    edited: bool = field(default=False, compare=False)
 
 
 @dataclass
@@ -61,6 +63,7 @@ class _Entry:
     good: Document | None = None
     failure: Fault | None = None
     failures: int = 0
+    fetched: bool = False
     due: datetime | None = None
     running: asyncio.Task[None] | None = None
 
@@ -69,13 +72,13 @@ class _Entry:
         return self.running is None or self.running.done()
 
     def result(self, now: datetime) -> Document | Fault:
-        if self.good is None:
+        if self.good is None or (self.source.edited and not self.fetched):
             waits = Fault("MetadataUnavailable", f"{self.source.url} has not been fetched yet", pending=True)
             return self.failure or waits
         ends = self.good.expires
         if ends is not None and ends <= now:
             since = f"the metadata of {self.source.url} expired at {format_timestamp(ends)}"
-            return Fault("MetadataRefused", f"{since} (validUntil), and no newer version could be fetched")
+            return Expired("MetadataRefused", f"{since} (validUntil), and no newer version could be fetched")
         if self.failure is None:
             return self.good
         return replace(self.good, stale=True, why=self.failure.message)
@@ -111,6 +114,7 @@ class MetadataCache:
     def _entry(self, key: Key, source: Source, last_good: bytes | None, now: datetime) -> _Entry:
         known = self._entries.get(key)
         if known is not None and known.source == source:
+            known.source = source
             return known
         self.forget(key)
         result = self._entries[key] = _Entry(source)
@@ -139,6 +143,7 @@ class MetadataCache:
         if entry.good is not None and entry.source.is_same(entry.good.content, found.content):
             found = replace(found, content=entry.good.content)
         entry.good, entry.failure, entry.failures = found, None, 0
+        entry.fetched = True
         spans = [
             TTL,
             *([found.max_age] if found.max_age else []),

@@ -136,7 +136,7 @@ def render(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Rendered:
         bundle = RequiredSecret("CA Secret", ldap.tls.ca_bundle_secret_ref.name, "CABundleUnavailable")
         files[ca_key(domain)] = bundle.content(inputs, "ca.crt")
     values = validated_section(backend, inputs)
-    files[conf_key(domain)] = _encode({"identity": {"driver": "ldap"}, "ldap": values}) + _renewals(backend)
+    files[conf_key(domain)] = _encode({"identity": {"driver": "ldap"}, "ldap": values}) + renewals(backend)
     named = "spec.ldap.bindCredentialsSecretRef with spec.extraOptions"
     return Rendered(files, fields={ca_key(domain): "spec.ldap.tls.caBundleSecretRef", conf_key(domain): named})
 
@@ -158,7 +158,7 @@ def validated_section(backend: KeystoneIdentityBackend, inputs: RenderInputs) ->
     return external.section(values, inputs.external, tls=uses_tls(ldap, extra))
 
 
-def _renewals(backend: KeystoneIdentityBackend) -> bytes:
+def renewals(backend: KeystoneIdentityBackend) -> bytes:
     """Return a comment that changes the file, and so restarts the pods, whenever the domain is recreated."""
     count = backend.status.domain_renewals
     return f"# status.domainRenewals: {count}\n".encode() if count else b""

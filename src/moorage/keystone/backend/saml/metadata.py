@@ -14,7 +14,7 @@ from typing import Final, Protocol, cast
 from urllib.parse import urlsplit
 
 from moorage.core.timestamps import format_timestamp
-from moorage.keystone.backend.render_inputs import DOCUMENT_LIMIT, Document, Fault
+from moorage.keystone.backend.render_inputs import DOCUMENT_LIMIT, Document, Expired, Fault
 
 _MD: Final = "{urn:oasis:names:tc:SAML:2.0:metadata}"
 _DS: Final = "{http://www.w3.org/2000/09/xmldsig#}"
@@ -161,11 +161,11 @@ def _check_shape(root: _Element) -> None:
         state.update(ids)
 
 
-def _document(root: _Element, now: datetime | None) -> Document:
+def _document(root: _Element, now: datetime | None) -> Document | Expired:
     provider = _provider(root)
     expires = min(filter(None, (_valid_until(item) for item in (root, provider))), default=None)
     if now is not None and expires is not None and expires <= now:
-        raise _Refused(f"its validUntil has passed ({format_timestamp(expires)})")
+        return Expired("MetadataRefused", f"its validUntil has passed ({format_timestamp(expires)})")
     _check_sign_on(provider)
     last = max(_certificate_expiries(provider), default=None)
     if last is None:

@@ -11,6 +11,7 @@ from typing import Final, TypeAlias
 
 from moorage.keystone.backend.ca_bundles import certificates
 from moorage.keystone.backend.federation import sidecar as backend_federation
+from moorage.keystone.backend.federation.served import CA_BUNDLE_KEY
 from moorage.keystone.backend.federation.sidecar import SidecarPart, base_of, provider_name, stripped
 from moorage.keystone.backend.render import Projected, project
 from moorage.keystone.backend.render_inputs import Fault
@@ -29,7 +30,6 @@ METADATA_VOLUME: Final = backend_federation.METADATA_VOLUME
 MELLON_VOLUME: Final = backend_federation.MELLON_VOLUME
 CONFIG_KEY: Final = "proxy.conf"
 BASE_KEY: Final = "httpd-base.conf"
-CA_BUNDLE_KEY: Final = "ca-bundle.pem"
 
 Served: TypeAlias = tuple[str, Projected]
 """A backend's name and files."""
@@ -107,7 +107,7 @@ def project_all(backends: Iterable[AttachedBackend], settings: SidecarSettings) 
     sp = _sp(first, settings)
     builder = _SecretBuilder(settings, frozenset().union(*(stripped(item.backend) for item in items)), sp)
     kept, beyond = _fitting(served, builder, [item.name for item in order])
-    stays = (settings.image or settings.running) and any(map(_may_be_enabled, items))
+    stays = (settings.image or settings.running) and any(map(may_be_enabled, items))
     files = builder.files(kept) if kept or stays else {}
     parts = [found.part for _, found in kept if found.part]
     return Federation(
@@ -160,7 +160,7 @@ def _project_one(
         return ExcludedBackend(item.name, f'domain "{item.domain}" is not ready')
     if not settings.image:
         why = "spec.federation.proxyImage of the Keystone is not set"
-        if settings.running and _may_be_enabled(item):
+        if settings.running and may_be_enabled(item):
             why += "; the sidecar stays until the identity provider is disabled"
         return ExcludedBackend(item.name, why, reason="FederationProxyImageMissing")
     found = project(item.backend, item.inputs)
@@ -174,7 +174,7 @@ def _project_one(
     return found
 
 
-def _may_be_enabled(item: AttachedBackend) -> bool:
+def may_be_enabled(item: AttachedBackend) -> bool:
     """Whether the backend's provider may still be enabled in Keystone.
 
     A terminating backend needs no sidecar once it reports its provider disabled, which saves a rollout.
