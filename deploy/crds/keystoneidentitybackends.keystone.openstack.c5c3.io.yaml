@@ -412,7 +412,8 @@ spec:
                     enum:
                     - client-cookie
                     - client-cookie-persistent
-                    description: Where Apache keeps browser sessions.
+                    description: 'Where Apache keeps browser sessions. All OIDC backends of a Keystone share it: a change
+                      is held back until they agree.'
                     default: client-cookie
                   stateInputHeaders:
                     type: string
@@ -421,7 +422,8 @@ spec:
                     - user-agent
                     - x-forwarded-for
                     - both
-                    description: Request headers that go into the state cookie.
+                    description: 'Request headers that go into the state cookie. All OIDC backends of a Keystone share it:
+                      a change is held back until they agree.'
                     default: none
                 required:
                 - issuer

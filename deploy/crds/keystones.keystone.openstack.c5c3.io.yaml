@@ -1106,7 +1106,7 @@ spec:
                   - name
                   - observedGeneration
                   - message
-                description: Identity backends that are skipped because of an error, excluding pending ones.
+                description: Identity backends that are skipped or held back because of an error, excluding pending ones.
                 maxItems: 200
         required:
         - spec

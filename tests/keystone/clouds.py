@@ -39,6 +39,10 @@ class Cloud(Harness):
     def reference(self):
         return REFERENCE if self.is_external else {"name": "keystone", "kind": "Keystone"}
 
+    def directory_url(self, scheme="ldap"):
+        """An address that accepts connections. The probe's bind and search are simulated."""
+        return f"{scheme}://127.0.0.1:{self.cloud.port}"
+
     def rules(self, type_, excluded="nobody"):
         claims = {"OIDC": ("HTTP_OIDC_SUB", "OIDC-sub"), "SAML": ("HTTP_MELLON_NAME_ID", "MELLON_NAME_ID")}
         claim = claims[type_][self.is_external]
@@ -48,7 +52,7 @@ class Cloud(Harness):
     async def attach(self, name, type_, **block):
         """Create a backend. `block` is merged into `ldap`, `oidc` or `saml`."""
         if type_ == "LDAP":
-            await self.add_ldap(name, keystoneRef=self.reference, ldap=block)
+            await self.add_ldap(name, keystoneRef=self.reference, ldap={"url": self.directory_url()} | block)
             return
 
         key = type_.lower()

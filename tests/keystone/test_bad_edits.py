@@ -87,6 +87,7 @@ async def test_rules_for_a_conflicting_issuer_are_held_with_it(env):
     await assert_held(env, before)
     assert env.cloud.writes() == []
     assert "pending" in (await env.condition("Ready", "staff"))["message"]
+    assert not _holds(await env.get("staff"), "MappingsReady")
 
     await env.edit("staff", mappings=None)
     await env.settle()
@@ -139,12 +140,12 @@ async def test_expired_metadata_is_not_kept(env):
 @on_keystone
 async def test_conflicting_tls_settings_displace_no_directory(env):
     await env.attach("staff", "LDAP")
-    await env.attach("lab", "LDAP", url="ldaps://lab.test")
+    await env.attach("lab", "LDAP", url=env.directory_url("ldaps"))
     await env.edit("lab", extraOptions={"tls_req_cert": "never"})
     await env.settle()
     before = await env.served_files()
 
-    await env.edit("staff", ldap={"url": "ldaps://directory.test"})
+    await env.edit("staff", ldap={"url": env.directory_url("ldaps")})
     await assert_held(env, before)
     assert await env.reason("Ready", "lab") == "AllReady"
 

@@ -106,7 +106,7 @@ def for_generation(conditions: Sequence[Condition], generation: int, cause: str 
         return tuple(conditions)
 
     cause = cause or f"{', '.join(carried)} could not be checked"
-    message = f"generation {generation} is not known to be in effect, so any removal of access is pending: {cause}"
+    message = f"generation {generation} is not known to be in effect: {cause}"
     pending = false("Ready", "NotAllReady", message)
     return tuple(pending if item.type == "Ready" and item.is_true else item for item in conditions)
 

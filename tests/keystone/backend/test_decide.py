@@ -84,14 +84,17 @@ def test_every_reason_is_declared_and_covered_by_a_case() -> None:
         {"keystone": {"terminating": True}},
     ],
 )
-def test_failed_lookup_keeps_ready_and_emits_a_warning(hidden: dict[str, object]) -> None:
-    state = snapshot(hidden)
+@pytest.mark.parametrize(("generation", "ready"), [(1, "True"), (2, "False")])
+def test_failed_lookup_warns_and_keeps_ready_until_an_edit(
+    hidden: dict[str, object], generation: int, ready: str
+) -> None:
+    state = snapshot(hidden | {"metadata": {"generation": generation}})
     decision = decide(state)
     assert isinstance(decision, Waiting | Failed)
     reported = report(state, decision)
     kept = next(item for item in reported.conditions if item.type == "DomainReady")
     assert (kept.status, kept.observed_generation) == ("True", 1)
-    assert next(item for item in reported.conditions if item.type == "Ready").status == "True"
+    assert next(item for item in reported.conditions if item.type == "Ready").status == ready
     assert [event.type for event in reported.events] == ["Warning"]
 
 

@@ -56,6 +56,13 @@ async def test_failed_check_keeps_logins_enabled(env, attached):
     assert is_enabled(env)
 
 
+async def test_edited_client_waits_for_the_web_server(env, attached):
+    await env.edit("acme", oidc={"clientID": "new"})
+    await env.converge()
+    assert await env.reason("ConfigProjected", "acme") == "WaitingForWebServer"
+    assert is_enabled(env)
+
+
 async def test_header_mapping_that_bypassed_admission_is_not_sent(env):
     env.cloud.redirect = PROVIDER
     await env.add_oidc(mappings=[{"remote": [{"type": "HTTP_OIDC_SUB"}], "local": [{"user": {"name": "{0}"}}]}])

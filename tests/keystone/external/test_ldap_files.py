@@ -63,7 +63,7 @@ async def test_rejected_password_keeps_the_file(env, published):
 async def test_missing_bind_secret_keeps_the_file(env, published):
     await env.delete("bind", SECRETS)
     await env.converge()
-    assert await env.reason("ConfigProjected") == "WaitingForProjection"
+    assert await env.reason("ConfigProjected") == "ChangeHeldBack"
     assert await env.files() == published
 
 

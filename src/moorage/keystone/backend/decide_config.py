@@ -31,7 +31,8 @@ def declared_settings_are_usable(state: BackendState) -> RuleResult:
     if cause.pending:
         return Waiting("WaitingForProjection", cause.message, after=POLL)
 
-    message = f"Keystone keeps the previous configuration, because the declared one cannot be served: {cause.message}"
+    kept = "configuration, mappings and groups" if state.fallback.holds_rules else "configuration"
+    message = f"Keystone keeps the previous {kept}, because the declared settings cannot be served: {cause.message}"
     return Waiting(CHANGE_HELD_BACK, message, after=POLL)
 
 

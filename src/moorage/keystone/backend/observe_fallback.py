@@ -38,7 +38,7 @@ def with_fallback(ctx: ReconcileContext, state: BackendState, inputs: RenderInpu
     return replace(
         state,
         backend=previous.backend,
-        fallback=Fallback(cause, declared_rules=(kept.mappings, kept.groups) == (declared.mappings, declared.groups)),
+        fallback=Fallback(cause, holds_rules=(kept.mappings, kept.groups) != (declared.mappings, declared.groups)),
         desired=desired,
         mount=mount_of(ctx, previous.backend, desired),
         details=replace(state.details, document=document if isinstance(document, Document) else None),

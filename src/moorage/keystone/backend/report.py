@@ -111,13 +111,11 @@ def report(state: BackendState, outcome: Outcome) -> Report:
         return _deletion_report(state, outcome)
     domain = _domain(state)
     federated = _federated(state, domain)
-    config = _with_pending_access(state, _config(state), federated)
+    config = _config(state)
     required = (domain, *federated, config)
     ready = _disabled(state, domain) or conditions.aggregate(required, _causes_first(required))
     if ready.is_true and state.directory is not None and state.directory.status == "False":
         ready = replace(ready, message=f"configured, but the directory probe fails: {state.directory.message}")
-    if not ready.is_true and domain.predates(state.backend.metadata.generation):
-        ready = replace(ready, message=f"{ready.message}; the latest edit, with any removal of access, is pending")
 
     cause = f"{outcome.reason}: {outcome.message}" if isinstance(outcome, Waiting | Failed) else ""
     found = conditions.for_generation((*required, ready, *_directory(state)), state.backend.metadata.generation, cause)
@@ -203,25 +201,11 @@ def _config(state: BackendState) -> Condition:
     return _false(CONFIG_PROJECTED, result)
 
 
-def _with_pending_access(state: BackendState, config: Condition, federated: Sequence[Condition]) -> Condition:
-    """Say which part of a held edit is not in effect, because the edit may be meant to lock someone out."""
-    if config.reason != CHANGE_HELD_BACK:
-        return config
-
-    mappings = conditions.find(federated, MAPPINGS_READY)
-    applied = mappings is not None and mappings.is_true and not mappings.predates(state.backend.metadata.generation)
-    if applied and state.fallback and state.fallback.declared_rules and not state.held_edit:
-        note = "spec.mappings and spec.groups are applied; any other removal of access is still pending"
-    else:
-        note = "any removal of access in the held change is still pending"
-    return replace(config, message=f"{config.message} ({note})")
-
-
 def _proof(state: BackendState) -> str:
     if not state.is_external:
         return "every replica runs this backend's configuration"
     if state.desired_objects is not None:
-        return "the cloud's web server redirects logins to the provider"
+        return "the cloud's web server redirects logins to the provider; it does not show which files it loaded"
     from_files = state.keystone is not None and state.keystone.domain_config == "Files"
     return "Keystone finds a directory user" + (
         f"; it does not show which {state.file} it loaded" if from_files else ""
@@ -249,9 +233,15 @@ def _federated(state: BackendState, domain: Condition) -> tuple[Condition, ...]:
     objects = _condition(
         state, FEDERATION_OBJECTS_READY, OBJECT_RULES, ("FederationObjectsProvisioned", _objects_message(state))
     )
-    return objects, _cautioned(
-        state, _condition(state, MAPPINGS_READY, MAPPING_RULES, ("MappingsApplied", _mappings_message(state)))
-    )
+    mappings = _condition(state, MAPPINGS_READY, MAPPING_RULES, ("MappingsApplied", _mappings_message(state)))
+    return objects, _cautioned(state, _of_applied_generation(state, mappings))
+
+
+def _of_applied_generation(state: BackendState, mappings: Condition) -> Condition:
+    """While the declared rules are held back, MappingsReady describes those of an earlier generation."""
+    stored = state.stored(MAPPINGS_READY)
+    held = state.held_edit or (state.fallback and state.fallback.holds_rules)
+    return replace(mappings, observed_generation=stored.observed_generation) if held and stored else mappings
 
 
 def _without_lookup(state: BackendState, type_: str, domain: Condition, result: RuleResult) -> Condition:

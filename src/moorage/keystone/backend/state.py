@@ -135,11 +135,11 @@ class Fallback:
     """Why the declared settings cannot be served, so that the previous ones are.
 
     Args:
-        declared_rules: the declared mappings and groups are used with them.
+        holds_rules: an edit of the mappings or groups is held back too.
     """
 
     cause: Fault
-    declared_rules: bool = False
+    holds_rules: bool = False
 
 
 @dataclass(frozen=True, slots=True)

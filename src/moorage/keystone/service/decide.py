@@ -166,7 +166,9 @@ def config(state: KeystoneState) -> RuleResult:
 def _endpoint_fault(state: KeystoneState) -> str:
     """Explain why the public endpoint would stop the logins of a federated backend that is in use, or return ""."""
     faults = {item.name: item.why for item in state.desired.excluded if item.reason == "PublicEndpointUnsupported"}
-    return next((faults[item.name] for item in state.inputs.backends if item.name in faults and may_be_enabled(item)), "")
+    return next(
+        (faults[item.name] for item in state.inputs.backends if item.name in faults and may_be_enabled(item)), ""
+    )
 
 
 def network(state: KeystoneState) -> RuleResult:

@@ -331,7 +331,7 @@ class DomainConfigStatus(Model):
 
 
 class Accepted(Model):
-    """The last settings that were not held back. They stay in effect while an edit that changes IDs is."""
+    """The last settings that were not held back. They stay in effect while an edit is."""
 
     settings: dict[str, Any] = field(doc="The spec without keystoneRef, domain and type.")
     id_sources: tuple[str, ...] = field(

@@ -13,6 +13,7 @@ _NAME: Final = r"^[A-Za-z0-9_-]+$"
 _PROVIDER_NAME: Final = r"^[A-Za-z0-9_-][A-Za-z0-9_.-]*$"
 _AUDIENCE: Final[Any] = field(doc="A value of the aud claim.", min_length=1, max_length=256)
 _ATTRIBUTE: Final[Any] = field(doc="Name of an assertion attribute.", pattern=r"^[A-Za-z0-9_]+$", max_length=128)
+_SHARED: Final = " All OIDC backends of a Keystone share it: a change is held back until they agree."
 DEFAULT_SCOPES: Final = ("openid", "email", "profile")
 
 
@@ -114,10 +115,10 @@ class Oidc(Model):
         None, alias="oauth2Introspection", doc="Accepts the provider's bearer tokens directly."
     )
     session_type: Literal["client-cookie", "client-cookie-persistent"] = field(
-        "client-cookie", doc="Where Apache keeps browser sessions."
+        "client-cookie", doc="Where Apache keeps browser sessions." + _SHARED
     )
     state_input_headers: Literal["none", "user-agent", "x-forwarded-for", "both"] = field(
-        "none", doc="Request headers that go into the state cookie."
+        "none", doc="Request headers that go into the state cookie." + _SHARED
     )
 
     @property

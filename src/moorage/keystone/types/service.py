@@ -222,7 +222,7 @@ class KeystoneStatus(Model):
     upgrade_phase: str | None = field(None, doc="Phase of an upgrade: Expanding, RollingUpdate or Contracting.")
     skipped_backends: tuple[SkippedBackend, ...] = field(
         (),
-        doc="Identity backends that are skipped because of an error, excluding pending ones.",
+        doc="Identity backends that are skipped or held back because of an error, excluding pending ones.",
         max_items=MAX_SKIPPED,
         default_in_schema=False,
     )

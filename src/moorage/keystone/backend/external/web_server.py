@@ -5,7 +5,7 @@ from __future__ import annotations
 import html
 import ssl
 from typing import Final
-from urllib.parse import urljoin
+from urllib.parse import parse_qs, urljoin, urlsplit
 
 from moorage.core import json as wire
 from moorage.http.client import Call, Servers
@@ -50,6 +50,11 @@ async def _redirect_fault(
         url = urljoin(url, response.headers["location"])
         if not url.startswith(f"{base}/v3/"):
             break
+
+    clients = parse_qs(urlsplit(url).query).get("client_id")
+    if desired.client_id and clients and desired.client_id not in clients:
+        return f"{start} redirects with another client ID than spec.oidc.clientID"
+
     endpoints = html.unescape(document.content.decode(errors="replace")).replace("\\/", "/")
     return "" if url.partition("?")[0] in endpoints else f"{start} redirects to an address that is not the provider's"
 

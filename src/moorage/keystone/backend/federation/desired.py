@@ -49,6 +49,7 @@ class DesiredObjects:
     rules: tuple[JsonObject, ...] = ()
     groups: tuple[FederationGroup, ...] = ()
     assignments: tuple[Assignment, ...] = field(default=(), repr=False)
+    client_id: str = ""
 
 
 def desired_objects_of(backend: KeystoneIdentityBackend) -> DesiredObjects | None:
@@ -64,6 +65,7 @@ def desired_objects_of(backend: KeystoneIdentityBackend) -> DesiredObjects | Non
         remote_id=block.remote_id,
         attribute=native_claims.remote_id_key(backend.spec),
         rules=tuple(rules_of(backend.spec)),
+        client_id=backend.spec.oidc.client_id if backend.spec.oidc else "",
         groups=groups,
         assignments=tuple(
             dict.fromkeys(

@@ -2,3 +2,4 @@ case: P3, C16
 keystone:
   api_ready: false
 lookup: null
+metadata: {generation: 1}

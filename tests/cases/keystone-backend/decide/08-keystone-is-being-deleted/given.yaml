@@ -2,3 +2,4 @@ case: B80
 keystone:
   terminating: true
 lookup: null
+metadata: {generation: 1}

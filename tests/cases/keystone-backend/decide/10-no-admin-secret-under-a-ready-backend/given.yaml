@@ -1,3 +1,4 @@
 case: P3
 adminFault: admin Secret keystone-admin does not exist
 lookup: null
+metadata: {generation: 1}
