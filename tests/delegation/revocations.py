@@ -68,11 +68,16 @@ class Nodes:
 
     def snapshot(self):
         path = self.directory / uuid.uuid4().hex
-        copy_database(self.database, path)
+        with closing(sqlite3.connect(self.database)) as source, closing(sqlite3.connect(path)) as target:
+            source.backup(target)
         return path
 
     def roll_back(self, snapshot):
-        copy_database(snapshot, self.database)
+        """Replace all entries at once, as a recovery of etcd does."""
+        with closing(sqlite3.connect(self.database)) as connection, connection:
+            connection.execute("ATTACH ? AS old", (str(snapshot),))
+            connection.execute("DELETE FROM main.entries")
+            connection.execute("INSERT INTO main.entries SELECT * FROM old.entries")
 
     async def back_up(self):
         path = self.directory / uuid.uuid4().hex
@@ -88,11 +93,6 @@ class Nodes:
         replayed = await restore_backup(config.model_copy(update={"storage": storage}), backup, directories, **options)
         storage.path.replace(self.database)
         return replayed
-
-
-def copy_database(source, target):
-    with closing(sqlite3.connect(source)) as reader, closing(sqlite3.connect(target)) as writer:
-        reader.backup(writer)
 
 
 class Access:

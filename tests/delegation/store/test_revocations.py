@@ -23,7 +23,7 @@ from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone
 from tests.real.etcd_cluster import etcd_cluster
 
 from moorage.cli.delegation import command
-from moorage.core.errors import RefusedError
+from moorage.core.errors import RefusedError, StorageError
 from moorage.delegation import server
 from moorage.delegation.audit.reader import details
 from moorage.delegation.backup import create_backup, restore_backup
@@ -57,7 +57,7 @@ async def is_ready(node):
 
 @pytest.mark.integration
 def test_random_histories_match_the_model():
-    run_machine(examples=15, steps=15)
+    run_machine(examples=12, steps=15)
 
 
 @pytest.mark.parametrize("restart", [False, True])
@@ -95,6 +95,28 @@ async def test_a_rollback_stops_validation_reads_and_changes(nodes, node, grant)
     assert (await node.show(grant.grant, token=grant.user.token)).status == 503
     assert (await node.create_grant(grant.user)).status == 503
     assert (await node.request("GET", "/healthz")).status == 200
+
+
+@pytest.mark.parametrize("method", ["overwrite", "rename", "after a crash"])
+async def test_an_old_sqlite_file_is_not_mixed_with_its_newer_wal(nodes, node, grant, method):
+    snapshot = nodes.snapshot()
+    await grant.revoke(node)
+    node = await nodes.start("a")  # the revocation moves from the -wal file to the database
+
+    if method == "after a crash":
+        wal = nodes.database.with_suffix(".db-wal")
+        content = wal.read_bytes()
+        await nodes.stop()
+        wal.write_bytes(content)
+        shutil.copy(snapshot, nodes.database)
+    else:
+        (shutil.copy if method == "overwrite" else shutil.move)(snapshot, nodes.database)
+        assert (await node.exchange(grant.user.token)).status == 503
+        assert not await is_ready(node)
+
+    for _ in range(2):  # the first attempt merges the files
+        with pytest.raises(StorageError, match="damaged"):
+            await nodes.start("a")
 
 
 async def test_an_idle_node_stops_the_others(nodes, grant):

@@ -47,6 +47,7 @@ class RollbackGuard:
     async def get(self, key: str) -> Entry | None:
         """Read a key, or raise StoreRolledBack. This takes one request, unless the store has a new change."""
         entry, last = await self._store.get(key, LAST_CHANGE_KEY)
+        self._store.check_intact()
         if last is None or self._required != {ChangeId.parse(last.value.decode())}:
             await self.check()
         return entry
@@ -56,6 +57,7 @@ class RollbackGuard:
         required = list(self._required)
         keys = [change.key for change in required]
         last, reported, *entries = await self._store.get(LAST_CHANGE_KEY, ROLLED_BACK_KEY, *keys)
+        self._store.check_intact()
         stored = Checkpoint.from_entries((entry.key, entry.value) for entry in entries if entry)
         missing = [change for change in required if not stored.includes(change)]
 

@@ -66,6 +66,9 @@ class Store(Protocol):
     def snapshot(self) -> AsyncGenerator[Entry, None]:
         """Yield every entry in order, as of one instant, without blocking writers."""
 
+    def check_intact(self) -> None:
+        """Raise if earlier reads may have mixed data of different times. This makes no request."""
+
     async def close(self) -> None: ...
 
 

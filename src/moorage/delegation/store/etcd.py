@@ -118,6 +118,9 @@ class EtcdStore:
             if not reply.get("more"):
                 return
 
+    def check_intact(self) -> None:
+        """etcd's data can only go back as a whole."""
+
     async def close(self) -> None:
         await self._session.close()
 

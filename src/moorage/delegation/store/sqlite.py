@@ -17,6 +17,7 @@ from moorage.delegation.errors import Unavailable
 from moorage.files import create_directory, sync_directory
 
 from .base import Entry, Transaction, decode_key, encode_key, key_range
+from .sqlite_file import DatabaseFile
 
 _SCHEMA: Final = """
 BEGIN IMMEDIATE;
@@ -31,6 +32,7 @@ _WRITE_LOCK_TIMEOUT: Final = 5.0
 _READ_LOCK_TIMEOUT: Final = 0.25
 """Short because it blocks the event loop. In WAL mode readers wait only for crash recovery."""
 _INITIALIZE: Final = "Check storage.path, or run `moorage delegation init` or `moorage delegation restore`"
+_REPLACED: Final = "is damaged: it was replaced by an older copy while in use, or beside its newer -wal file"
 _RESTORE: Final = "Move it and its -wal and -shm files away, then run `moorage delegation restore`"
 
 
@@ -42,6 +44,9 @@ class SqliteStore:
         with ExitStack() as stack:
             self._writer = stack.enter_context(closing(_connect(path, _WRITE_LOCK_TIMEOUT)))
             _prepare(self._writer, path, create=create)
+            self._file = stack.enter_context(closing(DatabaseFile(path, self._writer)))
+            if self._file.was_replaced():
+                raise StorageError(str(path), _REPLACED, _RESTORE)
             self._reader = stack.enter_context(closing(_connect(path, _READ_LOCK_TIMEOUT)))
             self._thread = stack.enter_context(ThreadPoolExecutor(1, "sqlite"))
             self._resources = stack.pop_all()
@@ -94,6 +99,10 @@ class SqliteStore:
         except sqlite3.Error as error:
             raise _unavailable(error) from None
 
+    def check_intact(self) -> None:
+        if self._file.was_replaced():
+            raise _unavailable(f"{self._path} {_REPLACED}. Stop the service. {_RESTORE}")
+
     async def close(self) -> None:
         self._closed = True
         await self._commits.drain()
@@ -115,10 +124,12 @@ class SqliteStore:
     def _write(self, batch: list[Transaction]) -> list[bool]:
         with self._writer:
             self._writer.execute("BEGIN IMMEDIATE")
+            self._file.record()
             [(last,)] = self._writer.execute("SELECT revision FROM counter")
             results = [self._apply(transaction, revision) for revision, transaction in enumerate(batch, last + 1)]
             if any(results):
                 self._writer.execute("UPDATE counter SET revision = ?", (last + len(batch),))
+        self.check_intact()  # also notes the revision of a checkpoint that this commit has caused
         return results
 
     def _apply(self, transaction: Transaction, revision: int) -> bool:
