@@ -4,9 +4,11 @@ import re
 from fnmatch import fnmatchcase
 
 import pytest
+from tests.argocd import is_prunable
 
 from moorage.app.status import state_of
 from moorage.app.systems import KINDS
+from moorage.core.meta import is_terminating, owners_of
 
 from . import cinder, delegation, keystone, pocketid
 from .faults import Typo
@@ -112,14 +114,6 @@ async def test_deletion_during_a_fault(subject, fault):
         assert data
         assert await subject.data() == data, Guarantee.DATA
     for child in await subject.kept_children():
-        assert_is_kept(child["metadata"])
-
-
-def assert_is_kept(metadata):
-    """Neither the garbage collector nor Argo CD, which may track objects by label, would delete the object."""
-    assert not metadata.get("ownerReferences"), Guarantee.DATA
-    assert not metadata.get("deletionTimestamp"), Guarantee.DATA
-
-    if "app.kubernetes.io/instance" in metadata.get("labels", {}):
-        options = metadata.get("annotations", {}).get("argocd.argoproj.io/sync-options", "")
-        assert "Prune=false" in options.split(","), Guarantee.DATA
+        assert not owners_of(child), Guarantee.DATA
+        assert not is_terminating(child), Guarantee.DATA
+        assert not is_prunable(child), Guarantee.DATA
