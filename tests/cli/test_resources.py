@@ -215,6 +215,8 @@ def test_every_reconcile_requests_a_new_probe(run):
 
 def test_force_rollout_accepts_only_the_held_change(run, set_conditions):
     assert "no change is held back" in run("force-rollout", BACKEND, *HERE, code=1).stderr
+    set_conditions([condition("ConfigProjected", "False", "ChangeHeldBack", "Secret bnid does not exist")])
+    assert "bnid" in run("force-rollout", BACKEND, *HERE, code=1).stderr
     set_conditions([condition("ConfigProjected", "False", "ChangeHeldBack", held_message("Keystone", EDITS))])
     assert EDITS[0].path in run("force-rollout", BACKEND, *HERE, "--dry-run").stdout
     run("force-rollout", BACKEND, *HERE, "--revision", "ids-00000000", code=1)

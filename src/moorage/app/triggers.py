@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from moorage.app.keystone_lookup import find_keystone
 from moorage.app.selection import Named, read
 from moorage.core import conditions
-from moorage.core.edits import FORCE_ROLLOUT
+from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key, key_of
 from moorage.core.timestamps import format_timestamp
@@ -61,6 +61,11 @@ def held_change(obj: JsonObject) -> Held:
         # The controller's sentence comes last, after any text from a directory or a manifest.
         if revisions := _REVISION.findall(item.message):
             return Held(revisions[-1], item.message)
+
+    if held := next((item for item in failing if item.reason == CHANGE_HELD_BACK), None):
+        raise RefusedError(
+            subject, f"this change cannot be forced: {held.message}", "Fix the cause, or revert the edit"
+        )
     raise RefusedError(subject, "no change is held back", "`moorage status` shows its state")
 
 

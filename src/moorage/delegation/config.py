@@ -359,7 +359,8 @@ def load_config(path: Path) -> Config:
     try:
         parser.read_file(map(_strip_comment, path.read_text(encoding="utf-8-sig").split("\n")))
     except OSError as error:
-        raise InputError(str(path), str(error.strerror), "Create one with `moorage delegation init`") from None
+        fix = "Name the file with --config, or set up a new service with `moorage delegation init`"
+        raise InputError(str(path), str(error.strerror), fix) from None
     except UnicodeDecodeError:
         raise InputError(str(path), "is not UTF-8 text", "Save it as UTF-8") from None
     except configparser.Error as error:

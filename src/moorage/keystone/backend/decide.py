@@ -33,8 +33,20 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
     if state.terminating:
         return evaluate(deletion_rules(state), state) or Done()
     if state.desired_objects is None:
-        return evaluate(DOMAIN_RULES, state) or evaluate(config_rules(state), state) or _schedule_probe(state)
-    return evaluate(DISABLE_RULES, state) or evaluate(DOMAIN_RULES, state) or _federated(state)
+        return _domain(state) or evaluate(config_rules(state), state) or _schedule_probe(state)
+    return evaluate(DISABLE_RULES, state) or _domain(state) or _federated(state)
+
+
+def _domain(state: BackendState) -> RuleResult:
+    """During a rollout, poll instead of backing off, or the status would report that rollout long after its end."""
+    result = evaluate(DOMAIN_RULES, state)
+    if not isinstance(result, Failed):
+        return result
+
+    config = evaluate(config_rules(state), state)
+    if isinstance(config, Waiting) and config.reason == "WaitingForRollout":
+        return Waiting(result.reason, result.message, after=POLL, keep=result.keep)
+    return result
 
 
 def _federated(state: BackendState) -> Plan | Outcome | Finalized:

@@ -211,8 +211,14 @@ async def _query_keystone(ctx: ReconcileContext, state: BackendState) -> Backend
             cache.keep(state, ctx.now())
     except IdentityError as error:
         cache.forget(state.backend.key)
-        return state.after(lookup=Unknown(str(error)), objects=None)
+        return state.after(lookup=Unknown(_with_fix(state, error)), objects=None)
     return state
+
+
+def _with_fix(state: BackendState, error: IdentityError) -> str:
+    if error.status != 401 or state.is_external:
+        return str(error)
+    return f"{error}; put the administrator's current password in the Keystone's spec.bootstrap.adminPasswordSecretRef"
 
 
 def _should_query(state: BackendState) -> bool:

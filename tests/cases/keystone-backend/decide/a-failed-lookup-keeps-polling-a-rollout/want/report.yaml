@@ -1,0 +1,29 @@
+conditions:
+- type: DomainReady
+  status: 'True'
+  reason: DomainProvisioned
+  message: domain 'corp' exists
+  observed_generation: 1
+  last_transition_time: '2026-01-01T00:00:00Z'
+- type: ConfigProjected
+  status: 'False'
+  reason: WaitingForRollout
+  message: replicas of the previous template still serve
+- type: Ready
+  status: 'False'
+  reason: NotAllReady
+  message: 'ConfigProjected: WaitingForRollout: replicas of the previous template still serve'
+status:
+  accepted:
+    settings:
+      ldap:
+        url: ldaps://ldap.corp.example.org:636
+        bindCredentialsSecretRef:
+          name: corp-ldap-bind
+        suffix: dc=corp,dc=example,dc=org
+        users:
+          treeDN: ou=people,dc=corp,dc=example,dc=org
+        readOnly: true
+    idSources: []
+events:
+- 'Warning IdentityAPIError: login at Keystone: Keystone answered 401'
