@@ -11,8 +11,9 @@ import sys
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+import requests
 import yaml
-from tests.delegation.cloud import Cloud
+from tests.delegation.cloud import Cloud, User
 from tests.real.glance import OpenStackClient, glance
 from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port
@@ -42,6 +43,7 @@ class Deployment:
         self.config = folder / "delegation" / "delegation.conf"
         files = {"svid_cert": "heat.pem", "svid_key": "heat.key", "bundle": "ca.pem"}
         self.svid = {option: str(folder / "delegation" / "dev" / name) for option, name in files.items()}
+        self.svid_options = " ".join(f"--{option.replace('_', '-')} {path}" for option, path in self.svid.items())
         self.variables = client.variables | {
             "PATH": f"{client.program.parent}:{BIN}:{os.environ['PATH']}",
             "MOORAGE_DELEGATION_CONFIG": str(self.config),
@@ -67,13 +69,13 @@ class Deployment:
     def add_endpoint(self, service_id: str, url: str) -> None:
         self.cloud.create("endpoint", service_id=service_id, url=url, interface="public", region_id="RegionOne")
 
-    def run(self, command: str, *, quiet: bool = False) -> str:
+    def run(self, command: str, *, quiet: bool = False, status: int = 0) -> str:
         """Show a command, run it without the caller's OS_* variables, and return its output."""
         if not quiet:
             self.report_progress(f"  $ {command}")
         env = {"HOME": str(self.folder), **self.variables}
         result = subprocess.run(shlex.split(command), cwd=self.folder, env=env, capture_output=True, text=True)
-        if result.returncode:
+        if result.returncode != status:
             raise RuntimeError(f"{command} failed:\n{result.stdout}{result.stderr}")
         return result.stdout
 
@@ -88,16 +90,19 @@ class Deployment:
         options |= {"auth_url": f"http://{self.public_address}/services/image/v3", "token_cache_time": "-1"}
         with glance(self.folder / "glance", options, self.glance_conf) as self.glance_url, self._delegation:
             self.add_endpoint(self.cloud.services["image"], self.glance_url)
-            self.add_endpoint(self.cloud.create("service", type="delegation"), f"http://{self.public_address}")
-            self.report_progress("Start the delegation service with a local CA in place of SPIRE")
-            (self.folder / "password").write_text(PASSWORD)
-            self.run(
-                f"moorage delegation init delegation {self.init_options} --auth-url {self.cloud.url} "
-                f"--password-file password --project-name service --public-address {self.public_address} "
-                f"--internal-address 127.0.0.1:{self.internal_port}"
-            )
-            self.start_delegation()
+            self.deploy_delegation()
             yield
+
+    def deploy_delegation(self) -> None:
+        self.add_endpoint(self.cloud.create("service", type="delegation"), f"http://{self.public_address}")
+        self.report_progress("Start the delegation service with a local CA in place of SPIRE")
+        (self.folder / "password").write_text(PASSWORD)
+        self.run(
+            f"moorage delegation init delegation {self.init_options} --auth-url {self.cloud.url} "
+            f"--password-file password --project-name service --public-address {self.public_address} "
+            f"--internal-address 127.0.0.1:{self.internal_port}"
+        )
+        self.start_delegation()
 
     def start_delegation(self) -> None:
         argv = [*self.delegation_launcher, str(BIN / "moorage"), "delegation", "serve", "--config", str(self.config)]
@@ -105,3 +110,11 @@ class Deployment:
 
     def stop_delegation(self) -> None:
         self._delegation.close()
+
+    def grants(self, user: User) -> list[dict]:
+        """The grants on the user's project."""
+        url = f"http://{self.public_address}/v4/service-grants?project_id={user.project_id}"
+        return requests.get(url, headers={"X-Auth-Token": self.cloud.system_token}).json()["service_grants"]
+
+    def trusts(self, user: User) -> list[dict]:
+        return self.cloud.call("GET", f"/OS-TRUST/trusts?trustor_user_id={user.id}", token=user.token)["trusts"]

@@ -104,7 +104,6 @@ class HeatDeployment(Deployment):
             f"[import_filtering_opts]\nallowed_hosts = [127.0.0.1]\nallowed_ports = [{self.files_port}]\n"
         )
         self.template = TEMPLATE % self.files_port
-        self.svid_options = " ".join(f"--{option.replace('_', '-')} {path}" for option, path in self.svid.items())
 
     @contextlib.contextmanager
     def servers(self) -> Iterator[None]:
@@ -157,14 +156,6 @@ class HeatDeployment(Deployment):
         stack = Stack(self, "web", self.cloud.user("member"))
         stack.create().raise_for_status()
         return stack
-
-    def grants(self, user: User) -> list[dict]:
-        """The grants on the user's project."""
-        url = f"http://{self.public_address}/v4/service-grants?project_id={user.project_id}"
-        return requests.get(url, headers={"X-Auth-Token": self.cloud.system_token}).json()["service_grants"]
-
-    def trusts(self, user: User) -> list[dict]:
-        return self.cloud.call("GET", f"/OS-TRUST/trusts?trustor_user_id={user.id}", token=user.token)["trusts"]
 
     def image_count(self, user: User) -> int:
         url = f"{self.glance_url}/v2/images?limit=1000&owner={user.project_id}"

@@ -99,10 +99,10 @@ def running(
         process.stop()
 
 
-def poll(question: Callable[[], bool], *, what: str, limit: float = 30.0) -> None:
+def poll(question: Callable[[], bool], *, what: str, limit: float = 30.0, interval: float = TICK) -> None:
     """Poll until the check passes, when there is no child process to monitor. Raises TimeoutError."""
     deadline = time.monotonic() + limit
     while not question():
         if time.monotonic() > deadline:
             raise TimeoutError(f"not so after {limit:.0f} s: {what}")
-        time.sleep(TICK)
+        time.sleep(interval)

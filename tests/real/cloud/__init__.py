@@ -1,0 +1,1 @@
+"""Unmodified Nova, Placement, Neutron, Glance, Cinder, Barbican and Heat, on loopback."""
