@@ -15,15 +15,19 @@ VALUE = json.dumps(JWK)
 HELD = "deleted-held-encryption-key"
 
 
-async def test_deleting_the_loser_of_a_conflict_keeps_the_client(env):
+async def test_deleting_the_loser_of_a_conflict_keeps_the_client(tenant_env):
+    env = tenant_env
     await create_ready_client(env)
     owner = await env.status()
-    loser = Key(NAMESPACE, "wiki-copy")
-    await env.create(loser.name, name=KEY.name)
+    copy = Key(NAMESPACE, "wiki-copy")
+    await env.create(copy.name, name=KEY.name)
     restored = {"status": {"clientID": owner["clientID"], "instance": owner["instance"]}}
-    await env.client.patch(KIND.resource, loser, restored, subresource="status")
-    await env.settle(loser)
-    assert (await env.ready_status(loser.name))[0] == "False/Conflict"
+    await env.client.patch(KIND.resource, copy, restored, subresource="status")
+
+    for key in (KEY, copy):
+        await env.settle(key)
+    # Either may lose if both were created within one second.
+    [loser] = [key for key in (KEY, copy) if (await env.ready_status(key.name))[0] == "False/Conflict"]
 
     await env.client.delete(KIND.resource, loser)
     await env.settle(loser)
