@@ -2,7 +2,7 @@
 
 import click
 
-from . import audit, backup, clients, configure, grants, keys, master_key, policy, service, trusts
+from . import audit, backup, check_services, clients, configure, grants, keys, master_key, policy, service, trusts
 
 command = click.Group(
     "delegation",
@@ -11,6 +11,7 @@ command = click.Group(
         service.init,
         service.serve,
         service.check,
+        check_services.check_services,
         service.dev_svid,
         configure.configure,
         clients.client,

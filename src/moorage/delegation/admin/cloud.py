@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Final
+from typing import Final, cast
 from urllib.parse import parse_qsl, urlsplit
 
 from keystoneauth1 import exceptions
+from keystoneauth1.discover import EndpointData
+from keystoneauth1.identity import BaseIdentityPlugin
 from openstack.config.cloud_region import CloudRegion
 
 from moorage.core.errors import InputError, TransportError
@@ -27,6 +29,26 @@ class Cloud:
         if project_id := self._session.get_project_id():
             return project_id
         raise InputError("credentials", "not scoped to a project", "Set OS_PROJECT_NAME, or choose another --os-cloud")
+
+    def token(self) -> str:
+        return str(self._session.get_token())
+
+    def endpoints(self) -> dict[str, list[EndpointData]]:
+        """The catalog by service type, for the login's interface, and for its region if it names one."""
+        catalog = cast("BaseIdentityPlugin", self._session.auth).get_access(self._session).service_catalog
+        interface = self._region.get_interface() or "public"
+        return dict(catalog.get_endpoints_data(interface=interface, region_name=self._region.get_region_name() or None))
+
+    def status_of(self, url: str, token: str) -> int | None:
+        """Send a GET request with another token. Return its status, or None if there is no response."""
+        headers = {"X-Auth-Token": token}
+        try:
+            response = self._session.get(
+                url, headers=headers, authenticated=False, redirect=False, raise_exc=False, allow_reauth=False
+            )
+        except exceptions.ClientException:
+            return None
+        return response.status_code
 
     def is_system_scoped(self) -> bool:
         return bool(self._region.auth.get("system_scope"))

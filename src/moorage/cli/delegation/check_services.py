@@ -1,0 +1,58 @@
+"""`moorage delegation check-services`."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from operator import itemgetter
+from typing import TYPE_CHECKING
+
+import click
+
+from moorage.cli.options import output_option
+from moorage.core.errors import RefusedError
+from moorage.core.printable import printable
+
+from .options import print_records, with_cloud
+
+if TYPE_CHECKING:
+    from moorage.delegation.admin.cloud import Cloud
+
+
+@click.command()
+@click.argument("grantee", help="Client ID or display name of the service whose SVID is used, such as Heat.")
+@click.option("--svid-cert", default="/run/svid/svid.pem", help="Path of that service's X.509-SVID.")
+@click.option("--svid-key", default="/run/svid/svid.key", help="Path of its private key.")
+@click.option("--bundle", default="/run/svid/bundle.pem", help="Path of the trust bundle.")
+@click.option("--skip", multiple=True, metavar="SERVICE", help="Name or type of a service to leave out. Repeatable.")
+@output_option
+@with_cloud
+def check_services(
+    cloud: Cloud, grantee: str, svid_cert: str, svid_key: str, bundle: str, skip: tuple[str, ...], output: str
+) -> None:
+    """Try a delegated token at every service.
+
+    Creates a grant on your project, redeems it with the SVID, sends reads to the endpoints of the catalog, and deletes
+    the grant. Exits with status 1 unless every service works as it does with your own token.
+
+    Example:  moorage delegation check-services Heat --os-cloud member
+    """
+    from moorage.delegation.admin import service_checks
+    from moorage.delegation.admin.trial_token import SvidFiles, trial_token
+
+    with trial_token(cloud, cloud.find_service(grantee), SvidFiles(svid_cert, svid_key, bundle)) as token:
+        results = service_checks.check_services(cloud, token, skip)
+        rows = [asdict(check) | verdict._asdict() for check, verdict in results]
+
+    columns = {name.upper(): itemgetter(name) for name in ("service", "region", "calls", "result", "detail")}
+    print_records(rows, output, columns)
+
+    faults = [row for row in rows if row["fix"]]
+    if output != "json":
+        for row in faults:
+            click.echo("\n" + printable(f"{row['service']} ({row['url']}): {row['fix']}"))
+
+    if faults:
+        names = ", ".join(sorted({row["service"] for row in faults}))
+        raise RefusedError(names, "not ready for delegated tokens", "Fix this before you move any trust")
+    if not any(row["result"] == "ok" for row in rows):
+        raise RefusedError("catalog", "no service was tried", "Check --skip, and your login's region and interface")

@@ -1,0 +1,80 @@
+"""Get a delegated token as a service would, from a grant that is deleted afterwards."""
+
+from __future__ import annotations
+
+import ssl
+from collections.abc import Iterator
+from contextlib import contextmanager
+from datetime import timedelta
+from typing import Final, NamedTuple
+
+from keystoneauth1.exceptions import ClientException
+from keystoneauth1.session import Session
+
+from moorage.core.errors import InputError, RefusedError, TransportError
+from moorage.core.meta import JsonObject
+from moorage.delegation.clients.models import SERVICE_GRANT
+from moorage.delegation.models import utcnow
+
+from .cloud import Cloud
+
+_LIFETIME: Final = 900
+"""Seconds. The grant expires by itself if the command is killed."""
+_TIMEOUT: Final = 60
+
+
+class SvidFiles(NamedTuple):
+    certificate: str
+    key: str
+    bundle: str
+
+
+@contextmanager
+def trial_token(cloud: Cloud, service: JsonObject, svid: SvidFiles) -> Iterator[str]:
+    _check_files(svid)
+
+    request = {
+        "project_id": cloud.project_id(),
+        "grantee_client_id": service["client_id"],
+        "description": "Temporary, for `moorage delegation check-services`",
+    }
+    limit = service["max_grant_lifetime"]
+    if limit is None or limit > 2 * _LIFETIME:  # otherwise the service's own limit applies
+        request["expires_at"] = (utcnow() + timedelta(seconds=_LIFETIME)).isoformat()
+
+    grant = cloud.request("POST", "service-grants", body={"service_grant": request})["service_grant"]
+    try:
+        yield _redeem(cloud, grant, svid)
+    finally:
+        cloud.request("DELETE", "service-grants", grant["id"])
+
+
+def _check_files(svid: SvidFiles) -> None:
+    try:
+        ssl.create_default_context(cafile=svid.bundle).load_cert_chain(svid.certificate, svid.key)
+    except OSError as error:
+        raise InputError(
+            ", ".join(svid),
+            f"cannot be read as an X.509-SVID, its key and a trust bundle ({error.strerror})",
+            "Name the service's PEM files with --svid-cert, --svid-key and --bundle",
+        ) from None
+
+
+def _redeem(cloud: Cloud, grant: JsonObject, svid: SvidFiles) -> str:
+    metadata = cloud.request("GET", "oauth2", grant["domain_id"], ".well-known", "openid-configuration")
+    url = metadata["mtls_endpoint_aliases"]["token_endpoint"]
+    form = {"grant_type": SERVICE_GRANT, "grant_id": grant["id"]}
+
+    session = Session(verify=svid.bundle, cert=(svid.certificate, svid.key), timeout=_TIMEOUT)
+    try:
+        with session.session:
+            response = session.post(url, data=form, redirect=False, raise_exc=False, log=False)
+        body = response.json()
+    except (ClientException, ValueError):
+        fix = "Run this command on one of the service's hosts, with its current SVID and trust bundle"
+        raise TransportError(url, "no response from the delegation service over mutual TLS", fix) from None
+
+    if response.status_code != 200:
+        cause = f"the grant was not redeemed: {body.get('error_description')}"
+        raise RefusedError(url, cause, "Check that the SVID belongs to the named service")
+    return str(body["access_token"])
