@@ -10,9 +10,11 @@
 {{- if and (not (hasKey ($config.delegation | default dict) "cascade_app_cred")) (include "moorage.delegation.cascade" .) }}
 {{- $_ := set $fixed.delegation "cascade_app_cred" true }}
 {{- end }}
-{{- $retention := include "moorage.delegation.retention" . }}
-{{- if and $retention (not (hasKey ($config.delegation | default dict) "audit_retention_days")) }}
-{{- $_ := set $fixed.delegation "audit_retention_days" $retention }}
+{{- range $name, $initial := dict "audit_retention_days" 90 "grace_period" 3600 }}
+{{- $value := include "moorage.delegation.number" (list $ $name $initial) }}
+{{- if and $value (not (hasKey ($config.delegation | default dict) $name)) }}
+{{- $_ := set $fixed.delegation $name $value }}
+{{- end }}
 {{- end }}
 {{- range $section, $options := mergeOverwrite $config $fixed }}
 [{{ $section }}]
@@ -36,12 +38,17 @@ other could disable grants.
 {{- end }}
 {{- end }}
 
-{{- /* The default of audit_retention_days. An existing service keeps its value, so that an upgrade deletes no events. */}}
-{{- define "moorage.delegation.retention" -}}
-{{- $current := lookup "v1" "ConfigMap" .Release.Namespace "moorage-delegation" }}
+{{- /*
+The default of a numeric option, given the context, its name and its value for a new service. An existing service keeps
+its value, so that an upgrade neither deletes audit events nor changes when grants are disabled.
+*/}}
+{{- define "moorage.delegation.number" -}}
+{{- $root := index . 0 }}
+{{- $current := lookup "v1" "ConfigMap" $root.Release.Namespace "moorage-delegation" }}
 {{- if $current }}
-{{- regexFind "(?m)^audit_retention_days = [0-9]+$" (dig "data" "delegation.conf" "" $current) | regexFind "[0-9]+" }}
-{{- else if include "moorage.delegation.new" . }}90
+{{- regexFind (printf "(?m)^%s = [0-9]+$" (index . 1)) (dig "data" "delegation.conf" "" $current) | regexFind "[0-9]+" }}
+{{- else if include "moorage.delegation.new" $root }}
+{{- index . 2 }}
 {{- end }}
 {{- end }}
 

@@ -142,8 +142,11 @@ class DelegationOptions(Section):
     """Enabled grants that one user may give to other users."""
     allow_foreign_domain_target: bool = True
     """Allow delegation on a project outside the user's own domain."""
+    grace_period: Annotated[int, Field(ge=0, le=30 * 86400)] = 0
+    """Seconds for which a grant is only paused after its user loses their roles, is disabled or is deleted, or its
+    project is deleted. Requests are refused meanwhile. 0 disables the grant at once. New installations set 3600."""
     disable_on_grantor_disable: Literal["mark", "check_only"] = "mark"
-    """`mark` disables a suspended user's grants permanently; `check_only` refuses them during the suspension."""
+    """`mark` disables a suspended user's grants after `grace_period`; `check_only` only pauses them."""
     app_cred_grantors: bool = True
     """Allow unrestricted application credentials to create grants."""
     cascade_app_cred: bool = False

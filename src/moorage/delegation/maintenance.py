@@ -14,7 +14,7 @@ from .context import Context
 from .ec2.credentials import purge_orphans
 from .errors import Unavailable
 from .grants.lifecycle import disable_client_grants, disable_expired, purge_disabled
-from .grants.sweep import sweep_grants
+from .grants.sweep import sweep_grants, sweep_paused_grants
 from .models import utcnow
 from .store.base import delete_expired
 from .tokens.rotation import rotate_old_keys
@@ -30,6 +30,7 @@ async def maintain(ctx: Context, *, trust_clock: bool = True) -> None:
         steps += [
             _delete_expired_keys,
             disable_expired,
+            sweep_paused_grants,
             sweep_grants,
             purge_disabled,
             rotate_old_keys,

@@ -50,6 +50,17 @@ DISK_SIZE: Final = Gauge(
 GRANTS_DISABLED: Final = Counter(
     "moorage_delegation_grants_disabled_total", "Grants disabled, by reason.", ["reason"], registry=REGISTRY
 )
+GRANTS_PAUSED: Final = Counter(
+    "moorage_delegation_grants_paused_total",
+    "Grants paused by a change in Keystone, by reason.",
+    ["reason"],
+    registry=REGISTRY,
+)
 ASSERTION_REPLAYS: Final = Counter(
     "moorage_delegation_assertion_replays_total", "JWT-SVIDs refused because they had been used.", registry=REGISTRY
 )
+
+# Prometheus sees no increase in a series that first appears after a burst.
+for _reason in ("role_lost", "grantor_disabled"):
+    GRANTS_DISABLED.labels(_reason)
+    GRANTS_PAUSED.labels(_reason)

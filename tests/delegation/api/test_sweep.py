@@ -31,13 +31,17 @@ async def static(tmp_path):
 
 
 @pytest.mark.e2e
-async def test_only_deletions_disable_an_unused_grant(service, cloud):
+async def test_only_deletions_disable_an_unused_grant_and_only_after_a_day(service, cloud, advance):
     users = {name: cloud.user("member") for name in ("deleted", "homeless", "suspended", "between roles")}
     grants = {name: await service.grant(user) for name, user in users.items()}
     cloud.call("DELETE", f"/users/{users['deleted'].id}")
     cloud.call("DELETE", f"/projects/{users['homeless'].project_id}")
     cloud.update("user", users["suspended"].id, enabled=False)
     users["between roles"].unassign("member")
+    await maintain(service.ctx)
+    assert {await service.state(grant) for grant in grants.values()} == {"enabled"}
+
+    advance(DIRECTORY_GRACE + 1)
     await maintain(service.ctx)
     assert [await service.state(grant) for grant in grants.values()] == [
         "grantor_disabled", "role_lost", "enabled", "enabled",

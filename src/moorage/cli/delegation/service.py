@@ -73,7 +73,7 @@ def _config_options(flags: dict[str, Any], *, dev: bool) -> dict[str, dict[str, 
             "trust_domain": flags["trust_domain"] or "dev.example",
             "workload_api_socket": flags["workload_api_socket"],
         },
-        "delegation": {"cascade_app_cred": "true", "audit_retention_days": 90},
+        "delegation": {"cascade_app_cred": "true", "audit_retention_days": 90, "grace_period": 3600},
     }
 
 
@@ -116,6 +116,12 @@ def check(config_path: Path) -> None:
         click.echo(
             "warning: delegation.audit_retention_days: is not set, so the audit log grows until its disk is full. Set it"
             " to more than the age of your oldest backup, or to 0 if you delete old files yourself",
+            err=True,
+        )
+    if "grace_period" not in config.delegation.model_fields_set:
+        click.echo(
+            "warning: delegation.grace_period: is not set, so removing a role or disabling a user for a moment can disable"
+            " their grants permanently. Set it to 3600 to pause them for an hour first, or to 0 to keep this behavior",
             err=True,
         )
     run(server.check(config, lambda name: click.echo(f"ok: {name}")))

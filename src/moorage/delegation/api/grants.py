@@ -21,7 +21,7 @@ class Grant(models.Grant):
     """A grant as the API returns it."""
 
     paused_reason: PausedReason | None = None
-    """The service's setting that keeps an enabled grant from working. The grant resumes once that is reverted."""
+    """The service's setting or the change in Keystone that keeps an enabled grant from working until it is reverted."""
     grantee_name: str | None = None
     """The service's current display name, even if it is disabled. The ETag does not cover it."""
 
@@ -69,7 +69,7 @@ async def _views(ctx: Context, request: web.Request, grants: Sequence[models.Gra
     clients = await operations.grantee_clients(ctx, grants)
     names = {id: client.policy.display_name for id, client in clients.items() if client}
     return [
-        grant.model_dump(mode="json")
+        grant.model_dump(mode="json", exclude={"loss"})
         | {
             "paused_reason": paused.get(grant.id),
             "grantee_name": names.get(grant.grantee_client_id or ""),

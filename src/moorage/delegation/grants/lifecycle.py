@@ -1,36 +1,83 @@
-"""Check grants against Keystone, and disable or purge those that can no longer be used."""
+"""Check grants against Keystone, and pause, disable or purge those that can no longer be used."""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Collection
+from collections.abc import AsyncIterable, Collection
 from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
+import structlog
+
 from moorage.delegation import metrics
 from moorage.delegation.audit.events import Event
 from moorage.delegation.context import Context
+from moorage.delegation.errors import Unavailable
 from moorage.delegation.identity.models import Access, ImpliedRoles
 from moorage.delegation.models import utcnow
 from moorage.delegation.store.base import Transaction, transact
 
-from .models import DisabledReason, Grant
+from .grace import judge
+from .models import DisabledReason, Grant, Loss
 from .repository import ALL_GRANTS, index
 from .rules import Refusal, check_record, evaluate, permanent
 
+_log = structlog.get_logger(__name__)
+
 
 async def granted_access(ctx: Context, grant: Grant, ceiling: Collection[str]) -> Access | Refusal:
-    """Return the grantor's live access, reduced to what the grant confers. Disable the grant if that is lost."""
-    result: Access | Refusal | None = check_record(grant, time.time())
-    if result is None:
-        result = await _read_access(ctx, grant, ceiling, await ctx.keystone.implied_roles.get())
-        if isinstance(result, Refusal) and result.disable_as:
-            # Disabling cannot be undone, so one response from a lagging replica is not enough.
-            result = await _read_access(ctx, grant, ceiling, await ctx.keystone.implied_roles.refresh())
-    if isinstance(result, Refusal) and result.disable_as and grant.enabled:
-        await disable(ctx, grant, result.disable_as)
-    return result
+    """Return the grantor's live access, reduced to what the grant confers. Pause or disable the grant if it is lost."""
+    if refusal := check_record(grant, time.time()):
+        if refusal.disable_as and grant.enabled:
+            await disable(ctx, grant, refusal.disable_as)
+        return refusal
+
+    result = await _read_access(ctx, grant, ceiling, await ctx.keystone.implied_roles.get())
+    return await _update_state(ctx, grant, ceiling, result, sweeping=False)
+
+
+async def _update_state(
+    ctx: Context, grant: Grant, ceiling: Collection[str], result: Access | Refusal, *, sweeping: bool
+) -> Access | Refusal:
+    """Pause, resume or disable a grant according to what Keystone returned."""
+    grace_period = ctx.config.delegation.grace_period
+    verdict = judge(grant, result, utcnow(), grace_period, sweeping=sweeping)
+    if verdict.disable_as or (verdict.grace_end and verdict.loss != grant.loss):
+        # Disabling cannot be undone, so one response from a lagging replica is not enough.
+        result = await _read_access(ctx, grant, ceiling, await ctx.keystone.implied_roles.refresh())
+        verdict = judge(grant, result, utcnow(), grace_period, sweeping=sweeping)
+
+    if verdict.disable_as:
+        await disable(ctx, grant, verdict.disable_as)
+    elif verdict.loss != grant.loss:
+        await _record_loss(ctx, grant, verdict.loss)
+
+    return replace(result, grace_end=verdict.grace_end) if isinstance(result, Refusal) else result
+
+
+async def _record_loss(ctx: Context, grant: Grant, loss: Loss | None) -> None:
+    """Keep the grant's version, so that its tokens work again when it resumes."""
+
+    async def prepare(transaction: Transaction) -> bool:
+        old = await ctx.grants.get(grant.id, transaction)
+        if old is None or not old.enabled or old.loss != grant.loss:
+            return False
+        await ctx.grants.replace(transaction, old, old.model_copy(update={"loss": loss}))
+        return True
+
+    try:
+        changed = await transact(ctx.store, prepare)
+    except Unavailable as error:  # the live check has decided the request, and the next check writes again
+        ctx.writability.note(error)
+        _log.warning("grant_state_not_stored", grant_id=grant.id, detail=error.detail)
+        return
+
+    if changed and loss is None:
+        _log.info("grant_resumed", grant_id=grant.id)
+    elif changed and loss and grant.loss is None:
+        _log.info("grant_paused", grant_id=grant.id, reason=loss.reason)
+        metrics.GRANTS_PAUSED.labels(loss.reason).inc()
 
 
 async def _read_access(ctx: Context, grant: Grant, ceiling: Collection[str], implied: ImpliedRoles) -> Access | Refusal:
@@ -66,13 +113,28 @@ async def recheck(
     """Check the grants that a change in Keystone may affect, so that users see their state before they are used."""
     hints = {"grantor_user_id": user_id, "project_id": project_id, "domain_id": domain_id}
     prefix = next((index(name, value) for name, value in hints.items() if value), ALL_GRANTS)
-    unaffected: set[object] = set()
-    async for grant in ctx.grants.each(prefix):
+    await check_grants(ctx, ctx.grants.each(prefix), sweeping=False)
+
+
+async def check_grants(ctx: Context, grants: AsyncIterable[Grant], *, sweeping: bool) -> None:
+    """Update the state of grants. If Keystone cannot read a user, check the other users before raising Unavailable."""
+    results: dict[object, Access | Refusal] = {}
+    failures: dict[str, Unavailable] = {}
+    async for grant in grants:
+        if check_record(grant, time.time()) or grant.grantor_user_id in failures:
+            continue
+
+        implied = await ctx.keystone.implied_roles.get()  # ends the loop if all of Keystone is down
         authority = (grant.subject, *grant.role_ids, grant.created_via.app_cred_id)
-        if grant.enabled and authority not in unaffected:
-            result = await granted_access(ctx, grant, ceiling=())
-            if isinstance(result, Access) or not result.disable_as:
-                unaffected.add(authority)
+        try:
+            if authority not in results:
+                results[authority] = await _read_access(ctx, grant, (), implied)
+            await _update_state(ctx, grant, (), results[authority], sweeping=sweeping)
+        except Unavailable as error:
+            failures[grant.grantor_user_id] = error
+
+    if failures:
+        raise next(iter(failures.values()))
 
 
 async def disable_client_grants(ctx: Context, client_id: str, limit: int | None = None) -> None:

@@ -6,13 +6,18 @@ from datetime import datetime
 from typing import Annotated, Literal, Self, TypeAlias
 
 from pydantic import AwareDatetime, Field, computed_field, model_validator
+from pydantic.json_schema import SkipJsonSchema
 
 from moorage.core.meta import JsonObject
 from moorage.delegation.identity.models import Named, UserOnProject
 from moorage.delegation.models import Description, Id, Name, PageQuery, Record, RequestBody, RoleReference
 
 DisabledReason: TypeAlias = Literal["role_lost", "grantor_disabled", "grantee_removed", "revoked", "expired"]
-PausedReason: TypeAlias = Literal["client_disabled", "service_grants_off", "cross_domain_off", "role_above_ceiling"]
+LossReason: TypeAlias = Literal["role_lost", "grantor_disabled", "project_disabled"]
+PausedReason: TypeAlias = Literal[
+    "client_disabled", "service_grants_off", "cross_domain_off", "role_above_ceiling", LossReason
+]
+Missing: TypeAlias = Literal["user", "project"]
 
 
 class ClientGrantee(Record):
@@ -36,6 +41,22 @@ class CreatedVia(Record):
     app_cred_id: str | None = None
 
 
+class Loss(Record):
+    """A loss of the grantor's access that every check has found since it was first noticed."""
+
+    reason: LossReason
+    missing: Missing | None
+    disables: bool
+    """Whether the grant is disabled if the loss outlasts the grace period."""
+    since: datetime
+    confirmed_at: datetime | None = None
+    """When a request or notification first found it. Unset if only the sweep has."""
+
+    @property
+    def cause(self) -> tuple[LossReason, Missing | None, bool]:
+        return self.reason, self.missing, self.disables
+
+
 class Grant(Record):
     id: str
     domain_id: str
@@ -56,6 +77,8 @@ class Grant(Record):
     last_redeemed_at: datetime | None = None
     """Updated at most every five minutes."""
     version: int = 1
+    loss: SkipJsonSchema[Loss | None] = None
+    """The API shows only its reason. Older releases ignore this field, and drop it when they write the record."""
 
     @computed_field  # type: ignore[prop-decorator]
     @property

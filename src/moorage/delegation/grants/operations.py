@@ -37,7 +37,13 @@ async def grantee_clients(ctx: Context, grants: Sequence[Grant]) -> dict[str, Cl
 
 
 async def paused_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
-    """Say by grant ID why a grant's service cannot redeem it. This is never stored, so it follows every edit."""
+    """Return by grant ID why an enabled grant cannot be redeemed. A loss comes first, since it can become permanent."""
+    losses = {grant.id: grant.loss.reason for grant in grants if grant.enabled and grant.loss}
+    return {**await _client_reasons(ctx, grants), **losses}
+
+
+async def _client_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
+    """These are never stored, so they follow every edit of a client."""
     clients = await grantee_clients(ctx, grants)
     held = [
         (grant, client) for grant in grants if grant.enabled and (client := clients.get(grant.grantee_client_id or ""))

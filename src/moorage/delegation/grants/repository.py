@@ -4,6 +4,7 @@ grant/{id}                          the record
 grant-by/{attribute}/{value}/{id}   indexes for lists and lifecycle hooks
 grant-expires/{time}/{id}           enabled grants by expiry
 grant-disabled/{time}/{id}          disabled grants by age
+grant-grace/{id}                    enabled grants in their grace period
 grant-count/...                     quota counters
 grant-deleted/{id}                  kept while tokens of a deleted grant may still be valid
 grant-cleanup/{client id}           deleted clients whose grants are not all marked yet
@@ -26,6 +27,7 @@ from moorage.delegation.store.base import Store, Transaction, iterate
 from .models import Grant
 
 ALL_GRANTS: Final = "grant/"
+IN_GRACE: Final = "grant-grace/"
 _CLEANUP: Final = "grant-cleanup/"
 
 
@@ -62,6 +64,8 @@ def _index_keys(grant: Grant | None) -> set[str]:
     indexed = ("grantor_user_id", "grantee_client_id", "grantee_user_id", "project_id", "domain_id")
     prefixes = {index(name, values[name]) for name in indexed if values[name]}
     prefixes.add(index("domain_id", grant.project_domain_id))
+    if grant.enabled and grant.loss and grant.loss.disables:
+        prefixes.add(IN_GRACE)
     if grant.disabled_at:
         prefixes.add(f"grant-disabled/{int(grant.disabled_at.timestamp()):012}/")
     elif grant.expires_at:
@@ -140,6 +144,13 @@ class GrantRepository:
         transaction = Transaction()
         if grant := await self.get(grant_id, transaction):
             transaction.put(ALL_GRANTS + grant_id, grant.model_copy(update={"last_redeemed_at": now}).to_bytes())
+            await self._store.commit(transaction)
+
+    async def prune_grace_index(self, grant_id: str) -> None:
+        """Delete the entry that a node of an older release leaves behind when it changes or deletes the grant."""
+        key = IN_GRACE + grant_id
+        transaction = Transaction(writes={key: None})
+        if key not in _index_keys(await self.get(grant_id, transaction)):
             await self._store.commit(transaction)
 
     def schedule_client_cleanup(self, transaction: Transaction, client_id: str) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from typing import Final
+from typing import Final, Literal
 
 from moorage.delegation.clients.models import SERVICE_GRANT, Client
 from moorage.delegation.config import DelegationOptions
@@ -15,20 +15,25 @@ from moorage.delegation.identity.models import Access, ImpliedRoles, Named, Role
 from moorage.delegation.models import RoleReference
 from moorage.delegation.roles import effective_roles, expand, resolve_role
 
-from .models import ClientGrantee, DisabledReason, Grant, PausedReason
+from .models import ClientGrantee, DisabledReason, Grant, LossReason, Missing, PausedReason
 
 _MIN_LIFETIME: Final = timedelta(seconds=60)
 
 
 @dataclass(frozen=True, slots=True)
 class Refusal:
-    """Why a grant cannot be used. With `disable_as`, the cause is permanent and is recorded on the grant."""
+    """Why a grant cannot be used. `disable_as` disables it: at once, or with `pause_as` after a grace period."""
 
     cause: str
     disable_as: DisabledReason | None = None
+    pause_as: LossReason | None = None
+    missing: Missing | None = None
+    grace_end: datetime | None = None
 
     def error(self) -> ApiError:
         fix = "the grantor must create a new grant" if self.disable_as else "it works again once that is reverted"
+        if self.grace_end:
+            fix = f"it is only paused, and works again if that is reverted before {self.grace_end.isoformat()}"
         if self.cause == "role_above_ceiling":
             fix = "the service may hold none of its roles; it works again once an administrator raises the ceiling"
         return ApiError(403, "grant_disabled", f"the grant is disabled ({self.cause}); {fix}")
@@ -36,6 +41,14 @@ class Refusal:
 
 def permanent(reason: DisabledReason) -> Refusal:
     return Refusal(reason, reason)
+
+
+def _lost(reason: Literal["role_lost", "grantor_disabled"], missing: Missing | None = None) -> Refusal:
+    return Refusal(reason, disable_as=reason, pause_as=reason, missing=missing)
+
+
+def _suspended(reason: LossReason) -> Refusal:
+    return Refusal(reason, pause_as=reason)
 
 
 def check_not_delegated(caller: Caller, options: DelegationOptions) -> None:
@@ -124,18 +137,19 @@ def evaluate(
 ) -> Roles | Refusal:
     """Return the roles that a grant confers, given the grantor's live access."""
     if access.user is None or access.user_domain is None:
-        return permanent("grantor_disabled")
+        return _lost("grantor_disabled", missing="user")
     if not (access.user.enabled and access.user_domain.enabled):
-        return Refusal("grantor_disabled", "grantor_disabled" if options.disable_on_grantor_disable == "mark" else None)
+        disables = options.disable_on_grantor_disable == "mark"
+        return _lost("grantor_disabled") if disables else _suspended("grantor_disabled")
     if access.project is None or access.project_domain is None:
-        return permanent("role_lost")
+        return _lost("role_lost", missing="project")
     if not access.enabled:
-        return Refusal("project_disabled")
+        return _suspended("project_disabled")
     if not options.allow_foreign_domain_target and grant.project_domain_id != grant.domain_id:
         return Refusal("foreign_domain")
     held = effective_roles(expand(grant.role_ids, implied), access.roles, ())
     if not held:
-        return permanent("role_lost")
+        return _lost("role_lost")
     return effective_roles(held, held, ceiling) or Refusal("role_above_ceiling")
 
 

@@ -1,76 +1,63 @@
-"""Disable the grants of deleted users and projects, which no redemption may ever check again.
+"""Check grants that no request may check: those of deleted users and projects, and those in their grace period.
 
-meta/grant_sweep          the last grant checked and when the next batch is due, shared by all nodes
-user-missing/{user id}    since when a directory user has been missing
+meta/grant_sweep   the last grant checked and when the next batch is due, shared by all nodes
+meta/grace_sweep   the same for the grants in their grace period
 """
 
 from __future__ import annotations
 
-import re
 import time
+from collections.abc import AsyncIterator
 from typing import Final
-from urllib.parse import quote
 
 from moorage.delegation.context import Context
-from moorage.delegation.identity.models import UserOnProject
 from moorage.delegation.store.base import Transaction, transact
 
-from .lifecycle import granted_access
-from .repository import ALL_GRANTS
+from .grace import MISSING_GRACE
+from .lifecycle import check_grants
+from .models import Grant
+from .repository import ALL_GRANTS, IN_GRACE
 
 BATCH_INTERVAL: Final = 40
 """Seconds. Just below the interval of maintenance, so that one node sweeps in every round and more nodes add no load."""
 PASS_INTERVAL: Final = 3600
-DIRECTORY_GRACE: Final = 86400
-"""A misconfigured directory hides users, and a disabled grant cannot be enabled again."""
-_CURSOR: Final = "meta/grant_sweep"
-_LOCAL_USER_ID: Final = re.compile(r"[0-9a-f]{32}")
+DIRECTORY_GRACE: Final = MISSING_GRACE
+_GRACE_BATCH_SIZE: Final = 100
 
 
 async def sweep_grants(ctx: Context) -> None:
     """Check the next batch. Those that an outage skips are checked in the next pass."""
-    deleted: dict[UserOnProject, bool] = {}
-    for grant in await ctx.grants.get_many(await _claim_batch(ctx)):
-        if not grant.enabled:
-            continue
-        if grant.subject not in deleted:
-            deleted[grant.subject] = await _is_deleted(ctx, grant.subject)
-        if deleted[grant.subject]:
-            await granted_access(ctx, grant, ceiling=())  # reads again, and disables it with the usual reason
+    ids = await _claim_batch(ctx, "meta/grant_sweep", ALL_GRANTS, ctx.config.delegation.sweep_batch_size, PASS_INTERVAL)
+    await check_grants(ctx, _read_each(ctx, ids), sweeping=True)
 
 
-async def _claim_batch(ctx: Context) -> list[str]:
-    size = ctx.config.delegation.sweep_batch_size
+async def sweep_paused_grants(ctx: Context) -> None:
+    """Notice the end of a loss even if the grant is not used. Otherwise a later loss would look like the same one."""
+    ids = await _claim_batch(ctx, "meta/grace_sweep", IN_GRACE, _GRACE_BATCH_SIZE, BATCH_INTERVAL)
+    for grant_id in ids:
+        await ctx.grants.prune_grace_index(grant_id)
 
+    await check_grants(ctx, _read_each(ctx, ids), sweeping=True)
+
+
+async def _read_each(ctx: Context, ids: list[str]) -> AsyncIterator[Grant]:
+    """Read each grant just before its check, because a request may resume it while the batch runs."""
+    for grant_id in ids:
+        if grant := await ctx.grants.get(grant_id):
+            yield grant
+
+
+async def _claim_batch(ctx: Context, cursor: str, prefix: str, size: int, pass_interval: int) -> list[str]:
     async def prepare(transaction: Transaction) -> list[str]:
-        [entry] = await ctx.store.get(_CURSOR)
+        [entry] = await ctx.store.get(cursor)
         due, _, after = entry.value.decode().partition(" ") if entry else ("0", "", "")
         if time.time() < int(due):
             return []
-        ids = await ctx.grants.ids([ALL_GRANTS], after=after, limit=size, reverse=False)
-        wait, last = (BATCH_INTERVAL, ids[-1]) if len(ids) == size else (PASS_INTERVAL, "")
+        ids = await ctx.grants.ids([prefix], after=after, limit=size, reverse=False)
+        wait, last = (BATCH_INTERVAL, ids[-1]) if len(ids) == size else (pass_interval, "")
         if ids or after:
-            transaction.expect(_CURSOR, entry)
-            transaction.put(_CURSOR, f"{int(time.time()) + wait} {last}".encode())
+            transaction.expect(cursor, entry)
+            transaction.put(cursor, f"{int(time.time()) + wait} {last}".encode())
         return ids
 
     return await transact(ctx.store, prepare) if size else []
-
-
-async def _is_deleted(ctx: Context, subject: UserOnProject) -> bool:
-    access = await ctx.keystone.access(subject)
-    if access.project is None or access.user_domain is None:
-        return True
-    if _LOCAL_USER_ID.fullmatch(subject.user_id):
-        return access.user is None
-    key, transaction, now = f"user-missing/{quote(subject.user_id, safe='')}", Transaction(), int(time.time())
-    [missing] = await ctx.store.get(key)
-    if access.user is None and missing:
-        return now - int(missing.value) >= DIRECTORY_GRACE
-    if access.user is None:
-        transaction.put(key, b"%d" % now, keep_until=now + 90 * DIRECTORY_GRACE)
-    elif missing:
-        transaction.delete(key)
-    if transaction.writes:
-        await ctx.store.commit(transaction)
-    return False

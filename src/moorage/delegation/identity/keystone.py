@@ -168,8 +168,9 @@ class Keystone:
                 try:
                     body = await self.client.call("GET", f"{collection}/{quoted(object_id)}")
                 except NotFound as error:
-                    # Keystone names the missing ID. Any other 404 comes from something like a proxy without a route.
-                    if object_id in error.why:
+                    # Keystone names the missing ID, or for a directory user the ID in the directory. Any other 404
+                    # comes from something like a proxy without a route.
+                    if object_id in error.why or (error.is_keystones and f"Could not find {member}:" in error.why):
                         return None
                     raise
                 return model.model_validate(body.get(member))

@@ -1,0 +1,55 @@
+"""Decide how long a grant stays paused after its grantor lost access, before it is disabled permanently."""
+
+from __future__ import annotations
+
+import re
+from datetime import datetime, timedelta
+from typing import Final, NamedTuple
+
+from moorage.delegation.identity.models import Access
+
+from .models import DisabledReason, Grant, Loss
+from .rules import Refusal
+
+MISSING_GRACE: Final = 86400
+"""Seconds. A misconfigured directory or an older Keystone database hides users and projects that still exist."""
+_LOCAL_USER_ID: Final = re.compile(r"[0-9a-f]{32}")
+
+
+class Verdict(NamedTuple):
+    """The state of a grant after a check. The default is a grant that is neither paused nor disabled."""
+
+    loss: Loss | None = None
+    grace_end: datetime | None = None
+    disable_as: DisabledReason | None = None
+
+
+def judge(grant: Grant, result: Access | Refusal, now: datetime, grace_period: int, *, sweeping: bool) -> Verdict:
+    """`sweeping` marks a check that no request or notification caused. It pauses a grant only if something is missing."""
+    if isinstance(result, Access) or (sweeping and not (grant.loss or result.missing)):
+        return Verdict()
+
+    if result.pause_as is None:
+        return Verdict() if sweeping else Verdict(disable_as=result.disable_as)
+
+    loss = Loss(reason=result.pause_as, missing=result.missing, disables=bool(result.disable_as), since=now)
+    if grant.loss and grant.loss.cause == loss.cause:  # another cause starts a grace period of its own
+        loss = grant.loss
+    if not (sweeping or loss.confirmed_at):
+        loss = loss.model_copy(update={"confirmed_at": now})
+
+    if not loss.disables:
+        return Verdict(loss)
+
+    end = _grace_end(grant, loss, grace_period)
+    return Verdict(loss, end) if now < end else Verdict(disable_as=result.disable_as)
+
+
+def _grace_end(grant: Grant, loss: Loss, grace_period: int) -> datetime:
+    """The time from which a check that still finds the loss disables the grant."""
+    latest = loss.since + timedelta(seconds=max(grace_period, MISSING_GRACE))
+    missing_in_directory = loss.missing == "user" and not _LOCAL_USER_ID.fullmatch(grant.grantor_user_id)
+    if loss.confirmed_at is None or missing_in_directory:
+        return latest
+
+    return min(latest, loss.confirmed_at + timedelta(seconds=grace_period))
