@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import configparser
 import contextlib
 import json
 import sys
@@ -144,6 +145,14 @@ class HeatDeployment(Deployment):
         for snippet in json.loads(self.run(f"moorage delegation configure heat {self.svid_options} -o json")):
             if snippet["target"] == "shell":
                 self.run(" ".join(snippet["text"].replace("\\\n", "").split()) + " --os-cloud admin")
+            elif snippet["target"] == "api-paste.ini":
+                paste = configparser.ConfigParser(interpolation=None)
+                paste.read(self.heat.venv / "etc/heat/api-paste.ini")
+                paste.read_string(snippet["text"])
+                with (self.heat.folder / "api-paste.ini").open("w") as file:
+                    paste.write(file)
+
+                self.heat.configure("3-paste", section("paste_deploy", {"api_paste_config": file.name}))
             else:
                 self.heat.configure("3-grants", snippet["text"])
 

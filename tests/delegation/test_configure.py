@@ -24,17 +24,60 @@ def run(tmp_path):
     return run
 
 
-def authtoken(snippets):
+def merged(snippets, suffix=".conf"):
     parser = configparser.ConfigParser(interpolation=None, strict=False)
     for snippet in snippets:
-        if snippet["target"].endswith(".conf"):
+        if snippet["target"].endswith(suffix):
             parser.read_string(snippet["text"])
-    return parser["keystone_authtoken"]
+    return parser
+
+
+def authtoken(snippets):
+    return merged(snippets)["keystone_authtoken"]
+
+
+@pytest.mark.parametrize(
+    ("words", "paste_file", "types"),
+    [
+        ("nova", "api-paste.ini", {"compute"}),
+        ("trove", "api-paste.ini", {"database"}),
+        ("cinder", "api-paste.ini", {"block-storage", "volumev3"}),
+        ("heat", "api-paste.ini", {"orchestration", "cloudformation"}),
+        ("glance", "glance-api-paste.ini", {"image"}),
+        ("barbican", "barbican-api-paste.ini", {"key-manager"}),
+        ("billing --service-type invoices", "api-paste.ini", {"invoices"}),
+    ],
+)
+def test_default_route_is_the_filter(run, words, paste_file, types):
+    snippets = run(*words.split())
+    conf = merged(snippets)
+
+    assert merged(snippets, paste_file)["filter:authtoken"]["paste.filter_factory"].startswith("moorage_auth.")
+    assert types <= set(conf["delegation_auth"]["service_types"].split(","))
+    assert "keystone_authtoken" not in conf
+    assert "900 seconds" in str(snippets)
+    assert "#resolve_tokens = true" in str(snippets)
+
+
+@pytest.mark.parametrize("service", ["aodh", "mistral", "ironic", "magnum", "octavia", "zaqar"])
+def test_service_that_cannot_load_the_filter_gets_the_facade(run, service):
+    snippets = run(service)
+
+    assert "/services/" in authtoken(snippets)["auth_url"]
+    assert "availability" in str(snippets)
+
+
+def test_placement_needs_no_change(run):
+    assert merged(run("placement")).sections() == []
+
+
+def test_cinder_names_the_field_of_its_resource(run):
+    assert "spec.delegation.publicEndpoint" in str(run("cinder"))
 
 
 @pytest.mark.parametrize("service", SERVICE_TYPES)
 def test_snippets_parse_and_name_the_service_type(run, service):
-    snippets = run(service)
+    snippets = run(service, "--route", "facade")
     assert authtoken(snippets)["auth_url"].endswith(f"/services/{SERVICE_TYPES[service]}/v3")
     for snippet in snippets:
         if snippet["text"].startswith("moorage delegation client create"):
@@ -44,11 +87,19 @@ def test_snippets_parse_and_name_the_service_type(run, service):
 
 
 def test_services_never_share_a_cache_secret(run):
-    assert len({authtoken(run("cinder"))["memcache_secret_key"] for _ in range(2)}) == 2
+    assert len({authtoken(run("cinder", "--route", "facade"))["memcache_secret_key"] for _ in range(2)}) == 2
 
 
 @pytest.mark.parametrize(
-    "words", [("../other",), ("heat", "--spiffe-id", "spiffe://a/$(id)"), ("heat", "--svid-cert", "a\n[DEFAULT]")]
+    "words",
+    [
+        ("../other",),
+        ("nvoa",),
+        ("keystone",),
+        ("nova", "--service-type", "a\nb"),
+        ("heat", "--spiffe-id", "spiffe://a/$(id)"),
+        ("heat", "--svid-cert", "a\n[DEFAULT]"),
+    ],
 )
 def test_unsafe_input_is_refused(run, words):
     with pytest.raises(InputError):

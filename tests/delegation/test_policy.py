@@ -40,7 +40,7 @@ CASES = {
     "actor only": (Caller(AuthType.SERVICE_GRANT, user_id="x", project_id="p", client_id="heat"), TARGET, set()),
     "resolver": (Caller(AuthType.SVID, is_resolver=True), TARGET, grant("show")),
     "project manager": (user("Manager", project_id="p"), TARGET, MANAGE),
-    "other project's admin": (user("admin", project_id="q"), TARGET, VALIDATE),
+    "other project's admin": (user("admin", project_id="q"), TARGET, VALIDATE | {"project:read"}),
     "grantor's domain manager": (user("manager", domain_id="d"), TARGET, MANAGE | READ_CLIENTS),
     "project's domain manager": (user("manager", domain_id="e"), TARGET, MANAGE | READ_CLIENTS),
     "other domain's manager": (user("manager", domain_id="f"), TARGET, set()),

@@ -95,7 +95,7 @@ async def serve(ctx: Context) -> AsyncIterator[list[asyncio.Task[None]]]:
             await asyncio.gather(*tasks, return_exceptions=True)
 
 
-async def check(config: Config, passed: Callable[[str], None]) -> None:
+async def check(config: Config, passed: Callable[[str], None], warn: Callable[[str], None] = _log.warning) -> None:
     """Test every dependency without listening, and raise at the first failure."""
     async with open_context(config) as ctx:
         await ctx.rollback.check()
@@ -105,6 +105,8 @@ async def check(config: Config, passed: Callable[[str], None]) -> None:
         passed("server certificates")
         await check_account(ctx.keystone.client)
         passed("Keystone account")
+        if warning := await ctx.keystone.endpoint_filter.warning():
+            warn(warning)
         await ctx.policy.allows("delegatable_service:list", Caller(AuthType.PLAIN), {})
         passed("policy")
         if config.notifications.transport_url_file:

@@ -21,6 +21,14 @@ pytestmark = pytest.mark.usefixtures("frozen")
 BASE = "https://delegation.example.test"
 KEYS = {name: ECKey.generate_key("P-256", {"kid": name}) for name in ("a", "b", "next")}
 JWKS, REVOCATIONS = "/v4/oauth2/a/jwks", "/v4/oauth2/a/jwks/revocation"
+CATALOG = "/v3/auth/tokens"
+SERVICES = [
+    {
+        "id": "s",
+        "type": "image",
+        "endpoints": [{"id": "e", "interface": "public", "url": "https://glance.example.test"}],
+    }
+]
 ON_BEHALF_OF = {"auth_method": "on_behalf_of", "actor_client_id": "heat", "root_jti": "root", "auth_time": 1}
 GRANT = {
     "enabled": True,
@@ -88,7 +96,7 @@ def build(peer):
     user = {"id": "from-keystone", "name": "nova", "domain": {"id": "default", "name": "Default"}}
     expiry = (datetime.now(UTC) + timedelta(days=1)).isoformat()
     token = {"methods": ["password"], "user": user, "roles": [{"id": "s", "name": "service"}], "expires_at": expiry}
-    peer.routes["/v3/auth/tokens"] = 200, {"token": token}, ("X-Subject-Token", "fernet")
+    peer.routes["/v3/auth/tokens"] = 200, {"token": token | {"catalog": SERVICES}}, ("X-Subject-Token", "fernet")
     return functools.partial(
         protect,
         filter_factory,
@@ -120,7 +128,45 @@ def test_one_filter_serves_every_domain_and_both_headers_offline(build, peer):
         }
         for headers in ({"X-Auth-Token": token}, {"Authorization": f"bearer {token}"}):
             assert expected.items() <= call(headers=headers).json.items()
-    assert len(peer.requests) == 4
+    assert len(peer.requests) == 5
+
+
+def test_catalog_is_fetched_once_per_user_and_project(build, peer):
+    call = build()
+    other_user = {"sub": "bob", "openstack_context.user_id": "bob"}
+    other_project = {"openstack_context.project_id": "q", "delegation_context.delegated_project_id": "q"}
+
+    for changes, fetches in [({}, 1), ({"jti": "renewed"}, 1), (other_user, 2), (other_project, 3), ({}, 3)]:
+        assert "glance.example.test" in call(forge(changes)).json["X-Service-Catalog"]
+        assert len(peer.received(CATALOG)) == fetches
+
+
+def test_catalog_can_be_turned_off(build, peer):
+    assert "X-Service-Catalog" not in build(include_service_catalog=False)(forge()).json
+    assert not peer.received(CATALOG)
+
+
+def test_revoked_token_does_not_block_the_users_other_tokens(build, peer):
+    call = build()
+    peer.routes[CATALOG] = 404, {"error": {"error": "not_found"}}
+    assert call(forge()).status_code == 401
+
+    peer.routes[CATALOG] = 200, {"token": {"catalog": SERVICES}}
+    assert call(forge({"jti": "other"})).status_code == 200
+
+
+@pytest.mark.parametrize("delay", [False, True])
+def test_outage_is_retryable_and_spares_keystone_tokens(build, peer, delay):
+    call = build(delay_auth_decision=delay, delegation_endpoint=f"{peer.url}/down")
+    peer.routes[f"/down{JWKS}"] = 503, {}
+
+    assert call("fernet").json["X-User-Id"] == "from-keystone"
+    assert not [path for path, _ in peer.requests if path.startswith("/down")]
+
+    response = call(forge())
+    assert response.status_code == 503
+    assert response.headers["Retry-After"] == "2"
+    assert "delegation service" in response.json["error"]["message"]
 
 
 def test_accepts_on_behalf_of_and_human_grantees(build):
@@ -216,7 +262,7 @@ def test_identity_headers_from_the_caller_are_removed(build, peer, kind):
 
 @pytest.mark.case("T76")
 @pytest.mark.parametrize("failure", [(503, {}), (200, {}), (200, "not an object")])
-@pytest.mark.parametrize(("path", "max_age"), [(JWKS, 300), (REVOCATIONS, 60)])
+@pytest.mark.parametrize(("path", "max_age"), [(JWKS, 300), (REVOCATIONS, 60), (CATALOG, 60)])
 def test_never_uses_a_stale_document(build, peer, frozen, path, max_age, failure):
     call, token = build(), forge()
     assert call(token).status_code == 200

@@ -82,7 +82,8 @@ async def test_a_grant_from_another_domain_works_until_it_is_deleted(service, ro
     for name in ROUTES:
         assert expected.items() <= seen[name].items()
     assert seen["offline"]["X-Actor-Id"] == HEAT
-    assert f"{service.public}/v3" in seen["resolve_tokens"]["X-Service-Catalog"]
+    for name in ("offline", "resolve_grants", "resolve_tokens"):
+        assert f"{service.public}/v3" in seen[name]["X-Service-Catalog"]
 
     user.unassign("operator")
     seen = await accepting(routes, token)

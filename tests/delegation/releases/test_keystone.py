@@ -1,6 +1,7 @@
 """The delegation service beside each supported Keystone, with the shipped policy overrides."""
 
 import pytest
+from tests.delegation.catalogs import assert_catalogs_match_keystones
 from tests.delegation.cloud import User, running_cloud
 from tests.delegation.harness import HEAT, running_service
 from tests.delegation.subjects import assert_concurrent_reads_agree, varied_subjects
@@ -52,6 +53,10 @@ async def test_check_passes(service, release, cloud):
     passed = []
     await check(service.ctx.config, passed.append)
     assert "Keystone account" in passed
+
+
+async def test_catalog_follows_the_endpoint_filter(service):
+    await assert_catalogs_match_keystones(service)
 
 
 async def test_local_user_delegates(service, cloud):

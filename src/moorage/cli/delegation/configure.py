@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import click
 
@@ -15,6 +15,13 @@ from .options import config_option
 
 @click.command()
 @click.argument("service", help="Name of an OpenStack service, such as heat, aodh, mistral, glance, cinder or nova.")
+@click.option(
+    "--route",
+    type=click.Choice(["filter", "facade"]),
+    default="filter",
+    help="How the service accepts delegated tokens. A service that cannot use the filter gets the facade.",
+)
+@click.option("--service-type", help="The service's type in the catalog. Default: its official type and aliases.")
 @click.option("--spiffe-id", help="The service's SPIFFE ID. Default: spiffe://TRUST_DOMAIN/service/SERVICE.")
 @click.option("--svid-cert", default="/run/svid/svid.pem", help="Path of the X.509-SVID on the service's hosts.")
 @click.option("--svid-key", default="/run/svid/svid.key", help="Path of its private key.")
@@ -22,10 +29,19 @@ from .options import config_option
 @click.option("--workload-api-socket", help="Workload API address, for a service that can use it instead of files.")
 @config_option
 @output_option
-def configure(service: str, spiffe_id: str | None, config_path: Path, output: str, **source: Any) -> None:
+def configure(
+    service: str,
+    spiffe_id: str | None,
+    config_path: Path,
+    output: str,
+    route: Literal["filter", "facade"] = "filter",
+    service_type: str | None = None,
+    **source: Any,
+) -> None:
     """Print the configuration for an OpenStack service.
 
-    The output has snippets for its files and its registration command. Nothing is changed. Each run generates a new cache secret, so keep the output private.
+    The output has snippets for its files and its registration command. Nothing is changed. For the facade, each run
+    generates a new cache secret, so keep the output private.
 
     Example:  moorage delegation configure heat --config delegation.conf
     """
@@ -34,7 +50,7 @@ def configure(service: str, spiffe_id: str | None, config_path: Path, output: st
 
     config, service = load_config(config_path), service.lower()
     svid = Svid(spiffe_id or f"spiffe://{config.spiffe.trust_domain}/service/{service}", **source)
-    found = snippets(service, config, svid)
+    found = snippets(service, config, svid, route, service_type)
     if output == "json":
         print_json([snippet._asdict() for snippet in found])
     else:

@@ -124,7 +124,11 @@ def check(config_path: Path) -> None:
             " their grants permanently. Set it to 3600 to pause them for an hour first, or to 0 to keep this behavior",
             err=True,
         )
-    run(server.check(config, lambda name: click.echo(f"ok: {name}")))
+    run(
+        server.check(
+            config, lambda name: click.echo(f"ok: {name}"), lambda text: click.echo(f"warning: {text}", err=True)
+        )
+    )
 
 
 @click.command()

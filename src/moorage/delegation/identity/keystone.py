@@ -39,6 +39,7 @@ from .models import (
     User,
     UserOnProject,
 )
+from .projects import EndpointFilter, Projects
 from .reads import Cached, SharedReads
 
 M = TypeVar("M", bound=Record)
@@ -56,6 +57,8 @@ class Keystone:
         self.implied_roles = Cached(self._implied_roles, max_age=60)
         self.services = Cached(lambda: self._pages(Service, "services", {}), max_age=60)
         self.endpoints = Cached(lambda: self._pages(Endpoint, "endpoints", {}), max_age=60)
+        self.endpoint_filter = EndpointFilter(client, self._request)
+        self.projects = Projects(client, self._request)
 
     async def access(self, subject: UserOnProject) -> Access:
         """Read a user's live access in four concurrent requests, or five if the project is in another domain.

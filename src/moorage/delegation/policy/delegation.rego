@@ -58,6 +58,8 @@ permitted contains "service_grant:create" if grantor
 
 permitted contains "service_grant:show" if credentials.is_resolver
 
+permitted contains "project:read" if has_role({"admin"})
+
 permitted contains "token:validate" if has_role({"service", "admin"})
 
 permitted contains "token:validate" if credentials.user_id == target.user_id

@@ -28,6 +28,7 @@ ACTIONS: Final = {
     "oauth2_client:create": "rule:system_admin",
     "oauth2_client:update": "rule:system_admin",
     "oauth2_client:delete": "rule:system_admin",
+    "project:read": "role:admin",
     "signing_key:ensure": "rule:system_admin",
     "signing_key:rotate": "rule:system_admin",
     "token:validate": "role:service or role:admin or rule:system_reader or user_id:%(user_id)s",

@@ -39,13 +39,14 @@ class _LruTable(Generic[T]):
 class Cache(Generic[T]):
     """Concurrent misses share one load. Failures are kept apart, so that invented keys cannot evict real entries."""
 
-    def __init__(self, load: Callable[[str], T], size: int = 1024) -> None:
+    def __init__(self, load: Callable[..., T], size: int = 1024) -> None:
         self._load = load
         self._values: _LruTable[T] = _LruTable(size)
         self._failures: _LruTable[tuple[type[Exception], str]] = _LruTable(size)
         self._locks = [threading.Lock() for _ in range(64)]
 
-    def get(self, key: str, max_age: float) -> T:
+    def get(self, key: str, max_age: float, *arguments: object) -> T:
+        """On a miss, call `load(key, *arguments)`."""
         if (value := self._values.get(key, max_age)) is not None:
             return value
         with self._locks[hash(key) % len(self._locks)]:
@@ -56,7 +57,7 @@ class Cache(Generic[T]):
                 raise kind(message)
             started = monotonic()
             try:
-                value = self._load(key)
+                value = self._load(key, *arguments)
             except (TokenRejected, Unavailable) as error:
                 self._failures.put(key, (type(error), str(error)), monotonic())
                 raise

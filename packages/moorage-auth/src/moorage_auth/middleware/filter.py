@@ -14,6 +14,8 @@ from keystonemiddleware import auth_token
 from moorage_auth.exceptions import TokenRejected, Unavailable
 from moorage_auth.transport import Json, Transport
 
+from .cache import FAILURE_SECONDS
+from .catalogs import Catalogs
 from .claims import v3_token
 from .issuers import Issuers
 from .options import read_options
@@ -45,6 +47,7 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
             require_project_domain_match=options["require_project_domain_match"],
             clock_skew=options["clock_skew"],
         )
+        self._catalogs = Catalogs(transport)
         self._resolver = Resolver(transport, options["resolver_cache_time"])
         self._resolve_grants = options["resolve_grants"]
         self._resolve_tokens = options["resolve_tokens"]
@@ -71,14 +74,23 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
             raise auth_token.InvalidToken("Token authorization failed") from None
         except Unavailable as error:
             self.log.error("Cannot validate a delegated token: %s", error)
-            if self._delay_auth_decision:
-                raise auth_token.InvalidToken("Token authorization failed") from None
-            raise webob.exc.HTTPServiceUnavailable("The delegation service is temporarily unavailable.") from None
+            # Also with delay_auth_decision, which Glance and Swift set: their 401 would look like a revoked grant.
+            raise _outage_response(error) from None
         return {"token": body} if body else super().fetch_token(token, allow_expired=allow_expired)
 
     def _validate_delegated(self, token: str, allow_expired: bool) -> Json | None:
         if (claims := self._validator.validate(token, allow_expired=allow_expired)) is None:
             return None
+
+        body = self._describe(token, claims)
+        if not self._include_service_catalog:
+            body.pop("catalog", None)
+        elif "catalog" not in body:
+            body["catalog"] = self._catalogs.get(token, claims)
+
+        return body
+
+    def _describe(self, token: str, claims: Json) -> Json:
         if claims["exp"] <= time.time():
             return self._check_expired(token, claims)
         if self._resolve_grants:
@@ -96,6 +108,15 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
             raise
         except ClientException as error:
             raise Unavailable(f"Cannot log in with this service's account: {error}") from None
+
+
+def _outage_response(error: Unavailable) -> webob.exc.HTTPServiceUnavailable:
+    message = "The delegation service is temporarily unavailable. Only delegated tokens are affected; retry later."
+    return webob.exc.HTTPServiceUnavailable(
+        json_body={"error": {"code": 503, "title": "Service Unavailable", "message": message}},
+        content_type="application/json",
+        headers={"Retry-After": str(max(error.retry_after, FAILURE_SECONDS))},
+    )
 
 
 def _actor_headers(delegation: Json) -> dict[str, str]:

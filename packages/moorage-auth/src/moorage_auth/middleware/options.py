@@ -26,7 +26,7 @@ OPTIONS: list[cfg.Opt] = [
     cfg.StrOpt("keyfile", help="Private key for certfile."),
     cfg.IntOpt("timeout", default=5, min=1, help="Seconds allowed per request."),
     cfg.BoolOpt("resolve_grants", default=False, help="Check each token against its grant on the internal listener."),
-    cfg.BoolOpt("resolve_tokens", default=False, help="Check live roles and revocation, and fetch the catalog."),
+    cfg.BoolOpt("resolve_tokens", default=False, help="Check live roles and revocation for each token."),
     cfg.IntOpt("resolver_cache_time", default=10, min=0, max=900, help="Seconds to cache a resolved grant or token."),
 ]
 

@@ -1,6 +1,7 @@
 """Fill in the configuration with which an OpenStack service accepts delegated tokens or acts for users.
 
-A template consists of parts, each of which starts with a line `### TARGET: DESCRIPTION`.
+A template consists of parts, each of which starts with a line `### TARGET: DESCRIPTION`. A service's own
+template includes that of the chosen route as `$accept_tokens`, or as `$accept_options` to continue its current part.
 """
 
 from __future__ import annotations
@@ -10,17 +11,22 @@ import secrets
 from dataclasses import dataclass
 from importlib.resources import files
 from string import Template
-from typing import Final, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from moorage.core.errors import InputError
 from moorage.delegation.config import Config
 from moorage.delegation.spiffe.ids import parse_id
 
-SERVICE_TYPES: Final = {
-    "aodh": "alarming", "barbican": "key-manager", "cinder": "block-storage", "designate": "dns", "glance": "image",
-    "heat": "orchestration", "manila": "shared-file-system", "mistral": "workflowv2", "neutron": "network",
-    "nova": "compute", "octavia": "load-balancer", "swift": "object-store",
-}  # fmt: skip
+from .services import CONF_FILES, FACADE_REASONS, PASTE_FILES, SERVICE_TYPES, catalog_types
+
+__all__ = ["SERVICE_TYPES", "Snippet", "Svid", "snippets"]
+
+_FACADE_NOTE: Final = """\
+# The facade validates every token, so the delegation service needs the same availability as Keystone.
+# While it is down, this API fails for all users. A revoked token works for up to token_cache_time seconds."""
+_REVOCATION_NOTE: Final = """\
+# A revoked delegated token can work until it expires: up to {} seconds ([delegation] service_token_lifetime).
+# The next option shortens that to 10 seconds, by checking each token in use with the delegation service that often."""
 _HEADING: Final = re.compile(r"^### (\S+): (.*)\n", re.MULTILINE)
 _PLAIN_VALUE: Final = re.compile(r"[\w@%+=:,./-]+")
 """Needs no quoting in a shell or in oslo.config."""
@@ -45,26 +51,51 @@ class Svid:
     workload_api_socket: str | None = None
 
 
-def snippets(service: str, config: Config, svid: Svid) -> list[Snippet]:
-    if service not in SERVICE_TYPES:
-        raise InputError(service, "is not a known service", f"Choose from {', '.join(SERVICE_TYPES)}")
+def snippets(
+    service: str,
+    config: Config,
+    svid: Svid,
+    route: Literal["filter", "facade"] = "facade",
+    service_type: str | None = None,
+) -> list[Snippet]:
+    """A service that cannot use the filter gets the facade, with the reason."""
+    types = catalog_types(service, service_type)
     _check(svid)
+
+    facade_note = _FACADE_NOTE
+    if reason := FACADE_REASONS.get(service):
+        route = "facade"
+        facade_note = f"# {service.capitalize()} needs the facade, not the filter, because {reason}.\n{facade_note}"
+
     pem = {"svid_cert": svid.svid_cert, "svid_key": svid.svid_key, "bundle": svid.bundle}
     source = {"workload_api_socket": svid.workload_api_socket} if svid.workload_api_socket else pem
-    own = files(__name__) / f"{service}.txt"
-    text = Template((own if own.is_file() else files(__name__) / "other.txt").read_text()).substitute(
-        pem,
-        service=service,
-        service_type=SERVICE_TYPES[service],
-        spiffe_id=svid.spiffe_id,
-        svid_options="\n".join(f"{name} = {value}" for name, value in source.items()),
-        public=config.oauth2.public_endpoint,
-        internal=config.oauth2.internal_endpoint,
-        keystone=config.keystone.auth_url,
-        cache_secret=secrets.token_hex(32),
-    )
+    values = pem | {
+        "conf_file": CONF_FILES.get(service, f"{service}.conf"),
+        "paste_file": PASTE_FILES.get(service, "api-paste.ini"),
+        "service_type": types[0],
+        "service_types": ",".join(types),
+        "spiffe_id": svid.spiffe_id,
+        "svid_options": "\n".join(f"{name} = {value}" for name, value in source.items()),
+        "public": config.oauth2.public_endpoint,
+        "internal": config.oauth2.internal_endpoint,
+        "cache_secret": secrets.token_hex(32),
+        "facade_note": facade_note,
+        "revocation_note": _REVOCATION_NOTE.format(config.delegation.service_token_lifetime),
+    }
+
+    accept_tokens = _fill(f"{route}-{service}", values) or _fill(route, values)
+    values["accept_tokens"] = accept_tokens
+    values["accept_options"] = _HEADING.sub("", accept_tokens, count=1)
+    text = _fill(service, values) or accept_tokens
+
     _, *parts = _HEADING.split(text)
     return [Snippet(parts[at], parts[at + 1], parts[at + 2].strip() + "\n") for at in range(0, len(parts), 3)]
+
+
+def _fill(name: str, values: dict[str, str]) -> str:
+    """Return the filled-in template, or an empty string if there is none."""
+    template = files(__name__) / f"{name}.txt"
+    return Template(template.read_text()).substitute(values).strip() if template.is_file() else ""
 
 
 def _check(svid: Svid) -> None:
