@@ -57,16 +57,25 @@ class Demo(HeatDeployment):
         expect(refused and self.image_count(self.alice) == 1, "the webhook returns 403, and the group does not grow")
         log("Alice gets her role back, and sees what happened")
         self.alice.assign("member")
-        details = json.loads(self.run(f"{OPENSTACK} stack show web --no-resolve-outputs -f json"))
+        events = json.loads(self.run(f"{OPENSTACK} stack event list web -f json"))
+        [event] = [event for event in events if event["resource_status"] == "SIGNAL_FAILED"]
+        expect("paused (role_lost)" in event["resource_status_reason"], event["resource_status_reason"])
+        self.scale_up(images=2)
+        expect([grant["id"] for grant in self.grants(self.alice)] == [self.grant["id"]], "the same grant works again")
+
+    def delete_grant(self) -> None:
+        log("Alice deletes the grant, and the alarm fires again")
+        self.run(f"{OPENSTACK} service grant delete {self.grant['id']}")
+        expect(requests.post(self.webhook).status_code == 403, "the webhook returns 403")
+        details = self.stack.show()
         status = f"{details['stack_status']}: {details['stack_status_reason']}"
-        expect(status.startswith("CHECK_FAILED") and "role_lost" in status, status)
-        expect(requests.post(self.webhook).status_code == 403, "the old grant stays disabled")
+        expect(status.startswith("CHECK_FAILED") and self.grant["id"] in status, status)
 
     def repair(self) -> None:
         log("Alice updates the stack")
         self.run(f"{OPENSTACK} stack update web --existing --wait")
         [grant] = self.grants(self.alice)
-        expect(grant["enabled"] and grant["id"] != self.grant["id"], f"grant {grant['id']} replaces the disabled one")
+        expect(grant["enabled"] and grant["id"] != self.grant["id"], f"grant {grant['id']} replaces the deleted one")
 
     def delete_stack(self) -> None:
         log("Alice deletes the stack")
@@ -85,8 +94,9 @@ def scenario(folder: Path, stack: ExitStack) -> None:
     demo.create_stack()
     demo.scale_up(images=1)
     demo.remove_role()
+    demo.delete_grant()
     demo.repair()
-    demo.scale_up(images=2)
+    demo.scale_up(images=3)
     demo.delete_stack()
     show_audit_trail(demo)
     keep_running(

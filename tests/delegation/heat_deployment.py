@@ -67,8 +67,8 @@ class Stack:
         body = {"stack_name": self.name, "template": self.template}
         return self._finish(self.request("POST", self.collection, token, json=body), "CREATE")
 
-    def update(self, token: str = "") -> requests.Response:
-        return self._finish(self.request("PATCH", f"{self.url}/{self.show()['id']}", token, json={}), "UPDATE")
+    def update(self, token: str = "", **changes: object) -> requests.Response:
+        return self._finish(self.request("PATCH", f"{self.url}/{self.show()['id']}", token, json=changes), "UPDATE")
 
     def delete(self, token: str = "") -> requests.Response:
         response = self.request("DELETE", f"{self.url}/{self.show()['id']}", token)

@@ -102,7 +102,7 @@ def test_a_deleted_grant_is_reported_once_and_replaced(site, stack):
     assert stack.scale_up().ok
 
 
-def test_a_user_who_cannot_grant_deletes_a_stack_with_a_dead_grant(site, stack):
+def test_a_user_who_cannot_grant_deletes_a_stack_with_an_unusable_grant(site, stack):
     assert stack.scale_up().ok
     webhook, bob = stack.webhook(), site.cloud.user("member", project_id=stack.user.project_id)
     stack.user.unassign("member")
@@ -124,6 +124,13 @@ def test_a_paused_grant_is_reported_and_kept(site, stack, change, undo):
         assert stack.update().ok
     assert grant_ids(site, stack) == before
     assert stack.scale_up().ok
+
+
+def test_without_trusts_a_role_above_the_ceiling_is_dropped_and_reported(site):
+    stack = Stack(site, "web", site.cloud.user("member", "operator"))
+    assert stack.create().ok
+    assert any("operator" in event["resource_status_reason"] for event in stack.events())
+    assert len(site.grants(stack.user)) == 1
 
 
 def test_a_refused_grant_fails_creation_with_its_reason(site):

@@ -50,6 +50,8 @@ def test_an_untested_version_is_refused(heat, tmp_path):
     [
         ("DEFAULT", "keystone_backend", "other.Backend"),
         ("DEFAULT", "deferred_auth_method", "password"),
+        ("service_grants", "return_to_trusts", "true"),
+        ("service_grants", "project_ids", "abc"),
         ("trustee", "auth_type", "password"),
         ("trustee", "delegation_url", "http://127.0.0.1:9"),
     ],

@@ -6,7 +6,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from heat.common.context import RequestContext
-from heat.objects.user_creds import UserCreds
 from keystoneauth1.exceptions import HttpError
 
 from moorage_auth.exceptions import Unavailable
@@ -14,6 +13,7 @@ from moorage_auth.plugins.trustee import SHARED, StoredGrant, Unusable
 
 from .errors import reason
 from .options import grant_client
+from .records import stored_credential
 
 
 @dataclass(frozen=True)
@@ -25,31 +25,37 @@ class Problem:
     def __str__(self) -> str:
         if self.dead:
             return f"Heat can no longer act for the stack's owner ({self.cause}). Update the stack to repair this"
-        return f"Heat's grant for the stack is paused ({self.cause}). Ask an administrator; an update does not help"
+        return f"Heat's grant for the stack is paused ({self.cause}). It resumes when an administrator reverts that"
 
 
 def stored_trust_id(context: Any, stack: Any) -> str | None:
     """The trust ID or grant reference of a stack's database record."""
-    credentials = UserCreds.get_by_id(context, stack.user_creds_id) if stack.user_creds_id else None
-    return credentials.trust_id if credentials else None
+    credential = stored_credential(context, stack)
+    return credential.trust_id if credential else None
 
 
 def find_problem(trust_id: str) -> Problem | None:
-    """Redeem a grant afresh, and leave the token for the work that follows. Raise Unavailable if that is unknown."""
+    """Raise Unavailable if the result is unknown. A trust is left to Heat, unless Heat has no password for it."""
+    if not isinstance(_context(trust_id).auth_plugin, (StoredGrant, Unusable)):
+        return None
+    result = redeem_grant(trust_id)
+    return result if isinstance(result, Problem) else None
+
+
+def redeem_grant(trust_id: str) -> frozenset[str] | Problem:
+    """Redeem a grant afresh, leave the token for the work that follows, and return its role names."""
     plugin = _context(trust_id).auth_plugin
     if isinstance(plugin, Unusable):
         return Problem(plugin.reason, dead=True)
-    if not isinstance(plugin, StoredGrant):
-        return None
+
     SHARED.forget(plugin.reference)
     context = _context(trust_id)
     try:
-        context.keystone_session.get_token()
+        return frozenset(context.auth_plugin.get_access(context.keystone_session).role_names)
     except Unavailable:
         raise
     except HttpError as refusal:
         return _explain(context, plugin.grant_id, refusal)
-    return None
 
 
 def _explain(context: Any, grant_id: str, refusal: HttpError) -> Problem:

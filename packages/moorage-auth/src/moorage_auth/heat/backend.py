@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import logging
 from typing import Any
 
-from heat.common.context import RequestContext
 from heat.engine.clients.os.keystone.heat_keystoneclient import KsClientWrapper
 from keystoneclient.v3.client import Client  # type: ignore[import-untyped]
 
 from moorage_auth.plugins.trustee import SHARED
 from moorage_auth.reference import GrantReference, is_reference
 
+from .choice import choose
 from .errors import as_heat_errors
+from .issuer import HeatIssuer
 from .options import CONF, grant_client
+
+LOG = logging.getLogger(__name__)
 
 
 class GrantBackend(KsClientWrapper):  # type: ignore[misc]
@@ -32,12 +36,18 @@ class GrantBackend(KsClientWrapper):  # type: ignore[misc]
         )
 
     def _create_trust_context(self, trustor_user_id: str, trustor_proj_id: str) -> Any:
+        """Heat calls this only without `patch_engine`, and does not say which stack it is for."""
+        issuer = HeatIssuer(self.context)
         with as_heat_errors():
-            reference = grant_client(self.context).create(
-                self.session.get_token(), trustor_proj_id, roles=CONF.trusts_delegated_roles, description="Heat stack"
-            )
-        values = self.context.to_dict() | {"trust_id": str(reference), "trustor_user_id": trustor_user_id}
-        return RequestContext.from_dict(values, overwrite=False)
+            choice = choose(issuer, issuer.request())
+        assert choice.new
+
+        if choice.notice:
+            LOG.warning("A stack of user %s in project %s: %s", trustor_user_id, trustor_proj_id, choice.notice)
+        return issuer.context_of(choice.new)
+
+    def create_keystone_trust(self, user_id: str, project_id: str) -> str:
+        return str(super()._create_trust_context(user_id, project_id).trust_id)
 
     def delete_trust(self, trust_id: str) -> None:
         try:

@@ -11,6 +11,8 @@ from keystoneauth1.exceptions import HttpError
 
 from moorage_auth.exceptions import Unavailable
 
+from .choice import Refused
+
 LOG = logging.getLogger(__name__)
 OUTAGE = "The delegation service or Keystone is unavailable; try again later."
 
@@ -26,6 +28,8 @@ def as_heat_errors() -> Iterator[None]:
     except Unavailable as error:
         LOG.warning("Cannot use the delegation service: %s", error)
         raise exception.Error(message=OUTAGE) from None
+    except Refused as error:
+        raise exception.Forbidden(action=f"a service grant or a trust: {error}") from None
     except HttpError as error:
         raise exception.Forbidden(action=f"a service grant: {reason(error)}") from None
 

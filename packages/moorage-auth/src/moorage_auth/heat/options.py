@@ -12,12 +12,21 @@ from moorage_auth.grants import GrantClient
 from moorage_auth.plugins.credentials import Credentials
 
 CONF = cfg.CONF
-CONF.register_opt(
-    cfg.BoolOpt(
-        "patch_engine",
-        default=False,
-        help="Wrap methods of heat-engine, so that it reports unusable grants and an update replaces a dead one.",
-    ),
+CONF.register_opts(
+    [
+        cfg.BoolOpt(
+            "patch_engine",
+            default=False,
+            help="Wrap methods of heat-engine, so that it checks templates, reports unusable grants and moves stacks.",
+        ),
+        cfg.ListOpt("project_ids", default=[], help="IDs of the projects whose stacks get grants. Empty means all."),
+        cfg.BoolOpt("drop_roles", default=False, help="Use a grant even if it holds fewer roles than a trust would."),
+        cfg.BoolOpt(
+            "return_to_trusts",
+            default=False,
+            help="Redeem existing grants, but create only trusts. An update replaces a stack's grant with a trust.",
+        ),
+    ],
     group="service_grants",
 )
 

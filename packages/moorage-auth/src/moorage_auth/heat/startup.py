@@ -37,6 +37,10 @@ def _start() -> None:
         load_auth_from_conf_options(CONF, "trustee", trust_id=None)
     except OptionError as error:
         raise ValueError(f"[trustee] {error}") from None
+    for option in ("project_ids", "return_to_trusts"):
+        if CONF.service_grants[option] and not trustee().password:
+            raise ValueError(f"[service_grants] {option}: needs trusts; set the password options in [trustee]")
+    dict(CONF.service_grants)  # oslo.config rejects a malformed value only when it is read
     if CONF.service_grants.patch_engine:
         _patch_engine()
 

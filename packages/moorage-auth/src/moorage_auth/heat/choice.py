@@ -1,0 +1,226 @@
+"""Choose between a grant and a trust for a stack. Every effect goes through an `Issuer`, so this needs no Heat."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Protocol
+
+from moorage_auth.exceptions import Unavailable
+from moorage_auth.reference import is_reference
+
+
+class Refused(Exception):
+    """A credential cannot be created, and a retry would not help."""
+
+
+@dataclass(frozen=True)
+class Credential:
+    trust_id: str
+    """A trust's ID or a grant's reference."""
+    user_id: str
+    project_id: str
+
+    @property
+    def is_grant(self) -> bool:
+        return is_reference(self.trust_id)
+
+
+class Issuer(Protocol):
+    """Acts for the user who creates or updates the stack. The first three methods raise Unavailable in an outage."""
+
+    def create_grant(self) -> Credential: ...
+
+    def create_trust(self) -> Credential: ...
+
+    def redeem(self, credential: Credential) -> frozenset[str] | None:
+        """The role names of a fresh token. They are empty if the credential is paused, and None if it is dead."""
+
+    def discard(self, credential: Credential) -> None:
+        """Delete a credential that no stack uses. A failure is only logged."""
+
+
+@dataclass(frozen=True)
+class Request:
+    user_id: str
+    project_id: str
+    roles: frozenset[str]
+    """The roles that a new trust would hold."""
+    use_grants: bool = True
+    drop_roles: bool = False
+    obstacles: tuple[str, ...] = ()
+    """Why the stack cannot run under a grant."""
+    personal: bool = True
+    """False for an application credential or a delegated token, which may have only some of the user's roles."""
+    busy: bool = False
+    """Whether a running operation may be using the stored credential."""
+
+
+@dataclass(frozen=True)
+class Choice:
+    new: Credential | None
+    """None keeps the stored credential."""
+    notice: str = ""
+    """For the operator and the stack's owner."""
+
+
+def renew(issuer: Issuer, request: Request, stored: Credential | None, store: Callable[[Credential], bool]) -> str:
+    """Replace a stack's credential if it needs another, and return the notice.
+
+    The order is create, redeem, store, delete, so the stored one works wherever this stops. `store` returns False if a
+    concurrent update replaced it first. If `store` raises, the write may have happened, so both credentials stay.
+    """
+    choice = choose(issuer, request, stored)
+    if choice.new is None:
+        return choice.notice
+
+    if not store(choice.new):
+        issuer.discard(choice.new)
+        raise Unavailable("another update replaced the stack's credential")
+
+    if stored:
+        issuer.discard(stored)
+    return choice.notice
+
+
+def choose(issuer: Issuer, request: Request, stored: Credential | None = None) -> Choice:
+    """Any new credential in the result has been redeemed once."""
+    if stored is None:
+        return _choose_new(issuer, request)
+
+    try:
+        roles = issuer.redeem(stored)
+    except Unavailable:
+        if request.use_grants or not stored.is_grant or not request.personal:
+            raise
+        roles = frozenset()  # the way back must not depend on the delegation service
+
+    if roles is None:
+        return _choose_new(issuer, request)
+    if (stored.user_id, stored.project_id) != (request.user_id, request.project_id):
+        # One user's template must never run with another user's authority, so the stored one cannot stay.
+        return _choose_new(issuer, request, trust_roles=frozenset() if stored.is_grant else roles)
+    if not stored.is_grant:
+        return _move_to_grant(issuer, request, roles or request.roles)
+    if request.obstacles or not request.use_grants:
+        return _return_to_trust(issuer, request, roles)
+    return _add_roles(issuer, request, roles)
+
+
+def _choose_new(issuer: Issuer, request: Request, trust_roles: frozenset[str] = frozenset()) -> Choice:
+    """`trust_roles` are those of another user's working trust, which the new credential replaces."""
+    if not request.use_grants:
+        trust, _ = _prove(issuer, issuer.create_trust())
+        return Choice(trust)
+
+    try:
+        return _equal_grant(issuer, request, request.roles)
+    except (Refused, Unavailable) as error:
+        failure = error
+
+    try:
+        trust, _ = _prove(issuer, issuer.create_trust())
+        return Choice(trust, f"The stack uses a trust: {_cause(failure)}")
+    except Refused:
+        if not isinstance(failure, _Insufficient) or (trust_roles and request.obstacles):
+            raise failure from None
+
+    # Where trusts are turned off, a limited grant is the best credential, unless it would replace a better trust.
+    required = frozenset() if request.drop_roles else trust_roles & request.roles
+    grant, roles = _prove(issuer, issuer.create_grant(), required)
+    limits = "; ".join(filter(None, [_lacking(request.roles - roles), *request.obstacles]))
+    return Choice(grant, f"Heat cannot create a trust, so the stack uses a limited grant: {limits}")
+
+
+def _move_to_grant(issuer: Issuer, request: Request, trust_roles: frozenset[str]) -> Choice:
+    if not request.use_grants:
+        return Choice(None)
+    if not request.personal:
+        return Choice(None, "The stack keeps its trust: the update used an application credential or a delegated token")
+    if request.busy:
+        return Choice(None, "The stack keeps its trust: another operation is in progress")
+
+    try:
+        return _equal_grant(issuer, request, trust_roles)
+    except (Refused, Unavailable) as error:
+        return Choice(None, f"The stack keeps its trust: {_cause(error)}")
+
+
+def _return_to_trust(issuer: Issuer, request: Request, grant_roles: frozenset[str]) -> Choice:
+    if request.busy and not request.obstacles:
+        return Choice(None, "The stack keeps its grant: another operation is in progress")
+
+    cause = "; ".join(request.obstacles) if request.use_grants else "grants are turned off for this project"
+    try:
+        trust, _ = _prove(issuer, issuer.create_trust(), frozenset() if request.personal else grant_roles)
+    except Refused as error:
+        return Choice(None, f"The stack keeps its grant, although {cause}: {error}")
+    return Choice(trust, f"The stack uses a trust: {cause}")
+
+
+def _add_roles(issuer: Issuer, request: Request, grant_roles: frozenset[str]) -> Choice:
+    """Replace a grant if a new one holds more roles. Only the delegation service knows that, so try one."""
+    missing = request.roles - grant_roles
+    if not missing or not request.personal or request.busy:
+        return Choice(None)
+
+    # A paused grant confers no roles now, but may regain all of them.
+    required = grant_roles if grant_roles or request.drop_roles else request.roles
+    try:
+        grant, roles = _prove(issuer, issuer.create_grant(), required)
+    except (Refused, Unavailable) as error:
+        return Choice(None, f"The stack keeps its grant, which cannot be replaced: {_cause(error)}")
+
+    if roles == grant_roles:
+        issuer.discard(grant)
+        return _with_grant(None, missing)
+    return _with_grant(grant, request.roles - roles)
+
+
+class _Insufficient(Refused):
+    """The credential can be created, but cannot do all that the stack may need."""
+
+
+def _equal_grant(issuer: Issuer, request: Request, trust_roles: frozenset[str]) -> Choice:
+    """Create a grant that can do what a trust with these roles can."""
+    if request.obstacles:
+        raise _Insufficient("; ".join(request.obstacles))
+
+    grant, roles = _prove(issuer, issuer.create_grant(), frozenset() if request.drop_roles else trust_roles)
+    return _with_grant(grant, trust_roles - roles)
+
+
+def _prove(
+    issuer: Issuer, new: Credential, required: frozenset[str] = frozenset()
+) -> tuple[Credential, frozenset[str]]:
+    """Redeem a new credential, and return it with its roles. Delete it unless it works and has the required ones."""
+    kind = "grant" if new.is_grant else "trust"
+    try:
+        roles = issuer.redeem(new)
+        if not roles:
+            raise Refused(f"a new {kind} could not be redeemed")
+        if required - roles:
+            raise _Insufficient(f"a {kind} would lack the roles {', '.join(sorted(required - roles))}")
+    except Exception:
+        issuer.discard(new)
+        raise
+    return new, roles
+
+
+def _with_grant(grant: Credential | None, missing: frozenset[str]) -> Choice:
+    return Choice(grant, f"The stack uses a limited grant: {_lacking(missing)}" if missing else "")
+
+
+def _lacking(roles: frozenset[str]) -> str:
+    return f"it lacks the roles {', '.join(sorted(roles))}" if roles else ""
+
+
+def _cause(error: Exception) -> str:
+    """The details of an outage name internal addresses and files, which are not for the stack's owner."""
+    return "the delegation service is unavailable" if isinstance(error, Unavailable) else str(error)
+
+
+def describe(name: str, stack_id: str | None) -> str:
+    """A grant's description. Like a stack's name, it has at most 255 characters."""
+    suffix = f" ({stack_id})" if stack_id else ""
+    return f"Heat stack {name}"[: 255 - len(suffix)] + suffix
