@@ -2,7 +2,20 @@
 
 import click
 
-from . import audit, backup, check_services, clients, configure, grants, keys, master_key, policy, service, trusts
+from . import (
+    audit,
+    backup,
+    check_services,
+    clients,
+    configure,
+    grants,
+    keys,
+    master_key,
+    policy,
+    service,
+    stacks,
+    trusts,
+)
 
 command = click.Group(
     "delegation",
@@ -22,6 +35,7 @@ command = click.Group(
         backup.backup,
         backup.restore,
         trusts.trusts,
+        stacks.stacks,
         policy.policy,
     ],
 )

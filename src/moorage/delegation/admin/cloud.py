@@ -83,6 +83,9 @@ class Cloud:
     def read_keystone(self, *path: str) -> JsonObject:
         return self._send("GET", f"{self._catalog_url('identity').rstrip('/').removesuffix('/v3')}/v3", path)
 
+    def read_heat(self, *path: str, query: JsonObject | None = None) -> JsonObject:
+        return self._send("GET", self._catalog_url("orchestration").rstrip("/"), path, query=query)
+
     def _catalog_url(self, service_type: str) -> str:
         region = self._region
         try:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from datetime import datetime, timedelta
-from functools import cache
+from functools import cache, partial
 
 from keystoneauth1.exceptions import NotFound
 
@@ -18,25 +18,30 @@ from .cloud import Cloud
 
 def report(cloud: Cloud, services: Mapping[str, JsonObject]) -> list[JsonObject]:
     """Describe every usable trust. `services` are delegatable services by the trustee's user ID or name."""
+    name_of = cache(partial(user_name, cloud))
+    rows = []
+    for trust in read_trusts(cloud):
+        name = name_of(trust["trustee_user_id"])
+        service = services.get(trust["trustee_user_id"]) or services.get(name)
+        rows.append(replacement(trust, service, utcnow()) | {"trustee": name})
+    return rows
 
-    @cache
-    def user_name(user_id: str) -> str:
-        try:
-            return str(cloud.read_keystone("users", user_id)["user"]["name"])
-        except NotFound:
-            return user_id
 
+def read_trusts(cloud: Cloud) -> Iterator[JsonObject]:
     listing = cloud.read_keystone("OS-TRUST", "trusts")
     if listing.get("truncated"):
         raise TransportError("Keystone", "the list of trusts is truncated", "Unset list_limit in keystone.conf")
-    rows = []
+
     for summary in listing["trusts"]:
         with suppress(NotFound):  # expired, used up or just deleted
-            trust = cloud.read_keystone("OS-TRUST", "trusts", summary["id"])["trust"]  # the list omits the roles
-            name = user_name(trust["trustee_user_id"])
-            service = services.get(trust["trustee_user_id"]) or services.get(name)
-            rows.append(replacement(trust, service, utcnow()) | {"trustee": name})
-    return rows
+            yield cloud.read_keystone("OS-TRUST", "trusts", summary["id"])["trust"]  # the list omits the roles
+
+
+def user_name(cloud: Cloud, user_id: str) -> str:
+    try:
+        return str(cloud.read_keystone("users", user_id)["user"]["name"])
+    except NotFound:
+        return user_id
 
 
 def replacement(trust: JsonObject, service: JsonObject | None, now: datetime) -> JsonObject:

@@ -1,0 +1,41 @@
+"""`moorage delegation stacks`."""
+
+from __future__ import annotations
+
+from operator import itemgetter
+from typing import TYPE_CHECKING
+
+import click
+
+from moorage.cli.options import output_option
+
+from .options import print_records, with_cloud
+
+if TYPE_CHECKING:
+    from moorage.delegation.admin.cloud import Cloud
+
+
+@click.command()
+@click.option("--service", default="Heat", help="Client ID or display name under which Heat is registered.")
+@click.option("--trustee", default="heat", help="ID or name of the user in the [trustee] section of heat.conf.")
+@output_option
+@with_cloud
+def stacks(cloud: Cloud, service: str, trustee: str, output: str) -> None:
+    """List the Heat stacks that need their trusts.
+
+    These would lose roles under a grant, or cannot run under one. Changes nothing. Needs an administrator's account
+    that is scoped to a project, because Heat rejects the system scope.
+
+    Example:  moorage delegation stacks -o json
+    """
+    from moorage.delegation.admin.stacks import report, trusts_of
+
+    cloud.project_id()  # rejects any other scope
+    ceiling = cloud.find_service(service)["max_role_ids"]
+    trusts = trusts_of(cloud, trustee)
+    if not trusts:
+        click.echo(f"warning: --trustee: no trust has the trustee {trustee}, so no roles were compared", err=True)
+
+    fields = {"STACK": "stack_name", "ID": "stack_id", "PROJECT": "project_id", "OWNER": "owner"}
+    columns = {title: itemgetter(field) for title, field in fields.items()}
+    print_records(report(cloud, trusts, ceiling), output, {**columns, "NOTES": lambda row: "; ".join(row["notes"])})
