@@ -98,4 +98,5 @@ async def test_a_cached_token_works_only_at_its_audience(service, alice, release
 
     assert await call(image, compute) == {"statuses": [200, 401], "unknown": [], "version": version}
     await service.delete(grant, token=alice.token)
-    assert (await call(image))["statuses"] == [200]  # memcached is in use: a new process accepts the revoked token
+    # With memcached in use, a new process accepts the revoked token. The filter needs a catalog for it first.
+    assert (await call(image))["statuses"] == [401 if route == "offline" else 200]

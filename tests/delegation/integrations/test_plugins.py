@@ -6,11 +6,12 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from keystoneauth1 import exceptions, loading
+from keystoneauth1 import exceptions, loading, token_endpoint
 from keystoneauth1.session import Session
 from tests.real.process import poll
 
 from moorage_auth.exceptions import GrantDisabled, OperationExpired, Unavailable
+from moorage_auth.plugins import exchange_or_forward
 
 TOKEN = "/v4/oauth2/default/token"
 NO_FILES = {"svid_cert": None, "svid_key": None}
@@ -169,3 +170,22 @@ def test_bad_options_are_named(connect, options):
 def test_a_missing_agent_is_a_temporary_failure(connect, tmp_path):
     with pytest.raises(Unavailable, match="SVID"):
         connect(**NO_FILES, workload_api_socket=f"unix://{tmp_path}/agent.sock").get_token()
+
+
+@pytest.mark.parametrize(
+    ("response", "level"),
+    [
+        ((400, {"error": "invalid_grant"}), "INFO"),
+        ((401, {"error": "invalid_client"}), "WARNING"),
+        ((503, {}), "WARNING"),
+    ],
+)
+def test_failed_exchange_forwards_the_token(peer, caplog, response, level):
+    caplog.set_level(logging.INFO, "moorage_auth")
+    peer.routes[TOKEN] = response
+    forward = token_endpoint.Token(peer.url, "secret-0")
+    svid = {"svid_cert": peer.cert, "svid_key": peer.key, "bundle": peer.ca}
+
+    assert exchange_or_forward(peer.url, token="secret-0", domain_id="default", forward=forward, **svid) is forward
+    assert [record.levelname for record in caplog.records if record.name.startswith("moorage_auth")] == [level]
+    assert "secret-0" not in caplog.text

@@ -19,7 +19,7 @@ from tests.real.keystone import PASSWORD
 
 from moorage_auth import middleware
 from moorage_auth.exceptions import OperationExpired
-from moorage_auth.plugins import OnBehalfOf, ServiceGrant
+from moorage_auth.plugins import OnBehalfOf, ServiceGrant, exchange_or_forward
 
 pytestmark = pytest.mark.e2e
 ROUTES = ("offline", "resolve_grants", "resolve_tokens", "facade", "introspection")
@@ -118,6 +118,23 @@ async def test_every_route_accepts_a_human_grantee(service, routes, cloud, alice
     grant = await service.grant(alice, grantee_user_id=cloud.bob.id)
     token = (await service.redeem(grant, svid=None, headers={"X-Auth-Token": cloud.bob.token})).token
     assert tuple(await accepting(routes, token)) == ROUTES
+
+
+async def test_token_is_exchanged_where_allowed_and_otherwise_forwarded(service, routes, cloud, alice):
+    forward = Token(cloud.url, "unused")
+
+    async def session_for(token):
+        return await to_thread(connect, service, exchange_or_forward, token=token, forward=forward)
+
+    for token in (alice.token, (await service.exchange(alice.token)).token):
+        exchanged = (await session_for(token)).get_token()
+        assert exchanged != token
+        assert (await to_thread(routes["offline"], exchanged)).json["X-Actor-Id"] == HEAT
+
+    from_trust = cloud.bob.login({"OS-TRUST:trust": {"id": alice.trust(cloud.bob)}})
+    from_grant = (await service.redeem(await service.grant(alice))).token
+    for token in (from_trust, from_grant, None):
+        assert (await session_for(token)).auth is forward
 
 
 async def test_the_plugin_reports_the_operation_ceiling(service, alice, advance):
