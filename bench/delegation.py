@@ -4,9 +4,6 @@ Keystone 30 has one uWSGI worker, an in-memory cache and its default bcrypt cost
 account, and Keystone's tokens are requested without a catalog. With Keystone simulated in process, rates are per CPU-second of the
 service, and the ES256 baseline is `cryptography` without JOSE.
 
-Offline validation is uncached and is measured twice: the step that replaces the request to Keystone, and a whole request
-through the filter and a small application, in which keystonemiddleware and WebOb take about half of the time.
-
 The facade validates with the token of one service user, as `auth_token` does. Hydra runs on PostgreSQL with `private_key_jwt`.
 """
 
@@ -28,7 +25,6 @@ from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.hashes import SHA256
 from tests.delegation.cloud import Cloud, User, running_cloud
 from tests.delegation.harness import Service, configure
-from tests.delegation.integrations.wsgi import protect
 from tests.delegation.static_keystone import STATIC_CLOUD, static_user
 from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port
@@ -43,11 +39,6 @@ from moorage.delegation.context import open_context
 from moorage.delegation.grants.models import Target
 from moorage.delegation.models import utcnow
 from moorage.delegation.store.base import Transaction
-from moorage_auth.middleware import filter_factory
-from moorage_auth.middleware.claims import v3_token
-from moorage_auth.middleware.issuers import Issuers
-from moorage_auth.middleware.validator import Validator
-from moorage_auth.transport import Transport
 
 Call = Callable[[], Awaitable[Any]]
 Measurement = Callable[[], Awaitable[float]]
@@ -66,7 +57,7 @@ def measure(plan: Plan) -> list[Row]:
 
 
 @asynccontextmanager
-async def _service(cloud: Any, directory: Path, *command: str) -> AsyncIterator[tuple[Service, psutil.Process]]:
+async def service_process(cloud: Any, directory: Path, *command: str) -> AsyncIterator[tuple[Service, psutil.Process]]:
     port = free_port()
     config = configure(directory, cloud.url, interface_metrics={"tcp_address": f"127.0.0.1:{port}"})
     await create_store(config)
@@ -79,7 +70,7 @@ async def _service(cloud: Any, directory: Path, *command: str) -> AsyncIterator[
             yield service, psutil.Process(process.pid)
 
 
-async def _rate(plan: Plan, workers: Sequence[Call], clock: Callable[[], float] = time.perf_counter) -> float:
+async def rate(plan: Plan, workers: Sequence[Call], clock: Callable[[], float] = time.perf_counter) -> float:
     """Let each worker repeat its call, and return the successful calls per second of `clock`."""
 
     async def repeat(call: Call) -> int:
@@ -94,7 +85,7 @@ async def _rate(plan: Plan, workers: Sequence[Call], clock: Callable[[], float] 
     return sum(await asyncio.gather(*map(repeat, workers))) / (clock() - started)
 
 
-async def _local_rate(plan: Plan, work: Callable[[], None], clock: Callable[[], float] = time.perf_counter) -> float:
+async def local_rate(plan: Plan, work: Callable[[], None], clock: Callable[[], float] = time.perf_counter) -> float:
     work()
     count, started = 0, clock()
     while clock() - started < plan.seconds / 2:
@@ -103,7 +94,7 @@ async def _local_rate(plan: Plan, work: Callable[[], None], clock: Callable[[], 
     return count / (clock() - started)
 
 
-async def _compare(plan: Plan, title: str, ours: Measurement, peer: Measurement, goal: float | None) -> Row:
+async def compare(plan: Plan, title: str, ours: Measurement, peer: Measurement, goal: float | None) -> Row:
     our_rates, peer_rates = zip(*[(await ours(), await peer()) for _ in range(plan.repetitions)], strict=True)
     ratio, raw = paired(our_rates, peer_rates), {"ours": spread(our_rates, "/s"), "peer": spread(peer_rates, "/s")}
     goal_text, met = (f">= {format_number(goal)} x", ratio.median >= goal) if goal else ("-", None)
@@ -135,12 +126,6 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
             counts.append(await reads() - before)
         return min(counts)
 
-    def validate_offline() -> None:
-        assert v3_token(validator.validate(token))
-
-    def send_request() -> None:
-        assert protected(token).status_code == 200
-
     users, trustee = [cloud.user("member") for _ in range(GRANTORS)], cloud.user("member")
     trusts = [
         login("token", {"id": trustee.token}, scope={"OS-TRUST:trust": {"id": user.trust(trustee)}}) for user in users
@@ -149,10 +134,13 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
         login("application_credential", {"id": user.application_credential()[0], "secret": PASSWORD})
         for user in users[:LOGINS]
     ]
-    async with _service(cloud, plan.folder / "real", "moorage.cli", "delegation", "serve", "--config") as (service, _):
+    async with service_process(cloud, plan.folder / "real", "moorage.cli", "delegation", "serve", "--config") as (
+        service,
+        _,
+    ):
         grants = [partial(service.redeem, await service.grant(user)) for user in users]
         tokens = [(await redeem()).token for redeem in grants]
-        token, validation = tokens[0], {"token": cloud.account.token, "headers": {"X-Subject-Token": tokens[0]}}
+        validation = {"token": cloud.account.token, "headers": {"X-Subject-Token": tokens[0]}}
         count = await reads_of(grants[0])
         rows = [Row("Keystone reads per redemption, one domain", f"{count:g}", "-", f"{count:g}", "<= 5", count <= 5)]
         rows += sizing.keystone_load(
@@ -160,7 +148,7 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
             await reads_of(partial(service.request, "GET", "/v3/auth/tokens?nocatalog", **validation)),
         )
         title = f"redemptions against trust tokens, {GRANTORS} distinct grantors"
-        rows.append(await _compare(plan, title, partial(_rate, plan, grants), partial(_rate, plan, trusts), 2))
+        rows.append(await compare(plan, title, partial(rate, plan, grants), partial(rate, plan, trusts), 2))
         # Measured now, because the events of few grantors would compress better than a real log.
         rows += sizing.audit_log(service.ctx.config.delegation.audit_directory)
         for title, ours, peer, goal in (
@@ -173,20 +161,8 @@ async def _against_keystone(plan: Plan, cloud: Cloud) -> list[Row]:
             ("redemptions against trust tokens, 64 at once for one grantor", grants[:1] * 64, trusts[:1] * 64, 3),
             ("redemptions against trust tokens, one at a time", grants[:1], trusts[:1], None),
         ):
-            rows.append(await _compare(plan, title, partial(_rate, plan, ours), partial(_rate, plan, peer), goal))
-        rows += await _through_facade(plan, cloud, service, users, tokens)
-        protected = protect(filter_factory, delegation_public_endpoint=service.public, www_authenticate_uri=cloud.url)
-        online = partial(
-            keystone, "GET", headers={"X-Auth-Token": cloud.account.token, "X-Subject-Token": users[0].token}
-        )
-        validator = Validator(Issuers(Transport(service.public, verify=True, cert=None, timeout=5)), service.public)
-        for title, work, goal in (
-            ("offline validation against Keystone's over HTTP", validate_offline, 15),
-            ("whole requests through the offline filter against Keystone's validation", send_request, None),
-        ):
-            offline = partial(_local_rate, plan, work)
-            rows.append(await _compare(plan, title, offline, partial(_rate, plan, [online] * 2), goal))
-        return rows
+            rows.append(await compare(plan, title, partial(rate, plan, ours), partial(rate, plan, peer), goal))
+        return rows + await _through_facade(plan, cloud, service, users, tokens)
 
 
 async def _through_facade(
@@ -199,7 +175,7 @@ async def _through_facade(
 
     def validations(base: str, tokens: Sequence[str]) -> Measurement:
         url = f"{base}/auth/tokens?nocatalog"
-        return partial(_rate, plan, [partial(get, url, validation | {"X-Subject-Token": token}) for token in tokens])
+        return partial(rate, plan, [partial(get, url, validation | {"X-Subject-Token": token}) for token in tokens])
 
     user = users[0]
     validation = {"X-Auth-Token": cloud.account.token, "X-Subject-Token": user.token}
@@ -209,26 +185,26 @@ async def _through_facade(
         ("project reads", f"/projects/{user.project_id}", {"X-Auth-Token": user.token}),
     ):
         facade, direct = (
-            partial(_rate, plan, [partial(get, base + path, headers)] * 4)
+            partial(rate, plan, [partial(get, base + path, headers)] * 4)
             for base in (f"{service.public}/services/image/v3", cloud.url)
         )
-        rows.append(await _compare(plan, f"{title} through the facade against directly", facade, direct, 0.9))
+        rows.append(await compare(plan, f"{title} through the facade against directly", facade, direct, 0.9))
     for case, count in ((f"{len(users)} distinct users", len(users)), ("one at a time", 1)):
         title = f"delegated tokens validated by the facade against Keystone validating its own, {case}"
         ours = validations(f"{service.public}/v3", delegated[:count])
         keystones = validations(cloud.url, [user.token for user in users[:count]])
-        rows.append(await _compare(plan, title, ours, keystones, 0.33))
+        rows.append(await compare(plan, title, ours, keystones, 0.33))
     return rows
 
 
 async def _against_hydra(plan: Plan, peer: Hydra) -> Row:
     """Both servers verify an ES256 assertion, store its ID durably, and sign an ES256 token."""
-    async with _service(STATIC_CLOUD, plan.folder / "jwt", "bench.delegation_server") as (service, _):
+    async with service_process(STATIC_CLOUD, plan.folder / "jwt", "bench.delegation_server") as (service, _):
         await service.register("magnum", jwt=True, delegation=_UNLIMITED)
         grant = await service.grant(static_user("alice"), "magnum")
-        ours = partial(_rate, plan, [lambda: service.redeem(grant, assertion=service.assertion("magnum"))] * 32)
-        theirs = partial(_rate, plan, [partial(peer.token, service.session)] * 32)
-        return await _compare(plan, "JWT-SVID redemptions, Keystone simulated, against Hydra", ours, theirs, 2.5)
+        ours = partial(rate, plan, [lambda: service.redeem(grant, assertion=service.assertion("magnum"))] * 32)
+        theirs = partial(rate, plan, [partial(peer.token, service.session)] * 32)
+        return await compare(plan, "JWT-SVID redemptions, Keystone simulated, against Hydra", ours, theirs, 2.5)
 
 
 async def _fill(service: Service, count: int) -> list[dict[str, str]]:
@@ -256,14 +232,14 @@ async def _in_isolation(plan: Plan) -> list[Row]:
 
     async def start(name: str, count: int) -> tuple[Measurement, Measurement, psutil.Process]:
         service, process = await stack.enter_async_context(
-            _service(STATIC_CLOUD, plan.folder / name, "bench.delegation_server")
+            service_process(STATIC_CLOUD, plan.folder / name, "bench.delegation_server")
         )
         pick = partial(random.choice, await _fill(service, count))
-        rate = partial(_rate, plan, clock=lambda: sum(process.cpu_times()[:2]))
-        redeem = partial(rate, [lambda: service.redeem(pick())] * 64)
+        per_cpu_second = partial(rate, plan, clock=lambda: sum(process.cpu_times()[:2]))
+        redeem = partial(per_cpu_second, [lambda: service.redeem(pick())] * 64)
         return (
             redeem,
-            partial(rate, [lambda: service.request("GET", "/v4/service-grants", token=pick()["user"])] * 2),
+            partial(per_cpu_second, [lambda: service.request("GET", "/v4/service-grants", token=pick()["user"])] * 2),
             process,
         )
 
@@ -271,17 +247,17 @@ async def _in_isolation(plan: Plan) -> list[Row]:
     async with AsyncExitStack() as stack:
         redeem_many, list_many, process = await start("many", many)
         redeem_few, list_few, _ = await start("few", few)
-        baseline = partial(_local_rate, plan, sign_and_verify, time.process_time)
+        baseline = partial(local_rate, plan, sign_and_verify, time.process_time)
         rows = [
-            await _compare(
+            await compare(
                 plan,
                 "redemptions, Keystone simulated in process, against ES256 sign and verify",
                 redeem_few,
                 baseline,
                 0.25,
             ),
-            await _compare(plan, f"redemptions with {many} grants against {few}", redeem_many, redeem_few, 1 / 1.2),
-            await _compare(plan, f"list pages with {many} grants against {few}", list_many, list_few, 1 / 1.2),
+            await compare(plan, f"redemptions with {many} grants against {few}", redeem_many, redeem_few, 1 / 1.2),
+            await compare(plan, f"list pages with {many} grants against {few}", list_many, list_few, 1 / 1.2),
         ]
         size = process.memory_info().rss / 2**20
     rows.append(sizing.store(plan.folder / "many" / "delegation.db", many))

@@ -8,11 +8,11 @@ def echo(environ, start_response):
     return webob.Response(json=dict(webob.Request(environ).headers))(environ, start_response)
 
 
-def protect(filter_factory, **options):
+def protect(filter_factory, application=echo, **options):
     """A function from a token and extra headers to the response, whose JSON is the headers the application saw."""
     conf = cfg.ConfigOpts()
     conf([], project="test", default_config_files=[], default_config_dirs=[])
-    app = filter_factory({}, **{"oslo_config_config": conf, "token_cache_time": -1, **options})(echo)
+    app = filter_factory({}, **{"oslo_config_config": conf, "token_cache_time": -1, **options})(application)
     # The middleware has no way to close its pooled connections, which would outlive the server under test.
     app._session.additional_headers["Connection"] = "close"
 
