@@ -44,7 +44,8 @@ def images(root: Path = ROOT) -> dict[str, Image]:
     for name, folder in RECIPES.items():
         recipe = tomllib.loads((root / folder / "image.toml").read_text())
         containerfile = root / "deploy/images" / name / "Containerfile"
-        found[name] = Image(f"{recipe['name']}:{recipe['tag']}", containerfile, root / folder)
+        context = root if "source" in recipe.get("python", {}) else root / folder
+        found[name] = Image(f"{recipe['name']}:{recipe['tag']}", containerfile, context)
     return found
 
 

@@ -477,6 +477,45 @@ spec:
                     - endpoint
                 required:
                 - barbican
+              delegation:
+                type: object
+                description: Accepts delegated tokens. The image must contain moorage-auth.
+                properties:
+                  publicEndpoint:
+                    type: string
+                    description: The service's `[oauth2] public_endpoint`, which its tokens name as their issuer.
+                    maxLength: 512
+                    pattern: ^https?://[^?]+$
+                    example: https://delegation.example.com
+                  endpoint:
+                    type: string
+                    description: 'URL under which the pods reach it; default: publicEndpoint.'
+                    maxLength: 512
+                    pattern: ^https?://[^?]+$
+                  caBundleSecretRef:
+                    type: object
+                    description: 'Secret with `ca.crt`; default: the public CAs.'
+                    properties:
+                      name:
+                        type: string
+                        description: Name of the object.
+                        minLength: 1
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                      key:
+                        type: string
+                        description: The data key, if not the default one.
+                        maxLength: 253
+                        pattern: ^[-._a-zA-Z0-9]*$
+                    required:
+                    - name
+                  resolveTokens:
+                    type: boolean
+                    description: Checks each token with the service every 10 seconds. Otherwise a revoked one can work until
+                      it expires.
+                    default: false
+                required:
+                - publicEndpoint
               internalTenant:
                 type: object
                 description: Owner of the image-volume cache.

@@ -20,7 +20,7 @@ ROOT = Path(__file__).parents[2]
 def repository(tmp_path_factory):
     """A git repository with the working tree's sources, so that uncommitted changes are tested too."""
     folder = tmp_path_factory.mktemp("repository")
-    for name in ("src", "examples", "tests/fakes", "tools"):
+    for name in ("src", "packages", "examples", "tests/fakes", "tools"):
         shutil.copytree(ROOT / name, folder / name, ignore=shutil.ignore_patterns("__pycache__"))
     for name in ("pyproject.toml", "README.md", "LICENSE", ".gitignore"):
         shutil.copy(ROOT / name, folder)

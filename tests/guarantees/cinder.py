@@ -3,6 +3,7 @@
 from contextlib import asynccontextmanager
 
 from tests.cinder.harness import BACKEND_KIND, BACKUP_BACKEND, BACKUP_KIND, CINDER, CINDER_KIND, deployed, example
+from tests.real.certificates import Authority
 
 from moorage.core.secret_data import secret_data
 from moorage.kube.resources import CONFIG_MAPS
@@ -77,6 +78,7 @@ class Cinder(OnCinder):
         *broken("database.secretRef.name", delays=True),
         *broken("messaging.secretRef.name", delays=True),
         *broken("serviceUser.secretRef.name", delays=True),
+        *broken("delegation.caBundleSecretRef.name", delays=True),
         Deleted("bootstrap.adminPasswordSecretRef.name"),  # not needed once the service is registered
         *broken("policyOverrides.configMapRef.name", CONFIG_MAPS, delays=True),
         Outage("rollout_stuck", delays=True),
@@ -94,6 +96,10 @@ class Cinder(OnCinder):
     removed = {OPEN_RULE}
 
     async def populate(self):
+        await self.harness.store_key(Authority("delegation").pem.decode(), "delegation-ca", "ca.crt")
+        delegation = {"publicEndpoint": "https://127.0.0.1:8443", "caBundleSecretRef": {"name": "delegation-ca"}}
+        await self.edit({"delegation": delegation})
+
         policy = {"metadata": self.harness.key("policy")._asdict(), "data": {"policy.yaml": "volume:get: role:reader"}}
         await self.client.create(CONFIG_MAPS, policy)
         await self.edit(

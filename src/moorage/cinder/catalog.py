@@ -74,6 +74,9 @@ def is_in_no_release(section: str, key: str) -> bool:
 
 def option_hint(cinder: Cinder, section: str, key: str) -> str:
     """Suggest a fix for an unknown option, or return ""."""
+    if section == "delegation_auth":
+        return "use spec.delegation"
+
     known = _releases().get(cinder.spec.open_stack_release) or of_any_version(_PACKAGE)
     fallback = "" if section in known else "the options of a backend belong in its spec.extraOptions"
     return hint(known, section, key) or fallback

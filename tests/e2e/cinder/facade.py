@@ -1,6 +1,7 @@
 """Put the delegation service in front of a running Cinder."""
 
 import contextlib
+import uuid
 from types import SimpleNamespace
 
 from tests.delegation.harness import running_service
@@ -19,26 +20,36 @@ async def add_user(admin, name, *assignments):
 
 
 @contextlib.asynccontextmanager
-async def behind_facade(api, folder, **delegation):
+async def delegation_service(api, folder, **delegation):
     """Yield the delegation service, and the logins of a member and of a service on a new project."""
-
-    async def configure(options):
-        await api.client.patch(CINDER, api.key("cinder"), {"spec": {"extraConfig": {"keystone_authtoken": options}}})
-        await api.until(CINDER, "cinder", holds("Ready"))
-
     url = await api.url()
     admin = await log_in_as_admin(url, {"system": {"all": True}})
-    project = await admin.create("project", name="delegated", domain_id="default")
-    await add_user(admin, "delegation", ("system", "reader"), ("system", "service"))
+    project = await admin.create("project", name=uuid.uuid4().hex, domain_id="default")
+    account = {"username": f"delegation-{project}", "project_name": ""}
+    await add_user(admin, account["username"], ("system", "reader"), ("system", "service"))
+
     logins = []
-    for name, role in (("alice", "member"), ("nova", "service")):
-        await add_user(admin, name, (f"projects/{project}", role))
-        logins.append(await log_in(url, name, PASSWORD, "Default", {"project": {"id": project}}))
+    for role in ("member", "service"):
+        await add_user(admin, f"{role}-{project}", (f"projects/{project}", role))
+        logins.append(await log_in(url, f"{role}-{project}", PASSWORD, "Default", {"project": {"id": project}}))
+
     cloud = SimpleNamespace(url=url, system_token=admin.token)
-    async with running_service(cloud, folder, keystone={"project_name": ""}, delegation=delegation) as service:
+    async with running_service(cloud, folder, keystone=account, delegation=delegation) as service:
         await service.register()
-        await configure({"auth_url": f"{service.public}/services/block-storage/v3", "token_cache_time": "-1"})
+        yield service, *logins
+
+
+async def roll_out(api, **spec):
+    await api.client.patch(CINDER, api.key("cinder"), {"spec": spec})
+    return await api.until(CINDER, "cinder", holds("Ready"))
+
+
+@contextlib.asynccontextmanager
+async def behind_facade(api, folder, **delegation):
+    async with delegation_service(api, folder, **delegation) as (service, *logins):
+        options = {"auth_url": f"{service.public}/services/block-storage/v3", "token_cache_time": "-1"}
+        await roll_out(api, extraConfig={"keystone_authtoken": options})
         try:
             yield service, *logins
         finally:
-            await configure(None)
+            await roll_out(api, extraConfig={"keystone_authtoken": None})

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import aiohttp
 import pytest
 from tests.e2e.cinder.deployment import BACKEND, CINDER, NFS_SERVER, PASSWORD, deployed, session
-from tests.e2e.cinder.facade import behind_facade
+from tests.e2e.cinder.facade import behind_facade, delegation_service, roll_out
 from tests.e2e.cinder.stand_ins import IMAGE, IMAGE_DATA, stand_ins
 from tests.e2e.cinder.volume_api import reaches, volume_api
 from tests.e2e.cloud import condition, holds
@@ -253,6 +253,41 @@ async def test_a_database_of_an_older_release_is_not_migrated_without_consent(ap
         sql(f"UPDATE alembic_version SET version_num = '{head}'")
 
 
+async def test_delegated_token_finds_barbican_in_its_catalog(api, tmp_path):
+    admin = await log_in_as_admin(await api.url())
+    as_admin = await volume_api(api, admin.token)
+    volume_type = {"name": "luks", "extra_specs": {"volume_backend_name": "none"}}
+    type_id = (await as_admin("POST", "/types", {"volume_type": volume_type}))["volume_type"]["id"]
+    luks = {"provider": "luks", "cipher": "aes-xts-plain64", "key_size": 256, "control_location": "front-end"}
+    await as_admin("POST", f"/types/{type_id}/encryption", {"encryption": luks})
+
+    async with (
+        delegation_service(api, tmp_path) as (service, alice, _),
+        stand_ins(f"{service.public}/v3", admin.token) as others,
+    ):
+        barbican = await admin.create("service", type="key-manager", name="barbican")
+        await admin.create("endpoint", service_id=barbican, interface="public", url=f"{others.url}/barbican")
+
+        bundle = {"ca.crt": (tmp_path / "dev/ca.pem").read_text()}
+        await api.client.create(resources.SECRETS, {"metadata": api.key("ca")._asdict(), "stringData": bundle})
+        over_tls = {"endpoint": service.internal, "caBundleSecretRef": {"name": "ca"}}
+        cinder = await roll_out(api, delegation={"publicEndpoint": service.public, **over_tls})
+        assert condition(cinder, "ExtraConfigHealthy")[0] == "True"
+
+        grant = await service.grant(SimpleNamespace(project_id=alice.details["project"]["id"], token=alice.token))
+        delegated = await volume_api(api, (await service.redeem(grant)).token)
+        await delegated("POST", "/volumes", {"volume": {"size": 1, "volume_type": "luks"}})
+        assert others.to("/barbican/v1/orders")[0][:2] == (alice.details["user"]["name"], 202)
+
+    # The delegation service has stopped.
+    as_alice = await volume_api(api, alice.token)
+    assert len((await as_alice("GET", "/volumes"))["volumes"]) == 1
+
+    await roll_out(api, delegation=None)
+    await delegated("GET", "/volumes", status=(401,))
+
+
+@pytest.mark.acceptance
 async def test_cinder_behind_the_facade_accepts_an_expired_token_from_a_service(api, tmp_path):
     address = (await api.client.get(resources.SERVICES, api.key("cinder")))["spec"]["clusterIP"]
 

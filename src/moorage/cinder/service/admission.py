@@ -101,6 +101,8 @@ def _check_urls(cinder: Cinder) -> Iterator[Finding]:
         "spec.bootstrap.publicEndpoint": public,
         "spec.glanceEndpoint": spec.glance_endpoint,
         "spec.keyManager.barbican.endpoint": spec.key_manager.barbican.endpoint if spec.key_manager else None,
+        "spec.delegation.publicEndpoint": spec.delegation.public_endpoint if spec.delegation else None,
+        "spec.delegation.endpoint": spec.delegation.endpoint if spec.delegation else None,
     }
     for path, url in urls.items():
         if url is not None and (why := url_fault(url)):

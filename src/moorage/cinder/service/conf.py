@@ -14,7 +14,7 @@ from moorage.openstack import oslo
 from moorage.openstack.options import allowed, ignored_options, normalized, read_ini, unreadable_message
 from moorage.render.ini import UnsafeValue, render_ini
 
-from . import queues
+from . import delegation, queues
 
 Sections = dict[str, dict[str, str]]
 _SCRIPTS: Final = (
@@ -36,8 +36,8 @@ _SCRIPTS: Final = (
 
 
 @cache
-def script_files() -> dict[str, bytes]:
-    return {name: files("moorage.cinder.scripts").joinpath(name).read_bytes() for name in _SCRIPTS}
+def script_files(*optional: str) -> dict[str, bytes]:
+    return {name: files("moorage.cinder.scripts").joinpath(name).read_bytes() for name in (*_SCRIPTS, *optional)}
 
 
 def config_files(
@@ -119,6 +119,8 @@ def _owned_sections(cinder: Cinder) -> Sections:
             "barbican_endpoint": spec.key_manager.barbican.endpoint,
             "auth_endpoint": spec.keystone_endpoint,
         }
+    if spec.delegation:
+        sections["delegation_auth"] = delegation.options(spec.delegation)
     if ca_file := broker_ca_file(spec.messaging):
         sections["oslo_messaging_rabbit"] = {"ssl": "true", "ssl_ca_file": ca_file}
     if spec.policy_overrides is not None:

@@ -62,6 +62,7 @@ def secret_names(spec: CinderSpec) -> list[str]:
         spec.messaging.secret_ref,
         spec.messaging.tls.ca_bundle_secret_ref if spec.messaging.tls else None,
         spec.service_user.secret_ref,
+        spec.delegation.ca_bundle_secret_ref if spec.delegation else None,
         spec.bootstrap.admin_password_secret_ref if spec.bootstrap else None,
         spec.backup_target.key_secret_ref if spec.backup_target else None,
     )

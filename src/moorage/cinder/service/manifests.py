@@ -14,6 +14,7 @@ from moorage.openstack import jobs, workloads
 from moorage.openstack.database import database_identity
 from moorage.openstack.pods import API, api_container
 
+from . import delegation
 from .conf import broker_ca_file
 
 DB_SYNC: Final = "db-sync"
@@ -27,6 +28,9 @@ def api(cinder: Cinder, baseline: Baseline) -> JsonObject:
     instance, settings = cinder.instance, pods.with_defaults(cinder.spec.api.deployment)
     container = api_container(instance, settings, cinder.spec.api.uwsgi, pods.credentials_env(instance))
     template = pods.service_template(instance, baseline, settings, API, container)
+    if cinder.spec.delegation:
+        delegation.add_filter(template)
+
     return pods.deployment(instance, baseline, template, API, cinder.spec.replicas, settings.strategy)
 
 
@@ -43,6 +47,9 @@ def scheduler(cinder: Cinder, baseline: Baseline) -> JsonObject:
     template = pods.service_template(instance, baseline, settings, SCHEDULER, container)
     files = filter(None, [pods.CONFIG_FILE, broker_ca_file(cinder.spec.messaging)])
     pods.add_check(template, "broker", pods.script("check_broker.py", *files))
+    if cinder.spec.delegation:
+        delegation.add_check(template)  # the scheduler is replaced first, so an unfit image reaches no other service
+
     return pods.deployment(instance, baseline, template, SCHEDULER, settings.replicas or 1, settings.strategy)
 
 

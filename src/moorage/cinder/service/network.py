@@ -39,7 +39,8 @@ def network_policy(
     ports = workloads.common_egress_ports(spec.database, spec.cache) | {_GLANCE_PORT, _NOVA_PORT}
     ports |= _ports([*broker_addresses(spec.messaging), *brokers])
     barbican = spec.key_manager.barbican.endpoint if spec.key_manager else None
-    for url in filter(None, (spec.keystone_endpoint, spec.glance_endpoint, barbican)):
+    delegation = spec.delegation.url if spec.delegation else None
+    for url in filter(None, (spec.keystone_endpoint, spec.glance_endpoint, barbican, delegation)):
         ports |= _ports([urlsplit(url).netloc]) | ({80} if url.startswith("http://") else set())
     for options in {backend.text("nfs", "mountOptions") for backend in backends if backend.text("type") == "NFS"}:
         ports |= _nfs_ports(options)

@@ -13,7 +13,7 @@ from moorage.openstack.oslo import ConfigFault
 from moorage.render.bundle import Bundle
 from moorage.runtime.children import Ensure, Project
 
-from . import queues
+from . import delegation, queues
 from .conf import config_files, script_files
 from .credentials import Credentials, Secrets, resolve
 
@@ -49,12 +49,17 @@ def render_shared(
     credentials = resolve(cinder, secrets)
     if isinstance(credentials, Waiting):
         return credentials
+
+    ca_files = delegation.ca_files(spec.delegation, secrets)
+    if isinstance(ca_files, Waiting):
+        return ca_files
+
     queue_type = queues.choose(spec, queues_in_use)
     try:
-        config = Bundle(f"{name}-config", config_files(cinder, policy, running, queue_type))
+        config = Bundle(f"{name}-config", config_files(cinder, policy, running, queue_type) | ca_files)
     except ConfigFault as fault:
         return Stalled("ConfigError", str(fault))
-    scripts = Bundle(f"{name}-scripts", script_files())
+    scripts = Bundle(f"{name}-scripts", script_files(delegation.SCRIPT) if spec.delegation else script_files())
     broker_ca = spec.messaging.tls.ca_bundle_secret_ref if spec.messaging.tls else None
     baseline = Baseline(
         image=spec.image,

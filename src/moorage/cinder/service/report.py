@@ -44,7 +44,8 @@ OPTIONAL: Final = {**features.REASONS, "MessagingReady": ("MessagingAvailable", 
 REASONS: Final = {
     "SecretsReady": (
         "SecretsAvailable", "WaitingForDBCredentials", "WaitingForMessagingCredentials",
-        "WaitingForServiceUserCredentials", "ConfigError", *_REFUSED, *features.STORE_REASONS, UNAVAILABLE,
+        "WaitingForServiceUserCredentials", "WaitingForDelegationCA", "ConfigError",
+        *_REFUSED, *features.STORE_REASONS, UNAVAILABLE,
     ),
     "NetworkPolicyReady": ("NetworkPolicyReady", "NetworkPolicyNotRequired", *_REFUSED),
     "DatabaseReady": (

@@ -50,6 +50,7 @@ Phase = Literal["Pending", "Projected", "Skipped", "Detaching", "RemovingService
 QueueType = Literal["Quorum", "Classic"]
 BROKER_HOST: Final = r"^([A-Za-z0-9][A-Za-z0-9.-]*|\[[0-9A-Fa-f:]+\])(:[0-9]{1,5})?$"
 BrokerHost = Annotated[str, field(doc="A broker's address.", max_length=259, pattern=BROKER_HOST)]
+_BASE_URL: Final = r"^https?://[^?]+$"
 _KEYSTONE_ID: Final = r"^([0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12})$"
 _SAME_CLUSTER: Final = (
     "has(self.targetClusterRef) == has(oldSelf.targetClusterRef)"
@@ -236,6 +237,29 @@ class DbPurge(Model):
     suspend: bool = field(False, doc="Suspends the CronJob.")
 
 
+class Delegation(Model):
+    """The delegation service whose tokens the API accepts. Keystone's tokens never depend on it."""
+
+    public_endpoint: str = field(
+        doc="The service's `[oauth2] public_endpoint`, which its tokens name as their issuer.",
+        max_length=512,
+        pattern=_BASE_URL,
+        example="https://delegation.example.com",
+    )
+    endpoint: str | None = field(
+        None, doc="URL under which the pods reach it; default: publicEndpoint.", max_length=512, pattern=_BASE_URL
+    )
+    ca_bundle_secret_ref: KeyRef | None = field(None, doc="Secret with `ca.crt`; default: the public CAs.")
+    resolve_tokens: bool = field(
+        False,
+        doc="Checks each token with the service every 10 seconds. Otherwise a revoked one can work until it expires.",
+    )
+
+    @property
+    def url(self) -> str:
+        return self.endpoint or self.public_endpoint
+
+
 class CinderSpec(Model):
     """Desired state of the Cinder."""
 
@@ -269,6 +293,7 @@ class CinderSpec(Model):
         pattern="^https?://",
     )
     key_manager: KeyManager | None = field(None, doc="Stores the keys of encrypted volumes.")
+    delegation: Delegation | None = field(None, doc="Accepts delegated tokens. The image must contain moorage-auth.")
     internal_tenant: InternalTenant | None = field(None, doc="Owner of the image-volume cache.")
     api: Api = field(Api(), doc="The API pods.")
     scheduler: Scheduler = field(Scheduler(), doc="The scheduler pods.")

@@ -120,7 +120,7 @@ class Build:
             _append_line(etc / "group", f"{user.name}:x:{user.gid}:")
         for name in spec.directories:
             (self.root / name.lstrip("/")).mkdir(parents=True, exist_ok=True)
-        for name, text in spec.files.items():
+        for name, text in {**spec.files, **self.recipe.sources}.items():
             place = self.root / name.lstrip("/")
             place.parent.mkdir(parents=True, exist_ok=True)
             place.write_text(text)

@@ -33,6 +33,16 @@ class _Part(BaseModel):
     model_config = ConfigDict(extra="forbid", frozen=True)
 
 
+class SourcePart(_Part):
+    """Modules and subpackages to copy from a Python package that is on no index.
+
+    `path` is relative to the recipe. A copy of the package beside the recipe takes priority, as in Moorage's wheel.
+    """
+
+    path: Path
+    include: tuple[str, ...]
+
+
 class PythonPart(_Part):
     """Hash-pinned wheels to install into `target`, with their scripts in `scripts`."""
 
@@ -40,6 +50,7 @@ class PythonPart(_Part):
     requirements: str
     target: str
     scripts: str = "/usr/local/bin"
+    source: SourcePart | None = Field(None, exclude=True)  # the digest covers its files instead
 
 
 class UserPart(_Part):
@@ -77,6 +88,8 @@ class LoadedRecipe:
     folder: Path
     digest: str
     requirements: str = field(default="", repr=False)
+    sources: Mapping[str, str] = field(default_factory=dict, repr=False)
+    """The text of each file of `python.source`, by its path in the image."""
 
     @property
     def reference(self) -> str:
@@ -95,6 +108,7 @@ def load(folder: Path) -> LoadedRecipe:
     try:
         parsed = RecipeFile.model_validate(tomllib.loads(path.read_text()))
         requirements = (folder / parsed.python.requirements).read_text() if parsed.python else ""
+        sources = _read_sources(folder, parsed.python)
     except OSError as error:
         raise InputError(str(error.filename), error.strerror or "cannot be read") from error
     except tomllib.TOMLDecodeError as error:
@@ -104,15 +118,31 @@ def load(folder: Path) -> LoadedRecipe:
     for name, shape in _SHAPES.items():
         if not shape.fullmatch(getattr(parsed, name)):
             raise InputError(str(path), f"{name}: does not match {shape.pattern}")
-    return LoadedRecipe(parsed, folder, _digest(parsed, requirements), requirements)
+    return LoadedRecipe(parsed, folder, _digest(parsed, requirements, sources), requirements, sources)
 
 
-def _digest(parsed: RecipeFile, requirements: str) -> str:
+def _read_sources(folder: Path, python: PythonPart | None) -> dict[str, str]:
+    if python is None or python.source is None:
+        return {}
+
+    bundled = folder / python.source.path.name
+    package = bundled if bundled.is_dir() else folder / python.source.path
+
+    files: list[Path] = []
+    for name in python.source.include:
+        path = package / name
+        files += sorted(path.rglob("*.py")) if path.is_dir() else [path]
+
+    return {f"{python.target}/{file.relative_to(package.parent)}": file.read_text() for file in files}
+
+
+def _digest(parsed: RecipeFile, requirements: str, sources: Mapping[str, str]) -> str:
     facts: Mapping[str, Any] = {
         "builder": _BUILDER_VERSION,
         "machine": platform.machine(),
         "recipe": parsed.model_dump(mode="json"),
         "requirements": requirements,
+        **sources,
     }
     return json_digest(facts)
 

@@ -61,8 +61,9 @@ class DelegationAuthProtocol(auth_token.AuthProtocol):  # type: ignore[misc]
             if scheme.lower() == "bearer" and self._validator.recognizes(bearer.strip()):
                 request.headers["X-Auth-Token"] = bearer.strip()
         response = super().process_request(request)
-        if response is None and request.user_token_valid:
-            request.headers.update(_actor_headers(request.token_info["token"].get("OS-DELEGATION", {})))
+        delegation = (request.token_info or {}).get("token", {}).get("OS-DELEGATION")
+        if response is None and delegation and request.user_token_valid:
+            request.headers.update(_actor_headers(delegation))
         return response
 
     def fetch_token(self, token: str, allow_expired: bool = False) -> Json:
