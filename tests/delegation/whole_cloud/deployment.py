@@ -115,6 +115,9 @@ class WholeCloud(Deployment):
         command = f"moorage delegation check-services Heat --os-cloud alice {self.svid_options} {options}"
         return self.run(command.strip(), **expectations)
 
+    def list_stacks(self, options=""):
+        return self.run(f"moorage delegation stacks --os-cloud operator {options}".strip())
+
     # --- users' requests
 
     def send(self, user, method, api, path, body=None, token=""):

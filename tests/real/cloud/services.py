@@ -96,15 +96,18 @@ class Services:
     def conf(self, service):
         return self.folder / service / ("glance-api.conf" if service == "glance" else f"{service}.conf")
 
+    def write_conf(self, service):
+        self.conf(service).unlink(missing_ok=True)
+        merge(self.conf(service), settings.common(self, service))
+        merge(self.conf(service), settings.specific(self, service))
+
     def write_files(self):
         for name in SERVICES:
             (self.folder / name / "empty").mkdir(parents=True)
             for shipped in (self.venv / "etc" / name).glob("*"):
                 if shipped.suffix in (".ini", ".json"):
                     shutil.copy(shipped, self.folder / name)
-
-            merge(self.conf(name), settings.common(self, name))
-            merge(self.conf(name), settings.specific(self, name))
+            self.write_conf(name)
 
         (self.folder / ".barbican").symlink_to("barbican")  # Barbican reads only its default locations
 

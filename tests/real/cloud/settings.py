@@ -137,6 +137,7 @@ def specific(cloud, name):
                 "auth_encryption_key": "k" * 32,
                 "num_engine_workers": 1,
                 "engine_life_check_timeout": 30,
+                "allow_trusts_redelegation": True,  # for remote stacks
                 "action_retry_limit": 0,
                 "stack_user_domain_name": "heat",
                 "stack_domain_admin": "stack_admin",

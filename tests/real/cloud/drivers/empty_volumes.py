@@ -21,7 +21,7 @@ class Driver(driver.VolumeDriver):
         image_service.download(context, image["id"], io.BytesIO())
         return None, True
 
-    def get_volume_stats(self, **_options):
+    def get_volume_stats(self, *_args, **_options):
         return {
             "volume_backend_name": "empty",
             "vendor_name": "none",
