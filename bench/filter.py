@@ -1,7 +1,7 @@
 """The filter runs in process, in front of an empty application. Keystone and the service run as in `delegation`.
 
 The catalog has ten services with three endpoints each. Keystone returns it with each validation, as `auth_token`
-requests by default. The filter verifies the signature on every request.
+requests by default. The filter verifies a token's signature once; the rows for new tokens clear that cache each time.
 
 For the overhead, both filters find the Keystone token in their in-process cache, where the added share is largest.
 They take turns request by request, and their median times are compared.
@@ -28,7 +28,7 @@ from bench.table import Row, paired, spread
 from moorage_auth.middleware import filter_factory
 from moorage_auth.middleware.claims import v3_token
 from moorage_auth.middleware.issuers import Issuers
-from moorage_auth.middleware.validator import Validator
+from moorage_auth.middleware.validator import Validator, verified_payload
 from moorage_auth.transport import Transport
 
 Work = Callable[[], None]
@@ -55,7 +55,12 @@ async def _measure(plan: Plan, cloud: Cloud) -> list[Row]:
             return response
 
     def validate_offline() -> None:
+        verified_payload.cache_clear()
         assert v3_token(validator.validate(token))
+
+    def first_request() -> None:
+        verified_payload.cache_clear()
+        delegated()
 
     command = ("moorage.cli", "delegation", "serve", "--config")
     async with service_process(cloud, plan.folder / "service", *command) as (service, _):
@@ -66,8 +71,14 @@ async def _measure(plan: Plan, cloud: Cloud) -> list[Row]:
 
         rows = [_requests_per_call(delegated)]
         for title, work, query, goal in (
-            ("offline validation against Keystone's over HTTP, without a catalog", validate_offline, "?nocatalog", 15),
+            (
+                "offline validation of new tokens against Keystone's, without a catalog",
+                validate_offline,
+                "?nocatalog",
+                15,
+            ),
             ("whole requests through the filter with a warm catalog against Keystone's validation", delegated, "", 10),
+            ("whole requests through the filter with a warm catalog, new tokens only", first_request, "", None),
         ):
             online = partial(rate, plan, [partial(validate_online, query)] * 2)
             rows.append(await compare(plan, title, partial(local_rate, plan, work), online, goal))

@@ -121,6 +121,12 @@ def test_another_key_manager_is_warned_about():
     assert warning.message.startswith("spec.keyManager.barbican.endpoint: ")
 
 
+@pytest.mark.parametrize("field", ["publicEndpoint", "endpoint"])
+@pytest.mark.parametrize("url", ["host", "https://user:password@host", "https://host?query", "https://a\nb"])
+def test_bad_delegation_url_is_refused(field, url):
+    assert set(errors(delegation={"publicEndpoint": "https://host", field: url})) == {f"spec.delegation.{field}"}
+
+
 def test_running_without_keystone_is_refused_with_the_reason():
     assert "anyone who reaches the API" in errors(keystoneEndpoint=None, serviceUser=None)["spec.keystoneEndpoint"]
 

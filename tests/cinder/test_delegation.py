@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 from tests.cinder.harness import CINDER, deployed
-from tests.cinder.test_connections import errors
 from tests.real.certificates import Authority
 from tests.real.wheels import build_wheel
 
@@ -79,12 +78,6 @@ async def test_api_is_kept_until_the_scheduler_passes_the_image_check(harness):
 
     assert "delegation" in [item["name"] for item in (await pod_spec(harness, "cinder-scheduler"))["initContainers"]]
     assert await pod_spec(harness) == before
-
-
-@pytest.mark.parametrize("field", ["publicEndpoint", "endpoint"])
-@pytest.mark.parametrize("url", ["host", "https://user:password@host", "https://host?query", "https://a\nb"])
-def test_bad_url_is_refused(field, url):
-    assert set(errors(delegation=DELEGATION | {field: url})) == {f"spec.delegation.{field}"}
 
 
 def test_image_without_the_filter_fails_the_check(monkeypatch, tmp_path):

@@ -141,6 +141,15 @@ def test_catalog_is_fetched_once_per_user_and_project(build, peer):
         assert len(peer.received(CATALOG)) == fetches
 
 
+def test_accepted_token_still_expires(build, frozen):
+    call = build()
+    token = forge({"exp": int(time.time()) + 10})
+    assert call(token).status_code == 200
+
+    frozen.shift(10)
+    assert call(token).status_code == 401
+
+
 def test_catalog_can_be_turned_off(build, peer):
     assert "X-Service-Catalog" not in build(include_service_catalog=False)(forge()).json
     assert not peer.received(CATALOG)

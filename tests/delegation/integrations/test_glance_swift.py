@@ -1,4 +1,4 @@
-"""Real Glance uploads to real Swift, as `moorage delegation configure` sets them up, with trusts forbidden."""
+"""Real Glance uploads to real Swift, as `moorage delegation configure --route facade` sets them up, with trusts forbidden."""
 
 import asyncio
 import configparser
@@ -58,7 +58,7 @@ def configuration(service, name, folder, base=""):
     """The printed configuration of a service, on top of `base` and a Keystone account, and the printed commands."""
     cert, key = service.authority.x509_svid(spiffe_id(name), folder / name)
     svid = Svid(spiffe_id(name), str(cert), str(key), str(service.directory / "dev/ca.pem"))
-    printed = snippets(name, service.ctx.config, svid)
+    printed = snippets(name, service.ctx.config, svid, "facade")
     parser = configparser.ConfigParser(interpolation=None, strict=False, default_section="unused")
     parser.read_string(base + "".join(snippet.text for snippet in printed if snippet.target.endswith(".conf")))
     account = service.cloud.account

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import re
 import time
 from collections.abc import Collection
 from dataclasses import dataclass
+from functools import lru_cache
 
 import jwt
 
@@ -63,14 +65,22 @@ class Validator:
     def _decode(self, token: str, domain_id: str, key_id: str) -> Json:
         key = self.issuers.key(domain_id, key_id)
         audience = f"openstack-apis:{domain_id}"
-        audiences = [audience, *(f"{audience}:{service_type}" for service_type in self.service_types)]
-        try:
-            claims = jwt.decode(
-                token, key.key, [ALGORITHM], audience=audiences, leeway=self.clock_skew, options={"verify_exp": False}
-            )
-        except (jwt.PyJWTError, TypeError, OverflowError) as error:
-            raise TokenRejected(type(error).__name__) from None
+        audiences = (audience, *(f"{audience}:{service_type}" for service_type in self.service_types))
+        claims: Json = json.loads(verified_payload(token, key, audiences, self.clock_skew))
         for name in ("exp", "iat", "nbf"):
             require(type(claims.get(name)) is int, f"{name}: must be an integer")
         require(claims["exp"] - claims["iat"] <= MAX_TOKEN_LIFETIME, "exp: longer than any issued token's lifetime")
         return claims
+
+
+@lru_cache(maxsize=1024)
+def verified_payload(token: str, key: jwt.PyJWK, audiences: tuple[str, ...], clock_skew: int) -> str:
+    """Run the checks that stay true once they pass. Expiry, revocation and the key's withdrawal are not among them."""
+    try:
+        claims = jwt.decode(
+            token, key.key, [ALGORITHM], audience=audiences, leeway=clock_skew, options={"verify_exp": False}
+        )
+    except (jwt.PyJWTError, TypeError, OverflowError) as error:
+        raise TokenRejected(type(error).__name__) from None
+
+    return json.dumps(claims)
