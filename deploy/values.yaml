@@ -84,8 +84,8 @@ delegationService:
   secretName: moorage-delegation
   # The options of delegation.conf by section. See docs/reference/delegation-configuration.md.
   # Unless you set `delegation.cascade_app_cred`, Helm turns it on for a new service and keeps it for an existing one.
-  # Likewise, a new service gets `delegation.audit_retention_days: 90`.
-  # `helm template` and Argo CD cannot tell them apart, so set both there.
+  # Likewise, a new service gets `delegation.audit_retention_days: 90` and `delegation.grace_period: 3600`.
+  # `helm template` and Argo CD cannot tell them apart, so set all three there.
   config:
     oauth2: {}
     keystone: {username: delegation, password_file: keystone-password}

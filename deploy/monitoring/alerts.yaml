@@ -318,6 +318,20 @@ groups:
         annotations:
           summary: Delegation node {{ $labels.instance }} cannot use {{ $labels.dependency }}.
           description: Run `moorage delegation check` on the node.
+      - alert: MoorageDelegationManyGrantsPaused
+        expr: sum(increase(moorage_delegation_grants_paused_total{reason=~"role_lost|grantor_disabled"}[15m])) >= 10
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: A change in Keystone paused many grants.
+          description: If it was a mistake, revert it before grace_period ends. `moorage delegation grant list` shows the reasons.
+      - alert: MoorageDelegationManyGrantsDisabled
+        expr: sum(increase(moorage_delegation_grants_disabled_total{reason=~"role_lost|grantor_disabled"}[15m])) >= 10
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: A change in Keystone disabled many grants permanently.
+          description: List them with `moorage delegation grant list --disabled`. Their owners must create new ones.
       - alert: MoorageDelegationAuditEventsLost
         expr: increase(moorage_delegation_audit_events_lost_total[15m]) > 0
         for: 0m

@@ -1,4 +1,4 @@
-"""The chart's defaults for `cascade_app_cred` and `audit_retention_days`, which depend on what the cluster already holds."""
+"""The chart's defaults that depend on what the cluster already holds."""
 
 import subprocess
 
@@ -90,3 +90,14 @@ def test_only_a_new_service_gets_a_retention(render):
 async def test_an_upgrade_keeps_the_retention(create, render, line):
     await create(CONFIG_MAPS, "moorage-delegation", data={"delegation.conf": f"[delegation]\n{line or ''}\n"})
     assert render(option=RETENTION) == line
+
+
+def test_a_new_service_gets_a_grace_period(render):
+    assert render(option="grace_period") == "grace_period = 3600"
+    assert render(option="grace_period", grace_period=0) == "grace_period = 0"
+
+
+@pytest.mark.parametrize("line", [None, "grace_period = 0", "grace_period = 3600"])
+async def test_an_upgrade_keeps_the_grace_period(create, render, line):
+    await create(CONFIG_MAPS, "moorage-delegation", data={"delegation.conf": f"[delegation]\n{line or ''}\n"})
+    assert render(option="grace_period") == line

@@ -127,6 +127,7 @@ def test_check_warns_unless_credential_deletion_cascades(cloud, tmp_path, value,
     argv = [sys.executable, "-m", "moorage.cli", "delegation", "check"]
     result = subprocess.run(argv, cwd=tmp_path, capture_output=True, text=True, check=True)
     assert ("warning: delegation.cascade_app_cred" in result.stderr) == warns
+    assert "warning: delegation.grace_period" in result.stderr
 
 
 async def test_the_trust_report_proposes_grants_that_work(service, cloud, alice, run):
@@ -170,6 +171,7 @@ def test_init_and_serve_start_a_service_even_while_keystone_is_down(tmp_path):
     public, internal, monitoring, keystone = (f"127.0.0.{number}:{free_port()}" for number in range(1, 5))
     init = f"init {tmp_path} --dev --auth-url http://{keystone} --password-file {tmp_path}/password"
     invoke(f"{init} --public-address {public} --internal-address {internal}")
+    assert load_config(tmp_path / "delegation.conf").delegation.grace_period == 3600
     key = (tmp_path / "master.key").read_bytes()
     with pytest.raises(InputError, match="already exists"):
         invoke(init)

@@ -15,7 +15,7 @@ from moorage.openstack.identity.errors import Unauthorized
 
 
 class Logins:
-    """Accepts one password, and records every attempt."""
+    """Accepts one password, and records every attempt. An attempt begins with an unscoped login."""
 
     def __init__(self):
         self.attempts = []
@@ -27,8 +27,11 @@ class Logins:
     async def handle(self, request):
         if request.method == "GET":
             return web.json_response({}, status=200 if request.headers["X-Auth-Token"] == self.token else 401)
-        self.attempts.append((await request.json())["auth"]["identity"]["password"]["user"]["password"])
-        if self.attempts[-1] != self.password:
+        auth = (await request.json())["auth"]
+        password = auth["identity"]["password"]["user"]["password"]
+        if auth["scope"] == "unscoped" or password != self.password:
+            self.attempts.append(password)
+        if password != self.password:
             return web.json_response({}, status=401)
         body = {"token": {"expires_at": "9000-01-01T00:00:00Z"}}
         return web.json_response(body, status=201, headers={"X-Subject-Token": self.token})

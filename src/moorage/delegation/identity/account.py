@@ -7,7 +7,7 @@ import ssl
 import uuid
 from contextlib import suppress
 from datetime import datetime, timedelta
-from typing import Final
+from typing import Final, Literal
 
 import structlog
 
@@ -20,7 +20,10 @@ from moorage.delegation.models import utcnow
 from moorage.http.client import Calls
 from moorage.openstack.identity.client import Identity, Login, Tokens
 from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound, Unauthorized
+from moorage.openstack.identity.requests import member, quoted
 from moorage.openstack.identity.tokens import Token
+
+from .login_wait import LoginWait
 
 REQUIRED_READS: Final = {
     "identity:get_user": "/users/{id}",
@@ -38,6 +41,8 @@ REQUIRED_READS: Final = {
 """Keystone policy rules, each with a cheap request that it guards."""
 RETRY_REFUSED: Final = timedelta(minutes=15)
 """Long, because Keystone can lock an account after a few failed logins of all nodes together."""
+RETRY_SOON: Final = timedelta(seconds=5)
+"""For refusals that cannot lock the account."""
 _REVOCATION_SECONDS: Final = 1
 """A password change also revokes the tokens that are issued later in the same second."""
 _PASSWORD_OPTION: Final = "keystone.password_file"  # noqa: S105  the name of an option
@@ -69,36 +74,68 @@ class Account(Identity):
         super().__init__(http, login, Tokens(utcnow, refusal=timedelta()), _count, tls_context(options))
         self._in_file, self._modified = login.password, 0
         self._accepted: SecretText | None = None
-        self._refused: dict[SecretText, datetime] = {}
+        self._retry_at: dict[SecretText, datetime] = {}
+        self._can_be_locked = True
+        self.login_wait: LoginWait | None = None
+
+    async def read_lockout_exemption(self) -> None:
+        user_id = (await self._token()).grounds[0]
+        user = member(await self.call("GET", f"/users/{quoted(user_id)}"), "user")
+        self._can_be_locked = not (user.get("options") or {}).get("ignore_lockout_failure_attempts")
 
     async def _log_in(self) -> Token:
         """Try the file's password, then the last accepted one, since the file may change before Keystone does."""
         self._read_file()
-        for password in filter(None, (self._in_file, self._accepted)):
-            if password in self._refused and utcnow() < self._refused[password] + RETRY_REFUSED:
-                continue
-            if self._accepted not in (None, password):
-                await asyncio.sleep(_REVOCATION_SECONDS)
-            self._password = password
-            try:
-                token = await super()._log_in()
-            except Unauthorized:
-                self._refused[password] = utcnow()
-                _log.warning("keystone_login_refused", option=_PASSWORD_OPTION, in_file=password == self._in_file)
-            else:
-                self._accepted = password
-                self._refused.clear()  # a login also resets Keystone's count of failures
+        passwords = [password for password in (self._in_file, self._accepted) if password]
+        for password in passwords:
+            if token := await self._try_password(password):
+                if self.login_wait:
+                    self.login_wait.clear()
                 return token
-        minutes = RETRY_REFUSED // timedelta(minutes=1)
-        problem = f"refused; it is repeated when {_PASSWORD_OPTION} changes, or after {minutes} minutes"
+
+        retry_at = min(self._retry_at.get(password, utcnow()) for password in passwords)
+        if self.login_wait:
+            self.login_wait.publish(retry_at)
+        problem = f"refused; it is repeated when {_PASSWORD_OPTION} changes, or at {retry_at.isoformat()}"
         raise Unauthorized("login at Keystone", problem, 401)
+
+    async def _try_password(self, password: SecretText) -> Token | None:
+        if password in self._retry_at and utcnow() < self._retry_at[password]:
+            return None
+        if self._accepted not in (None, password):
+            await asyncio.sleep(_REVOCATION_SECONDS)
+        self._password = password
+
+        # Keystone refuses a missing role and a wrong password alike, and only the latter counts toward a lockout. A
+        # login without a scope tells them apart. It comes first, so that a wrong password is sent only once.
+        credentials = {"auth": self._credentials()["auth"] | {"scope": "unscoped"}}
+        response = await self._send("POST", "/auth/tokens", body=credentials)
+        if response.status == 401:
+            is_disabled = "account is disabled" in str(response.body)  # Keystone then does not check the password
+            self._delay(password, "disabled" if is_disabled else "password")
+            return None
+
+        try:
+            token = await super()._log_in()
+        except Unauthorized:
+            self._delay(password, "scope")
+            return None
+
+        self._accepted = password
+        self._retry_at.clear()  # a login also resets Keystone's count of failures
+        return token
+
+    def _delay(self, password: SecretText, cause: Literal["password", "disabled", "scope"]) -> None:
+        risks_lockout = cause == "password" and self._can_be_locked
+        self._retry_at[password] = utcnow() + (RETRY_REFUSED if risks_lockout else RETRY_SOON)
+        _log.warning("keystone_login_refused", cause=cause, option=_PASSWORD_OPTION, in_file=password == self._in_file)
 
     def _read_file(self) -> None:
         with suppress(InputError, OSError):  # the file may be missing or empty while it is replaced
             modified = self._path.stat().st_mtime_ns
             self._in_file = read_secret(self._path, _PASSWORD_OPTION)
             if modified != self._modified:
-                self._refused.pop(self._in_file, None)
+                self._retry_at.pop(self._in_file, None)
             self._modified = modified
 
 
@@ -128,3 +165,7 @@ async def check_account(client: Identity) -> None:
     if denied:
         fix = "Give it the reader and service roles on the system, or allow these rules in Keystone's policy"
         raise InputError("keystone.username", f"the account is denied {', '.join(denied)}", fix)
+
+    if isinstance(client, Account):
+        with suppress(IdentityError, LookupError):  # the account is then treated as one that can be locked
+            await client.read_lockout_exemption()
