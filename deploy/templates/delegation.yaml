@@ -93,7 +93,8 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: metrics}
+            # A pod leaves the Service only if another can do better: Keystone's tokens and logins need no store or disk.
+            httpGet: {path: {{ ternary "/readyz/node" "/healthz" (gt (int $service.replicas) 1) }}, port: metrics}
             periodSeconds: 5
             timeoutSeconds: 5
           lifecycle:

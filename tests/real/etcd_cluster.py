@@ -106,7 +106,7 @@ async def _close_proxy(proxy: asyncio.Server) -> None:
 
 
 @asynccontextmanager
-async def etcd_cluster(folder: Path) -> AsyncIterator[Cluster]:
+async def etcd_cluster(folder: Path, *flags: str) -> AsyncIterator[Cluster]:
     cluster = Cluster()
     async with AsyncExitStack() as stack:
         stack.push_async_callback(cluster._close_links)
@@ -122,6 +122,7 @@ async def etcd_cluster(folder: Path) -> AsyncIterator[Cluster]:
                 *("--listen-client-urls", member.url, "--advertise-client-urls", member.url),
                 *("--listen-peer-urls", f"http://127.0.0.1:{member.peer_port}"),
                 *("--initial-advertise-peer-urls", member.proxy_url),
+                *flags,
             ]
             member.command = Command(member.name, argv, folder, stop_signal=signal.SIGKILL)
             member.process = member.command.start()

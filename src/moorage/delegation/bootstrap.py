@@ -9,7 +9,9 @@ from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
 
-from moorage.core.errors import InputError
+import structlog
+
+from moorage.core.errors import InputError, MoorageError
 from moorage.files import create_directory, write_atomic
 
 from .audit.checkpoint import Checkpoint
@@ -17,6 +19,7 @@ from .config import Config, load_config
 from .master_key import FINGERPRINT_KEY, MasterKey, generate_master_key
 from .spiffe.dev import DevAuthority
 from .store.base import Transaction
+from .store.deferred import is_outage
 from .store.opening import open_store
 
 CONFIG_NAME: Final = "delegation.conf"
@@ -48,6 +51,16 @@ def write_config(directory: Path, options: Mapping[str, Mapping[str, object]], *
 
 async def create_store(config: Config) -> None:
     """Create the store unless it exists, and tie it to the master key."""
+    try:
+        await _create_store(config)
+    except MoorageError as error:
+        # The chart can run this before every start, and a store that the node has used needs no creating.
+        if not is_outage(config, error):
+            raise
+        structlog.get_logger(__name__).warning("existing_store_unavailable", detail=str(error))
+
+
+async def _create_store(config: Config) -> None:
     master_key = MasterKey(config.storage.master_key_file)
     store = await open_store(config.storage, create=True)
     try:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 import aiohttp
 import structlog
 
+from moorage.core.errors import MoorageError
 from moorage.http.client import Calls
 
 from .audit.log import AuditLog
@@ -24,9 +25,38 @@ from .policy.engines import OpaPolicy, OsloPolicy, Policy
 from .ratelimit import Limit, RateLimiter
 from .spiffe.bundles import TrustBundles
 from .store.base import Store
+from .store.deferred import DeferredStore, is_outage
 from .store.opening import open_store
 from .tokens.keys import KeyRepository
 from .writability import Writability
+
+
+@dataclass(slots=True)
+class StoreOpener:
+    """The steps that must succeed before any request uses the store."""
+
+    config: Config
+    master_key: MasterKey
+    restored_at: int = 0
+
+    async def open(self) -> Store:
+        store = await open_store(self.config.storage)
+        async with AsyncExitStack() as on_failure:
+            on_failure.push_async_callback(store.close)
+            await self.master_key.bind(store)
+            (restored,) = await store.get("meta/restored_at")
+            on_failure.pop_all()
+
+        self.restored_at = int(restored.value) if restored else 0
+        return store
+
+    async def open_or_defer(self) -> Store:
+        try:
+            return await self.open()
+        except MoorageError as error:
+            if not is_outage(self.config, error):
+                raise
+            return DeferredStore(self.open, error)
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,10 +74,14 @@ class Context:
     keystone: Keystone
     http: aiohttp.ClientSession
     keystone_tls: ssl.SSLContext | None
-    restored_at: int
-    """When the store was restored from a backup, which lacks the record of JWT-SVIDs used after it was taken."""
+    opener: StoreOpener
     rollback: RollbackGuard
     limiter: RateLimiter = field(default_factory=RateLimiter)
+
+    @property
+    def restored_at(self) -> int:
+        """When the store was restored from a backup, which lacks the record of JWT-SVIDs used after it was taken."""
+        return self.opener.restored_at
 
     @property
     def default_limit(self) -> Limit:
@@ -56,7 +90,7 @@ class Context:
 
 
 @asynccontextmanager
-async def open_context(config: Config) -> AsyncIterator[Context]:
+async def open_context(config: Config, *, tolerate_outage: bool = False) -> AsyncIterator[Context]:
     async with AsyncExitStack() as stack:
         master_key = MasterKey(config.storage.master_key_file)
         identity = create_client(config.keystone, await stack.enter_async_context(Calls()))
@@ -65,12 +99,11 @@ async def open_context(config: Config) -> AsyncIterator[Context]:
             aiohttp.ClientSession(timeout=timeout, cookie_jar=aiohttp.DummyCookieJar())
         )
         policy = OpaPolicy(config.policy.opa_url, http) if config.policy.opa_url else OsloPolicy(config.policy.file)
-        store = await open_store(config.storage)
+        opener = StoreOpener(config, master_key)
+        store = await (opener.open_or_defer() if tolerate_outage else opener.open())
         stack.push_async_callback(store.close)
-        await master_key.bind(store)
         if exposure := master_key.exposure():
             structlog.get_logger(__name__).warning("master_key_exposed", detail=str(exposure))
-        (restored,) = await store.get("meta/restored_at")
         rollback = RollbackGuard(store, config.delegation.audit_directory)
         stack.push_async_callback(rollback.close)
         audit = AuditLog(
@@ -97,6 +130,6 @@ async def open_context(config: Config) -> AsyncIterator[Context]:
             keystone=Keystone(identity, config.keystone.timeout),
             http=http,
             keystone_tls=tls_context(config.keystone),
-            restored_at=int(restored.value) if restored else 0,
+            opener=opener,
             rollback=rollback,
         )

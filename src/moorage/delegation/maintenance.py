@@ -37,7 +37,7 @@ async def maintain(ctx: Context, *, trust_clock: bool = True) -> None:
             _apply_audit_retention,
         ]
 
-    for step in (*steps, purge_orphans):
+    for step in (*steps, purge_orphans, _check_readiness):
         try:
             await step(ctx)
         except Exception as error:  # noqa: BLE001  it is retried in the next round
@@ -50,6 +50,13 @@ async def maintain_periodically(ctx: Context) -> None:
     while True:
         await asyncio.sleep(_INTERVAL)
         await maintain(ctx, trust_clock=clock.is_trusted())
+
+
+async def _check_readiness(ctx: Context) -> None:
+    """Keep counting a failure, so that its alert fires even if nothing requests tokens or /readyz."""
+    await ctx.rollback.check()
+    await ctx.writability.check()
+    ctx.bundles.check()
 
 
 async def _follow_master_key(ctx: Context) -> None:

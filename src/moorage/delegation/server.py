@@ -7,7 +7,7 @@ import resource
 import signal
 import ssl
 from collections.abc import AsyncIterator, Callable
-from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from contextlib import AsyncExitStack, asynccontextmanager
 from functools import partial
 from typing import Final, cast
 
@@ -27,10 +27,12 @@ from .context import Context, open_context
 from .errors import Unavailable
 from .grants.lifecycle import recheck
 from .identity import notifications
-from .identity.account import check_account
+from .identity.account import Account, check_account
 from .identity.caller import AuthType, Caller
+from .identity.login_wait import LoginWait
 from .maintenance import maintain_periodically
 from .spiffe.tls import ServerTls
+from .store.deferred import remember_settings
 
 _MAX_HEADER_BYTES: Final = 16 * 1024
 _log = structlog.get_logger(__name__)
@@ -39,7 +41,8 @@ _log = structlog.get_logger(__name__)
 async def run(config: Config) -> None:
     """Serve until SIGTERM or SIGINT."""
     stop = asyncio.Event()
-    async with open_context(config) as ctx:
+    async with open_context(config, tolerate_outage=True) as ctx:
+        remember_settings(config)
         try:
             await check_account(ctx.keystone.client)
             await ctx.keystone.implied_roles.refresh()
@@ -65,9 +68,16 @@ async def serve(ctx: Context) -> AsyncIterator[list[asyncio.Task[None]]]:
     if config.notifications.transport_url_file:
         notifications.validate(config.notifications)
     await ctx.rollback.poll()
-    with suppress(Unavailable):  # maintenance tries again and logs the cause
+    try:
         await register_node(ctx)
+    except Unavailable as error:  # maintenance tries again and logs the cause
+        ctx.writability.note(error)
     async with AsyncExitStack() as stack:
+        if isinstance(account := ctx.keystone.client, Account):
+            account.login_wait = LoginWait(config.delegation.audit_directory)
+            account.login_wait.clear()
+            stack.callback(account.login_wait.clear)
+
         internal = create_api(ctx, Listener(config.oauth2.internal_endpoint, internal_tls))
         await _listen(
             stack, internal, "interface_internal", config.interface_internal.tcp_address, internal_tls.context
@@ -104,6 +114,7 @@ async def check(config: Config, passed: Callable[[str], None], warn: Callable[[s
         _load_tls(ctx)
         passed("server certificates")
         await check_account(ctx.keystone.client)
+        LoginWait(config.delegation.audit_directory).check()
         passed("Keystone account")
         if warning := await ctx.keystone.endpoint_filter.warning():
             warn(warning)

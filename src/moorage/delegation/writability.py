@@ -36,10 +36,7 @@ class Writability:
 
     async def require_room(self) -> None:
         """Raise Unavailable if the audit log or the store is full, or the store refuses writes."""
-        for dependency, directory in self._directories.items():
-            if (space := disk.space(directory)).is_low:
-                detail = f"{directory} has {space.free} bytes free, and the last {space.reserve} are for revocations"
-                raise Unavailable(dependency, detail)
+        self._require_free_space()
         if self._audit.failure and self._audit.failure.errno in (errno.ENOSPC, errno.EDQUOT):
             await self._audit_probes.submit(None)
         if self._store_failed:
@@ -52,11 +49,23 @@ class Writability:
         if probe or self._audit.failure:
             await self._audit_probes.submit(None)
 
+    async def check_disks(self) -> None:
+        """The part of `check` that makes no request to the store."""
+        self._require_free_space()
+        if self._audit.failure:
+            await self._audit_probes.submit(None)
+
     def update_metrics(self) -> None:
         for dependency, directory in self._directories.items():
             space, volume = disk.space(directory), dependency.removeprefix("the ")
             metrics.DISK_FREE.labels(volume).set(space.free)
             metrics.DISK_SIZE.labels(volume).set(space.size)
+
+    def _require_free_space(self) -> None:
+        for dependency, directory in self._directories.items():
+            if (space := disk.space(directory)).is_low:
+                detail = f"{directory} has {space.free} bytes free, and the last {space.reserve} are for revocations"
+                raise Unavailable(dependency, detail)
 
     async def _probe_store(self, waiters: list[None]) -> list[None]:
         for value in (b"probe", None):

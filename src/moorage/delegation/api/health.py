@@ -2,13 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
+from contextlib import suppress
+from typing import Final
+
 from aiohttp import web
 from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
 
 from moorage.delegation.context import Context
+from moorage.delegation.errors import Unavailable
 from moorage.delegation.metrics import REGISTRY
 
 from .responses import json_response
+
+_STORE_TIMEOUT: Final = 1
+"""Seconds. A store that hangs must not make the probe time out."""
 
 
 async def liveness(_ctx: Context, _request: web.Request) -> web.Response:
@@ -22,6 +30,20 @@ async def readiness(ctx: Context, _request: web.Request) -> web.Response:
     await ctx.master_key.follow(ctx.store)
     await ctx.writability.check()
     ctx.bundles.check()
+    return json_response({"status": "ok"})
+
+
+async def node_readiness(ctx: Context, _request: web.Request) -> web.Response:
+    """Like `/readyz`, but ignore the store, which fails for all nodes at once. Keystone's tokens do not need it."""
+    await ctx.writability.check_disks()
+    ctx.bundles.check()
+    try:
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_STORE_TIMEOUT):
+                await ctx.master_key.follow(ctx.store)
+    except Unavailable as error:
+        if error.dependency != "the store":
+            raise
     return json_response({"status": "ok"})
 
 

@@ -62,7 +62,11 @@ _GRANT: Final = ("service_grant", grants.Grant)
 _CLIENT: Final = ("oauth2_client", Client)
 _KEY: Final = ("signing_key", KeyStatus)
 
-HEALTH: Final = (Route("GET", "/healthz", health.liveness, "none"), Route("GET", "/readyz", health.readiness, "none"))
+HEALTH: Final = (
+    Route("GET", "/healthz", health.liveness, "none"),
+    Route("GET", "/readyz", health.readiness, "none"),
+    Route("GET", "/readyz/node", health.node_readiness, "none"),
+)
 MONITORING: Final = (*HEALTH, Route("GET", "/metrics", health.metrics, "none"))
 _FACADE: Final = (
     Route("GET", "/", facade.list_versions, "none", status=300),
