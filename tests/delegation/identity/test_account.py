@@ -102,3 +102,11 @@ async def test_a_missing_file_keeps_the_password(keystone):
     keystone.set_password(PASSWORD)
     await keystone.read()
     assert keystone.attempts == [PASSWORD]
+
+
+async def test_a_password_that_has_worked_gets_only_one_early_retry(keystone, advance):
+    keystone.set_password(None)
+    for _ in range(10):
+        await assert_refused(keystone)
+        advance(60)
+    assert keystone.attempts == [PASSWORD, PASSWORD]

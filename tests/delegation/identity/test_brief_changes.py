@@ -12,7 +12,7 @@ from tests.real.process import poll
 from moorage.core.errors import ExternalError, InputError
 from moorage.delegation import server
 from moorage.delegation.grants.grace import MISSING_GRACE
-from moorage.delegation.identity.account import RETRY_REFUSED, check_account
+from moorage.delegation.identity.account import RETRY_SOON, check_account
 from moorage.delegation.maintenance import maintain
 
 pytestmark = pytest.mark.e2e
@@ -124,12 +124,12 @@ async def test_a_node_recovers_when_its_account_is_repaired(start, cloud, alice,
             await server.check(service.ctx.config, print)
 
     poll(lambda: can_log_in(account, account.scope), what="the account works again")
-    advance(30)
-    if what == "password" and not exempt:  # an early retry could lock the account
+    advance(RETRY_SOON.total_seconds())
+    if what != "roles" and not exempt:  # frequent retries could lock the account
         with pytest.raises(ExternalError, match=r"keystone\.username"):
             await server.check(service.ctx.config, print)
-        assert await service.events("service_grant.create")
-        advance(RETRY_REFUSED.total_seconds())
+        assert await service.events("service_grant.create")  # the record of the wait does not disturb the audit log
+        advance(45)
 
     assert (await service.redeem(grant)).status == 200
     await server.check(service.ctx.config, print)

@@ -40,8 +40,8 @@ PocketIDClientSecretsPileUp: {pocketid_operator_oidcclient_secrets: 16x120}
 PocketIDClientCouldRequirePKCE: {pocketid_operator_oidcclient_pkce_supported: 1x1500}
 
 MoorageDelegationDependencyDown: {moorage_delegation_dependency_failures_total: 0+1x120}
-MoorageDelegationManyGrantsPaused: {'moorage_delegation_grants_paused_total{reason="role_lost"}': 0x10 20x120}
-MoorageDelegationManyGrantsDisabled: {'moorage_delegation_grants_disabled_total{reason="role_lost"}': 0x10 20x120}
+MoorageDelegationManyGrantsPaused: {moorage_delegation_grants_paused_total reason=role_lost: 0x10 20x120}
+MoorageDelegationManyGrantsDisabled: {moorage_delegation_grants_disabled_total reason=role_lost: 0x10 20x120}
 MoorageDelegationAuditEventsLost: {moorage_delegation_audit_events_lost_total: 0x10 1x120}
 MoorageDelegationDiskAlmostFull: {moorage_delegation_disk_free_bytes: 14x120, moorage_delegation_disk_size_bytes: 100x120}
 MoorageDelegationAuditCopiesLost: {moorage_delegation_audit_copies_lost_total: 0x10 1x120}

@@ -41,6 +41,8 @@ REQUIRED_READS: Final = {
 """Keystone policy rules, each with a cheap request that it guards."""
 RETRY_REFUSED: Final = timedelta(minutes=15)
 """Long, because Keystone can lock an account after a few failed logins of all nodes together."""
+RETRY_ONCE: Final = timedelta(seconds=45)
+"""One early retry of a password that has worked, because a briefly disabled account looks like a wrong password."""
 RETRY_SOON: Final = timedelta(seconds=5)
 """For refusals that cannot lock the account."""
 _REVOCATION_SECONDS: Final = 1
@@ -111,8 +113,7 @@ class Account(Identity):
         credentials = {"auth": self._credentials()["auth"] | {"scope": "unscoped"}}
         response = await self._send("POST", "/auth/tokens", body=credentials)
         if response.status == 401:
-            is_disabled = "account is disabled" in str(response.body)  # Keystone then does not check the password
-            self._delay(password, "disabled" if is_disabled else "password")
+            self._delay(password, "credentials")
             return None
 
         try:
@@ -125,9 +126,15 @@ class Account(Identity):
         self._retry_at.clear()  # a login also resets Keystone's count of failures
         return token
 
-    def _delay(self, password: SecretText, cause: Literal["password", "disabled", "scope"]) -> None:
-        risks_lockout = cause == "password" and self._can_be_locked
-        self._retry_at[password] = utcnow() + (RETRY_REFUSED if risks_lockout else RETRY_SOON)
+    def _delay(self, password: SecretText, cause: Literal["credentials", "scope"]) -> None:
+        if cause == "scope" or not self._can_be_locked:
+            delay = RETRY_SOON
+        elif password == self._accepted == self._in_file and password not in self._retry_at:
+            delay = RETRY_ONCE
+        else:
+            delay = RETRY_REFUSED
+
+        self._retry_at[password] = utcnow() + delay
         _log.warning("keystone_login_refused", cause=cause, option=_PASSWORD_OPTION, in_file=password == self._in_file)
 
     def _read_file(self) -> None:
@@ -135,7 +142,9 @@ class Account(Identity):
             modified = self._path.stat().st_mtime_ns
             self._in_file = read_secret(self._path, _PASSWORD_OPTION)
             if modified != self._modified:
-                self._retry_at.pop(self._in_file, None)
+                # A new password suggests that the refused one is outdated, so that one gets no early retry.
+                outdated = self._retry_at.keys() - {self._in_file}
+                self._retry_at = dict.fromkeys(outdated, utcnow() + RETRY_REFUSED)
             self._modified = modified
 
 
