@@ -17,6 +17,7 @@ from pathlib import Path
 import structlog
 import yaml
 
+from moorage.delegation.grants.trusts import describe_trust
 from moorage.demo.runner import run_until_signal
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -33,7 +34,14 @@ from tools.demo_steps import expect, log, screenshot_folder  # noqa: E402
 EXAMPLE = ROOT / "examples/keystone-ldap"
 DOMAIN, USER = "planetexpress", "fry"
 """The sample users have their names as passwords."""
-GRANTS = (("Heat", "Scales the stack web"), ("Aodh", "Signals the alarm cpu-high"), ("Mistral", "Nightly backup"))
+SERVICES = ("Heat", "Aodh", "Mistral")
+GRANTS = (
+    ("heat", "Heat stack web"),
+    ("heat", "Heat stack database (5b0e6c1a-93d4-4f27-8a55-c2e7d1f04b68)"),
+    ("aodh", describe_trust("alarming")),
+    ("mistral", describe_trust("workflowv2")),
+)
+"""The descriptions that these services' grants get. Heat adds the ID if the stack exists before its grant."""
 
 
 def export(folder: Path, cloud: Cloud, directory_url: str) -> Path:
@@ -70,10 +78,12 @@ def attach_directory(cloud: Cloud, exported: Path) -> User:
 
 async def create_grants(service: Service, user: User) -> dict:
     """Return Heat's grant, which has been used."""
-    grants = []
-    for name, description in GRANTS:
+    for name in SERVICES:
         await service.register(name.lower(), delegation={"display_name": name, "max_grant_lifetime": 90 * 86400})
-        grants.append(await service.grant(user, name.lower(), roles=[{"name": "member"}], description=description))
+
+    grants = []
+    for client, description in GRANTS:
+        grants.append(await service.grant(user, client, roles=[{"name": "member"}], description=description))
     expect((await service.redeem(grants[0])).status == 200, f"Heat gets a token for {USER}")
     await service.update("mistral", enabled=False)
     return grants[0]
@@ -82,7 +92,7 @@ async def create_grants(service: Service, user: User) -> dict:
 async def browse(url: str, service: Service, grant: dict) -> None:
     screenshots = screenshot_folder()
     async with chromium() as browser, profile(browser) as page:
-        await page.set_viewport_size({"width": 1400, "height": 520})
+        await page.set_viewport_size({"width": 1280, "height": 650})
         panel = Panel(page, url)
         log(f"{USER} logs in to the domain {DOMAIN}, and opens Identity > Service Grants")
         await panel.log_in(USER, USER, DOMAIN)
@@ -90,7 +100,8 @@ async def browse(url: str, service: Service, grant: dict) -> None:
         rows = await panel.rows()
         expect(len(rows) == len(GRANTS) and grant["id"] in rows, "the panel lists the grants:")
         for row in rows.values():
-            log(f"    {row['Service']} on {row['Project']}, last used {row['Last Used']}. {row['Status']}")
+            description = row["Description and ID"].splitlines()[0]
+            log(f"    {description}, on {row['Project']}, last used {row['Last Used']}. {row['Status']}")
         log(f"{USER} revokes Heat's grant")
         await panel.revoke(grant["id"])
         await page.screenshot(path=screenshots / "2-revoked.png")
@@ -112,7 +123,7 @@ async def main() -> None:
         log("Write the files for Keystone and Horizon with `moorage export`, and install them")
         exported = export(folder, cloud, directory.url)
         user = attach_directory(cloud, exported)
-        log("Start the delegation service, and create three grants")
+        log("Start the delegation service, and create four grants")
         service = await stack.enter_async_context(running_service(cloud, folder / "delegation"))
         endpoint = {"url": service.public, "interface": "public", "region_id": "RegionOne"}
         cloud.create("endpoint", service_id=cloud.create("service", type="delegation"), **endpoint)

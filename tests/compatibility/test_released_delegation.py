@@ -53,7 +53,7 @@ def without(records, *fields):
 async def assert_serves(service, expected, *changed):
     """Compare every record with the one that the release served, apart from the `changed` fields of grants."""
     grants = (await service.request("GET", "/v4/service-grants", token="system"))["service_grants"]
-    added = {"paused_reason", "grantee_name"} - expected["grants"][0].keys()
+    added = {"paused_reason", "grantee_name", "grantor_name", "project_name"} - expected["grants"][0].keys()
     assert without(grants, "links", *added, *changed) == without(expected["grants"], "links", *changed)
     assert (await service.admin("GET", "clients"))["oauth2_clients"] == expected["clients"]
     results = {}

@@ -53,6 +53,15 @@ class Panel:
         """`level` is `success` or `danger`."""
         return " ".join(await self.page.locator(f".alert-{level}").all_text_contents())
 
+    async def filter(self, field, text):
+        """Return the IDs of the matching grants."""
+        search = self.page.locator(".table_search")
+        await search.locator(".dropdown-toggle").click()
+        await search.locator(".dropdown-menu").get_by_text(f"{field} =", exact=True).click()
+        await search.locator("input[type=text]").fill(text)
+        await self.follow(self.page.get_by_role("button", name="Filter"))
+        return set(await self.rows())
+
     async def fill_form(self, action, service, *roles, **fields):
         await self.page.get_by_role("link", name=action).click()
         await self.page.select_option(".modal #id_service", label=service)

@@ -2,12 +2,14 @@
 
 import html
 import re
+import uuid
 from contextlib import AsyncExitStack, ExitStack
 from datetime import UTC, datetime, timedelta
 
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
+from playwright.async_api import expect
 from tests.delegation.harness import RecordingProxy
 from tests.delegation.horizon.panel import PATH, Panel, horizon_with_panel
 from tests.real.chromium import chromium, profile
@@ -50,7 +52,7 @@ async def log_in(cloud, api, lock, tmp_path):
 
             async def log_in(user, domain="Default"):
                 panel = Panel(await profiles.enter_async_context(profile(browser)), url)
-                await panel.page.set_viewport_size({"width": 1400, "height": 900})
+                await panel.page.set_viewport_size({"width": 1280, "height": 900})
                 await panel.log_in(user.name, PASSWORD, domain)
                 return panel
 
@@ -74,17 +76,20 @@ async def test_a_user_creates_sees_and_revokes_a_grant(service, cloud, log_in):
     expected = {
         "Service": AS_TEXT,
         "Project": AS_TEXT,
-        "Description": AS_TEXT,
+        "Description and ID": f"{AS_TEXT}\n{grant_id}",
         "Acts For": user.name,
         "Roles": "member",
     }
     expected |= {"Expires": f"{day} 00:00 UTC", "Last Used": "Never", "Status": "Active"}
     assert expected.items() <= row.items()
     assert AS_TEXT in await panel.messages("success")
+    assert grant_id in await panel.messages("success")
+    assert row["Created"] == f"{(await service.ctx.grants.get(grant_id)).created_at:%Y-%m-%d %H:%M} UTC"
     grant = {"id": grant_id, "domain_id": "default"}
     assert (await service.redeem(grant))["scope"] == "member reader"
 
     question = await panel.revoke(grant_id)
+    assert grant_id in question
     assert AS_TEXT in question or AS_TEXT in html.unescape(question)  # Horizon 24 escapes it twice
 
     assert await panel.rows() == {}
@@ -109,19 +114,56 @@ async def test_the_status_explains_why_a_grant_does_not_work(service, cloud, log
 
 
 @on_releases()
-async def test_a_refusal_is_shown_in_the_form(service, cloud, log_in):
-    await service.set_policy(max_roles=[{"name": "member"}])
-    panel = await log_in(cloud.user("member", "operator"))
+async def test_a_manager_tells_grants_apart_on_a_laptop(service, start, cloud, log_in):
+    long_name = uuid.uuid4().hex * 2
+    cloud.roles[long_name] = cloud.create("role", name=long_name)
+    manager = cloud.user("manager", project_id=cloud.create("project", name=long_name))
+    user = cloud.user(long_name, name=long_name, project_id=manager.project_id)
+    await service.register("aodh")
+    own = await service.grant(manager, "aodh")
+    paused = await service.grant(user, description="x" * 255)
+    user.unassign(long_name)
+    await (await start(delegation={"grace_period": 3600})).redeem(paused)
 
-    await panel.fill_form("Create Grant", "heat", "operator")
+    panel = await log_in(manager)
+
+    row = (await panel.rows())[paused["id"]]
+    assert row["Acts For"] == long_name
+    assert row["Status"].startswith("Paused")
+    table = await panel.page.locator("table").bounding_box()
+    assert table["x"] + table["width"] <= 1280
+
+    assert await panel.filter("User", long_name) == {paused["id"]}
+    assert await panel.filter("Service", "Aodh") == {own["id"]}
+    assert await panel.filter("Status", "Paused") == {paused["id"]}
+    assert await panel.filter("Project", long_name) == {own["id"], paused["id"]}
+
+
+@on_releases()
+async def test_the_form_follows_the_limits_of_the_service(service, cloud, log_in):
+    await service.set_policy(max_roles=[{"name": "member"}], max_grant_lifetime=3 * 86400, max_grants_per_project=1)
+    await service.register("unlimited")
+    user = cloud.user("member", "operator")
+    await service.grant(user)
+    panel = await log_in(user)
+
+    await panel.fill_form("Create Grant", "unlimited", "member", "operator")
+    await panel.page.select_option(".modal #id_service", label="heat")
+    assert not await panel.page.locator(".modal").get_by_text("operator", exact=True).is_visible()
     await panel.submit_button.click()
 
-    assert "roles: " in await panel.page.locator(".modal .alert-danger").inner_text()
+    assert "limit of 1" in await panel.page.locator(".modal .alert-danger").inner_text()
+    assert not await panel.page.locator(".modal").get_by_text("operator", exact=True).is_visible()
+
+    await panel.page.locator("#id_expires_on").fill(str(datetime.now(UTC).date() + timedelta(days=9)))
+    await panel.submit_button.click()
+
+    await expect(panel.page.locator(".modal .has-error")).to_contain_text("must end by", timeout=30_000)
 
     await panel.page.locator("#id_expires_on").fill(str(datetime.now(UTC).date() - timedelta(days=1)))
     await panel.submit_button.click()
 
-    assert "tomorrow" in await panel.page.locator(".modal .has-error").inner_text()
+    await expect(panel.page.locator(".modal .has-error")).to_contain_text("tomorrow", timeout=30_000)
 
 
 @on_releases()
@@ -156,9 +198,7 @@ async def test_administrators_see_and_revoke_the_grants_in_their_scope(service, 
     await panel.follow(panel.page.get_by_role("link", name="Domain's Grants"))
     assert set(await panel.rows()) == {in_domain}
     for project_id, expected in ((first.project_id, set()), (second.project_id, {in_domain})):
-        await panel.page.fill(".table_search input[type=text]", project_id)
-        await panel.follow(panel.page.get_by_role("button", name="Filter"))
-        assert set(await panel.rows()) == expected
+        assert await panel.filter("Project ID", project_id) == expected
     await panel.revoke(in_domain)
 
     assert await service.ctx.grants.get_many([in_project, in_domain]) == []

@@ -96,6 +96,7 @@ def list_grants(cloud: Cloud, received: bool, output: str, **filters: Any) -> No
             "ROLES": itemgetter("roles"),
             "STATE": _state,
             "LAST REDEEMED": itemgetter("last_redeemed_at"),
+            "DESCRIPTION": itemgetter("description"),
         },
     )
 

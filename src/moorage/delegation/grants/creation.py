@@ -37,6 +37,8 @@ async def create_grant(
     rules.check_target(caller, request.project_id, ctx.config.delegation)
     grantee, policy = await _find_grantee(ctx, caller, request)
     now = utcnow()
+    expires_at = rules.choose_expiry(request.expires_at, await _expiry_limits(ctx, caller, policy, now), now)
+    access = await ctx.keystone.access(caller.subject)
     grant = Grant(
         id=uuid.uuid4().hex,
         domain_id=caller.user_domain_id,
@@ -44,10 +46,10 @@ async def create_grant(
         grantee=grantee,
         target=Target(project_id=caller.project_id),
         project_domain_id=caller.project_domain_id,
-        expires_at=rules.choose_expiry(request.expires_at, await _expiry_limits(ctx, caller, policy, now), now),
-        roles=rules.choose_roles(
-            request.roles, caller, await ctx.keystone.access(caller.subject), policy.max_role_ids, cap=cap_roles
-        ),
+        grantor_name=access.user.name if access.user else None,
+        project_name=access.project.name if access.project else None,
+        expires_at=expires_at,
+        roles=rules.choose_roles(request.roles, caller, access, policy.max_role_ids, cap=cap_roles),
         description=request.description,
         created_at=now,
         created_via=CreatedVia(auth_method=caller.auth_type.value, app_cred_id=caller.app_cred_id or None),

@@ -117,7 +117,7 @@ async def recheck(
 
 
 async def check_grants(ctx: Context, grants: AsyncIterable[Grant], *, sweeping: bool) -> None:
-    """Update the state of grants. If Keystone cannot read a user, check the other users before raising Unavailable."""
+    """Update the grants' state and names. If Keystone cannot read a user, check the others before raising Unavailable."""
     results: dict[object, Access | Refusal] = {}
     failures: dict[str, Unavailable] = {}
     async for grant in grants:
@@ -129,7 +129,9 @@ async def check_grants(ctx: Context, grants: AsyncIterable[Grant], *, sweeping: 
         try:
             if authority not in results:
                 results[authority] = await _read_access(ctx, grant, (), implied)
-            await _update_state(ctx, grant, (), results[authority], sweeping=sweeping)
+            result = await _update_state(ctx, grant, (), results[authority], sweeping=sweeping)
+            if isinstance(result, Access) and result.user and result.project:
+                await ctx.grants.record_names(grant, result.user.name, result.project.name)
         except Unavailable as error:
             failures[grant.grantor_user_id] = error
 

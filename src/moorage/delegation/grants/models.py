@@ -17,6 +17,7 @@ LossReason: TypeAlias = Literal["role_lost", "grantor_disabled", "project_disabl
 PausedReason: TypeAlias = Literal[
     "client_disabled", "service_grants_off", "cross_domain_off", "role_above_ceiling", LossReason
 ]
+Status: TypeAlias = Literal["active", "paused", "disabled"]
 Missing: TypeAlias = Literal["user", "project"]
 
 
@@ -77,6 +78,10 @@ class Grant(Record):
     last_redeemed_at: datetime | None = None
     """Updated at most every five minutes."""
     version: int = 1
+    grantor_name: str | None = None
+    """The user's last known name, for display. The sweep updates it, and the ETag does not cover it."""
+    project_name: str | None = None
+    """The same for the project."""
     loss: SkipJsonSchema[Loss | None] = None
     """The API shows only its reason. Older releases ignore this field, and drop it when they write the record."""
 
@@ -164,6 +169,12 @@ class GrantQuery(PageQuery):
     project_id: Id | None = None
     grantee_client_id: Id | None = None
     domain_id: Id | None = None
+    grantor_name: Name | None = None
+    project_name: Name | None = None
+    grantee_name: Name | None = None
+    """The three names match in any case."""
+    status: Status | None = None
+    """`disabled` includes expired grants."""
     enabled: bool | None = None
     role: Literal["grantee"] | None = None
     """List the grants that other users gave to the caller."""

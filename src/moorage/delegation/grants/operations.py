@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
@@ -16,9 +17,9 @@ from moorage.delegation.store.base import Transaction
 from moorage.delegation.tokens.claims import Claims, GrantContext
 from moorage.delegation.tokens.validation import caller_from_claims
 
-from .models import Grant, GrantQuery, PausedReason
+from .models import Grant, GrantQuery, PausedReason, Status
 from .repository import ALL_GRANTS, index
-from .rules import check_client, is_within_boundary
+from .rules import check_client, check_record, is_within_boundary
 
 _MAX_EXAMINED: Final = 2000
 """Grants examined per list request. A sparse filter gets a short page and a next link."""
@@ -92,7 +93,7 @@ async def list_grants(ctx: Context, caller: Caller, query: GrantQuery) -> tuple[
     marker, batch = query.marker or "", max(query.limit + 1, 50)
     for _ in range(0, _MAX_EXAMINED, batch):
         ids = await ctx.grants.ids(prefixes, after=marker, limit=batch, reverse=query.page_reverse)
-        for grant in await ctx.grants.get_many(ids):
+        for grant in await _filter_as_displayed(ctx, await ctx.grants.get_many(ids), query):
             if filters.items() <= grant.attributes().items() and await _is_visible(ctx, caller, grant):
                 if len(found) == query.limit:
                     return found, found[-1].id
@@ -101,6 +102,33 @@ async def list_grants(ctx: Context, caller: Caller, query: GrantQuery) -> tuple[
             return found, None
         marker = ids[-1]
     return found, marker
+
+
+async def _filter_as_displayed(ctx: Context, grants: list[Grant], query: GrantQuery) -> list[Grant]:
+    """Apply the filters by name and status."""
+    grants = [grant for grant in grants if _matches(grant.grantor_name, query.grantor_name)]
+    grants = [grant for grant in grants if _matches(grant.project_name, query.project_name)]
+
+    if query.grantee_name:
+        clients = filter(None, (await grantee_clients(ctx, grants)).values())
+        ids = {client.client_id for client in clients if _matches(client.policy.display_name, query.grantee_name)}
+        grants = [grant for grant in grants if grant.grantee_client_id in ids]
+
+    if query.status:
+        paused = await paused_reasons(ctx, grants)
+        grants = [grant for grant in grants if _status(grant, paused.get(grant.id)) == query.status]
+
+    return grants
+
+
+def _matches(name: str | None, requested: str | None) -> bool:
+    return requested is None or (name or "").casefold() == requested.casefold()
+
+
+def _status(grant: Grant, paused_reason: PausedReason | None) -> Status:
+    if check_record(grant, time.time()):
+        return "disabled"
+    return "paused" if paused_reason else "active"
 
 
 async def _listable_indexes(ctx: Context, caller: Caller, query: GrantQuery, filters: JsonObject) -> list[str]:

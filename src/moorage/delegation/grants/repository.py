@@ -140,10 +140,17 @@ class GrantRepository:
         return counts
 
     async def record_redemption(self, grant_id: str, now: datetime) -> None:
-        """Update `last_redeemed_at`, unless another write gets there first."""
+        await self._annotate(grant_id, last_redeemed_at=now)
+
+    async def record_names(self, grant: Grant, grantor_name: str, project_name: str) -> None:
+        if (grant.grantor_name, grant.project_name) != (grantor_name, project_name):
+            await self._annotate(grant.id, grantor_name=grantor_name, project_name=project_name)
+
+    async def _annotate(self, grant_id: str, **fields: object) -> None:
+        """Update fields that are only displayed, unless another write gets there first."""
         transaction = Transaction()
         if grant := await self.get(grant_id, transaction):
-            transaction.put(ALL_GRANTS + grant_id, grant.model_copy(update={"last_redeemed_at": now}).to_bytes())
+            transaction.put(ALL_GRANTS + grant_id, grant.model_copy(update=fields).to_bytes())
             await self._store.commit(transaction)
 
     async def prune_grace_index(self, grant_id: str) -> None:

@@ -98,7 +98,7 @@ def grant_request(trust: TrustCreate, caller: Caller, service: TrustService) -> 
             grantee_client_id=service.client_id,
             roles=trust.roles,
             expires_at=trust.expires_at,
-            description=f"Requested as a trust for the {service.service_type} service",
+            description=describe_trust(service.service_type),
         )
     except ValidationError as error:
         raise invalid_request(describe(error)) from None
@@ -125,3 +125,8 @@ def token_members(claims: Claims, service: TrustService) -> JsonObject:
         return {}
     parties = {"trustor_user": {"id": claims.sub}, "trustee_user": {"id": service.trustee_user_id}}
     return {"OS-TRUST:trust": {"id": str(reference), "impersonation": True, **parties}}
+
+
+def describe_trust(service_type: str) -> str:
+    """A request for a trust does not name the alarm or trigger that it is for."""
+    return f"Requested as a trust for the {service_type} service"

@@ -11,6 +11,7 @@ from typing import Final
 from django.conf import settings
 from django.http import HttpRequest
 from django.utils.translation import gettext as _
+from django.utils.translation import gettext_lazy
 from horizon.exceptions import ServiceCatalogException
 from keystoneauth1.exceptions import ClientException, HttpError
 from keystoneauth1.session import Session
@@ -21,6 +22,13 @@ from moorage_auth.osc.client import Client
 
 _TIMEOUT: Final = 15
 _DOMAIN_ROLES: Final = frozenset({"admin", "manager"})
+_FIELD_LABELS: Final = {
+    "expires_at": gettext_lazy("Expiration Date"),
+    "grantee_client_id": gettext_lazy("Service"),
+    "project_id": gettext_lazy("Project"),
+    "roles": gettext_lazy("Roles"),
+    "status": gettext_lazy("Status"),
+}
 _log = logging.getLogger(__name__)
 
 
@@ -67,7 +75,10 @@ def _describe(error: Exception) -> str:
         return str(_("The delegation service is unavailable. Try again later."))
     if error.http_status == 401:
         return str(_("The delegation service did not accept your session. Log in again."))
-    return str(error.message).partition(" (HTTP ")[0]
+
+    message = str(error.message).partition(" (HTTP ")[0]
+    field, _separator, problem = message.partition(": ")
+    return f"{_FIELD_LABELS[field]}: {problem}" if field in _FIELD_LABELS else message
 
 
 def service_names(delegation: Client, feature: str = "") -> dict[str, str]:

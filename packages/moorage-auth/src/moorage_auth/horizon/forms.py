@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import date, datetime, time
+from datetime import date, datetime, time, timedelta
 from typing import Any
 
 from django.http import HttpRequest
@@ -25,8 +25,12 @@ class ServiceForm(forms.SelfHandlingForm):
         super().__init__(request, *args, **kwargs)
         with api.client(request) as delegation:
             self.names = api.service_names(delegation, self.feature)
+            self.load(delegation)
         prompt = _("Select a service") if self.names else _("No service is available")
         self.fields["service"].choices = [("", prompt), *self.names.items()]
+
+    def load(self, delegation: Client) -> None:
+        """Read whatever else the form needs."""
 
     def handle(self, request: HttpRequest, data: dict[str, Any]) -> bool:
         try:
@@ -58,25 +62,54 @@ class CreateGrantForm(ServiceForm):
 
     def __init__(self, request: HttpRequest, *args: Any, **kwargs: Any) -> None:
         super().__init__(request, *args, **kwargs)
-        self.fields["roles"].choices = sorted((role["name"], role["name"]) for role in request.user.roles)
+        offered = {name for names in self.roles_by_service.values() for name in names}
+        self.fields["roles"].choices = [(name, name) for name in sorted(offered)]
         self.fields["project_id"].initial = request.user.project_id
+
+    def load(self, delegation: Client) -> None:
+        services = [service for service in delegation.services() if service[self.feature]]
+        self.lifetimes = {service["client_id"]: service["max_grant_lifetime"] for service in services}
+
+        held = {role["name"]: role["name"] for role in self.request.user.roles}
+        if any(service["max_role_ids"] for service in services):
+            held = delegation.own_roles()  # a ceiling lists IDs, which Horizon's session lacks
+
+        self.roles_by_service = {
+            service["client_id"]: [held[id] for id in service["max_role_ids"] or held if id in held]
+            for service in services
+        }
+
+    def clean(self) -> dict[str, Any]:
+        data: dict[str, Any] = super().clean()
+        allowed = self.roles_by_service.get(data.get("service"))
+        if allowed == []:
+            self.add_error("service", _("This service may hold none of your roles on the project."))
+        elif allowed and not set(data.get("roles", ())) <= set(allowed):
+            self.add_error("roles", _("This service may hold only these of your roles: %s.") % ", ".join(allowed))
+        return data
 
     def clean_expires_on(self) -> date | None:
         day: date | None = self.cleaned_data["expires_on"]
         if day and day <= timezone.localdate():
             raise forms.ValidationError(_("Choose tomorrow or a later day."))
+
+        if day and (lifetime := self.lifetimes.get(self.cleaned_data.get("service"))):
+            latest = timezone.localdate(timezone.now() + timedelta(seconds=lifetime))
+            if day > latest:
+                message = _("A grant for this service must end by %s. Leave the date empty for the longest time.")
+                raise forms.ValidationError(message % latest.isoformat())
         return day
 
     def submit(self, delegation: Client, data: dict[str, Any]) -> str:
         day = data["expires_on"]
-        delegation.create_grant(
+        grant = delegation.create_grant(
             grantee_client_id=data["service"],
             project_id=data["project_id"],
             roles=[{"name": name} for name in data["roles"]],
             expires_at=day and timezone.make_aware(datetime.combine(day, time())).isoformat(),
             description=data["description"] or None,
         )
-        return str(_("Created a grant for %s."))
+        return str(_("Created the grant %(id)s for %%s.") % {"id": grant["id"]})
 
 
 class EndOperationsForm(ServiceForm):

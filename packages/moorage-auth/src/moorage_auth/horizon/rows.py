@@ -13,12 +13,17 @@ from django.utils.translation import gettext_lazy as _
 
 from moorage_auth.transport import Json
 
-_REASONS: Final = {
+_DISABLED: Final = {
     "expired": _("Expired"),
     "role_lost": _("Disabled: the user lost these roles, or the project was deleted"),
     "grantor_disabled": _("Disabled: the user or their domain was disabled or deleted"),
     "grantee_removed": _("Disabled: the service was removed"),
     "revoked": _("Disabled: the application credential that created it was deleted"),
+}
+_PAUSED: Final = {
+    "role_lost": _("Paused: the user lacks these roles, or the project is missing"),
+    "grantor_disabled": _("Paused: the user or their domain is disabled or missing"),
+    "project_disabled": _("Paused: the project or its domain is disabled"),
     "client_disabled": _("Paused: the service is disabled"),
     "service_grants_off": _("Paused: the service may not use grants"),
     "cross_domain_off": _("Paused: the service no longer serves this domain"),
@@ -37,15 +42,13 @@ class GrantRow:
     expires_at: datetime | None
     last_used_at: datetime | None
     status: str
+    created_at: datetime | None = None
 
     @classmethod
     def of(cls, grant: Json, names: Mapping[str, str]) -> GrantRow:
-        """`names` has the known names of services, projects and users. The others are shown by ID."""
+        """`names` has the names that the session knows, which are more current than those in the grant."""
         grantee, project = grant["grantee"], grant["target"]["project_id"]
         expires_at = parse_datetime(grant["expires_at"] or "")
-        reason = grant["disabled_reason"] or grant.get("paused_reason")
-        if expires_at and expires_at <= timezone.now() and not grant["disabled_reason"]:
-            reason = "expired"  # the service marks it a little later
         if client_id := grantee.get("client_id"):
             service = names.get(client_id) or grant.get("grantee_name") or client_id
         else:
@@ -53,16 +56,28 @@ class GrantRow:
         return cls(
             id=grant["id"],
             service=service,
-            project=names.get(project, project),
-            user=names.get(grant["grantor_user_id"], grant["grantor_user_id"]),
+            project=names.get(project) or grant.get("project_name") or project,
+            user=names.get(grant["grantor_user_id"]) or grant.get("grantor_name") or grant["grantor_user_id"],
             roles=", ".join(role["name"] for role in grant["roles"]),
             description=grant["description"],
             expires_at=expires_at,
             last_used_at=parse_datetime(grant["last_redeemed_at"] or ""),
-            status=str(_REASONS.get(reason, reason) if reason else _("Active")),
+            status=_status(grant, expires_at),
+            created_at=parse_datetime(grant["created_at"]),
         )
 
     @property
     def name(self) -> str:
         """How Horizon's confirmation and messages refer to the grant."""
-        return str(_("%(service)s on %(project)s") % {"service": self.service, "project": self.project})
+        name = str(_("%(service)s on %(project)s, grant %(id)s") % vars(self))
+        return f"{self.description}: {name}" if self.description else name
+
+
+def _status(grant: Json, expires_at: datetime | None) -> str:
+    if reason := grant["disabled_reason"]:
+        return str(_DISABLED.get(reason, reason))
+    if expires_at and expires_at <= timezone.now():
+        return str(_DISABLED["expired"])  # the service marks it a little later
+    if reason := grant.get("paused_reason"):
+        return str(_PAUSED.get(reason, reason))
+    return str(_("Active"))

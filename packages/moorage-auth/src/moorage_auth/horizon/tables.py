@@ -7,18 +7,27 @@ from urllib.parse import quote_plus
 
 from django.http import HttpRequest
 from django.utils import timezone
+from django.utils.html import format_html
 from django.utils.translation import gettext_lazy as _
 from django.utils.translation import ngettext_lazy
 from horizon import messages, tables
 
 from . import api
+from .rows import GrantRow
 
 URLS = "horizon:identity:service_grants"
 
 
 class FilterGrants(tables.FilterAction):
     filter_type = "server"
-    filter_choices = (("project_id", _("Project ID ="), True), ("grantor_user_id", _("User ID ="), True))
+    filter_choices = (
+        ("project_name", _("Project ="), True),
+        ("grantor_name", _("User ="), True),
+        ("grantee_name", _("Service ="), True),
+        ("status", _("Status ="), True, _("Active, Paused or Disabled")),
+        ("project_id", _("Project ID ="), True),
+        ("grantor_user_id", _("User ID ="), True),
+    )
 
 
 class CreateGrant(tables.LinkAction):
@@ -55,7 +64,10 @@ class ShowDomainGrants(tables.LinkAction):
 
 class RevokeGrant(tables.DeleteAction):
     name = "revoke"
-    help_text = _("The service can no longer act under a revoked grant. This cannot be undone.")
+    help_text = _(
+        "Whatever depends on a revoked grant stops: a stack no longer scales, and an alarm or scheduled workflow no"
+        " longer acts. This cannot be undone."
+    )
 
     @staticmethod
     def action_present(count: int) -> object:
@@ -78,7 +90,14 @@ class RevokeGrant(tables.DeleteAction):
 
 
 def _time(moment: datetime | None) -> str:
-    return f"{timezone.localtime(moment):%Y-%m-%d %H:%M %Z}" if moment else str(_("Never"))
+    if moment is None:
+        return str(_("Never"))
+    local = timezone.localtime(moment)
+    return str(format_html('<span class="grant-date">{}</span> {}', f"{local:%Y-%m-%d}", f"{local:%H:%M %Z}"))
+
+
+def _description_and_id(row: GrantRow) -> str:
+    return str(format_html('{}<div class="grant-id">{}</div>', row.description or "", row.id))
 
 
 class GrantsTable(tables.DataTable):
@@ -88,13 +107,16 @@ class GrantsTable(tables.DataTable):
     failed = False
     previous = following = ""
 
+    description = tables.Column(
+        _description_and_id, verbose_name=_("Description and ID"), classes=("grant-description",)
+    )
     service = tables.Column("service", verbose_name=_("Service"))
     project = tables.Column("project", verbose_name=_("Project"))
     user = tables.Column("user", verbose_name=_("Acts For"))
     roles = tables.Column("roles", verbose_name=_("Roles"))
-    description = tables.Column("description", verbose_name=_("Description"))
-    expires = tables.Column(lambda row: _time(row.expires_at), verbose_name=_("Expires"))
-    last_used = tables.Column(lambda row: _time(row.last_used_at), verbose_name=_("Last Used"))
+    created = tables.Column(lambda row: _time(row.created_at), verbose_name=_("Created"), classes=("grant-time",))
+    expires = tables.Column(lambda row: _time(row.expires_at), verbose_name=_("Expires"), classes=("grant-time",))
+    last_used = tables.Column(lambda row: _time(row.last_used_at), verbose_name=_("Last Used"), classes=("grant-time",))
     state = tables.Column("status", verbose_name=_("Status"))
 
     def get_prev_marker(self) -> str:

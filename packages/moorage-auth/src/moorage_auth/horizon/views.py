@@ -24,6 +24,7 @@ class GrantsView(tables.DataTableView):
     """Reads one page of grants, so the number of requests does not depend on how many there are."""
 
     table_class = GrantsTable
+    template_name = "identity/service_grants/index.html"
     page_title = _("Service Grants")
 
     def get_data(self) -> list[GrantRow]:
@@ -45,7 +46,11 @@ class GrantsView(tables.DataTableView):
         after = self.request.GET.get(self.table_class._meta.pagination_param)
         limit = max(1, min(get_page_size(self.request), _MAX_PAGE_SIZE))
         paging = {"limit": str(limit), "marker": before or after or None, "page_reverse": "true" if before else None}
-        return {**self.get_filters(), **paging}
+
+        filters = self.get_filters()
+        if "status" in filters:
+            filters["status"] = filters["status"].lower()
+        return {**filters, **paging}
 
     def has_prev_data(self, table: GrantsTable) -> bool:
         return bool(table.previous)

@@ -20,6 +20,12 @@ class Client:
     def services(self) -> Iterator[Json]:
         return self._list("delegatable-services", {})
 
+    def own_roles(self) -> dict[str, str]:
+        """The names of the token's roles by ID."""
+        url = f"{self._base.removesuffix('/v4')}/v3/auth/tokens?nocatalog"
+        token = self.session.get(url, headers={"X-Subject-Token": self.session.get_token() or ""}).json()["token"]
+        return {role["id"]: role["name"] for role in token.get("roles", ())}
+
     def grants(self, **filters: str | None) -> Iterator[Json]:
         return self._list("service-grants", filters)
 
