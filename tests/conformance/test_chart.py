@@ -265,6 +265,8 @@ def test_the_delegation_service_loads_the_rendered_configuration(tmp_path):
     assert config.storage.endpoints == ("https://a:2379", "https://b:2379")
     assert (config.delegation.max_operation_lifetime_limit, config.delegation.app_cred_grantors) == (31536000, False)
     assert config.keystone.username == "a#b c"
+    [container] = documents["StatefulSet"]["spec"]["template"]["spec"]["containers"]
+    assert container["readinessProbe"]["httpGet"]["path"] == "/readyz/node"
 
 
 @pytest.mark.parametrize("system", SYSTEMS, ids=lambda system: system.name)
