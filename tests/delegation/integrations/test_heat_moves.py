@@ -1,8 +1,6 @@
 """Released Heat moves stacks between trusts and grants, in a cloud that still allows trusts."""
 
 import json
-from contextlib import contextmanager
-from pathlib import Path
 
 import pytest
 import yaml
@@ -92,16 +90,6 @@ def listed(site, stack):
     return {row["stack_id"]: row for row in rows}.get(stack.show()["id"])
 
 
-@contextmanager
-def engine_outage(site):
-    key = Path(site.svid["svid_key"])
-    hidden = key.rename(key.with_suffix(".hidden"))
-    try:
-        yield
-    finally:
-        hidden.rename(key)
-
-
 def test_a_trust_stays_until_the_ceiling_has_its_roles(site):
     configure(site)
     stack = site.old["roles"]
@@ -139,12 +127,19 @@ def test_new_stacks_and_other_users_lose_no_roles(site):
 def test_a_trust_needs_no_delegation_service(site):
     configure(site)
     stack = site.old["outage"]
-    with engine_outage(site):
+    bob = site.cloud.user("member", project_id=stack.user.project_id)
+
+    site.stop_delegation()
+    try:
         assert stack.update().ok
         assert is_reported(site, stack, "unavailable")
         assert len(site.trusts(stack.user)) == 1
+        assert stack.update(bob.token).ok
+        assert len(site.trusts(bob)) == 1
         assert stack.delete().ok
-    assert held(site, stack.user) == (0, 0)
+    finally:
+        site.start_delegation()
+    assert held(site, stack.user) == held(site, bob) == (0, 0)
 
 
 def test_an_update_that_scales_keystone_users_gets_a_trust(site):
@@ -200,6 +195,17 @@ def test_a_stack_returns_to_a_trust(site):
     assert scales(stack)
     assert stack.update().ok
     assert held(site, stack.user) == TRUST
+    assert scales(stack)
+
+
+def test_a_stack_without_convergence_moves(site):
+    configure(site, "[DEFAULT]\nconvergence_engine = false\n")
+    stack = create(site, "member", "operator")
+    assert held(site, stack.user) == TRUST
+    bob = site.cloud.user("member", project_id=stack.user.project_id)
+
+    assert stack.update(bob.token).ok
+    assert held(site, stack.user) == GRANT
     assert scales(stack)
 
 
