@@ -19,6 +19,19 @@ EXAMPLE = example("keystone-ldap/directory.ldif")
 CORP = "dc=corp,dc=example,dc=org"
 CORP_READER = f"cn=svc,{CORP}"
 CORP_PASSWORD = "it's $ecret"
+CORP_DOMAIN_CONF = f"""\
+[identity]
+driver = ldap
+[ldap]
+url = {{url}}
+user = {CORP_READER}
+password = {CORP_PASSWORD.replace("$", "$$")}
+suffix = {CORP}
+user_tree_dn = ou=people,{CORP}
+user_id_attribute = uid
+user_name_attribute = uid
+group_tree_dn = ou=empty,{CORP}
+"""
 
 TLS = """\
 TLSCACertificateFile {folder}/ca.crt

@@ -4,8 +4,7 @@ from contextlib import contextmanager
 
 import pytest
 from tests.delegation.cloud import User
-from tests.delegation.releases.test_keystone import DOMAIN_CONF
-from tests.real.directory import CORP, corp
+from tests.real.directory import CORP, CORP_DOMAIN_CONF, corp
 from tests.real.keystone import PASSWORD
 from tests.real.process import poll
 
@@ -83,7 +82,7 @@ async def test_a_missing_directory_user_is_refused_and_gets_a_day(service, cloud
                 assert connection.modify_dn(f"uid={old},ou=people,{CORP}", f"uid={new}")
             cloud.server.reload()  # empties Keystone's cache
 
-        (cloud.server.domains / "keystone.directory.conf").write_text(DOMAIN_CONF.format(url=directory.url))
+        (cloud.server.domains / "keystone.directory.conf").write_text(CORP_DOMAIN_CONF.format(url=directory.url))
         cloud.server.reload()
         [found] = cloud.call("GET", f"/users?domain_id={domain_id}&name=u0")["users"]
         user = User(cloud, found["id"], "u0", domain_id, cloud.create("project", domain_id=domain_id))

@@ -5,25 +5,11 @@ from tests.delegation.catalogs import assert_catalogs_match_keystones
 from tests.delegation.cloud import User, running_cloud
 from tests.delegation.harness import HEAT, running_service
 from tests.delegation.subjects import assert_concurrent_reads_agree, varied_subjects
-from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, corp
+from tests.real.directory import CORP_DOMAIN_CONF, corp
 
 from moorage.delegation.server import check
 
 pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(900)]
-
-DOMAIN_CONF = f"""\
-[identity]
-driver = ldap
-[ldap]
-url = {{url}}
-user = {CORP_READER}
-password = {CORP_PASSWORD.replace("$", "$$")}
-suffix = {CORP}
-user_tree_dn = ou=people,{CORP}
-user_id_attribute = uid
-user_name_attribute = uid
-group_tree_dn = ou=empty,{CORP}
-"""
 
 
 async def validate(service, token):
@@ -78,7 +64,7 @@ async def test_a_list_limit_hides_no_disabled_project(release, tmp_path):
 async def test_directory_user_delegates(service, cloud, tmp_path):
     domain_id = cloud.create("domain", name="corp")
     with corp(tmp_path / "directory") as directory:
-        (cloud.server.domains / "keystone.corp.conf").write_text(DOMAIN_CONF.format(url=directory.url))
+        (cloud.server.domains / "keystone.corp.conf").write_text(CORP_DOMAIN_CONF.format(url=directory.url))
         cloud.server.reload()
         [found] = cloud.call("GET", f"/users?domain_id={domain_id}&name=u0")["users"]
         user = User(cloud, found["id"], "u0", domain_id, cloud.create("project", domain_id=domain_id))

@@ -14,17 +14,20 @@ def wait_for(check, what):
     poll(check, what=what, limit=400, interval=1)
 
 
-class Stack:
-    """A scaling group of the template `member`, or with `scaling=False` that template itself."""
+def _template(name):
+    return (TEMPLATES / f"{name}.yaml").read_text()
 
-    def __init__(self, deployment, user, member, *, name="", scaling=True):
+
+class Stack:
+    """The template `member` inside the template `parent`, or on its own if `parent` is empty."""
+
+    def __init__(self, deployment, user, member, *, name="", parent="group"):
         self.deployment = deployment
         self.user = user
         self.name = name or f"stack-{uuid.uuid4().hex[:8]}"
 
-        text = (TEMPLATES / f"{member}.yaml").read_text()
-        template = (TEMPLATES / "group.yaml").read_text() if scaling else text
-        body = {"stack_name": self.name, "template": template, "files": {"member.yaml": text}}
+        files = {"member.yaml": _template(member), "group.yaml": _template("group")}
+        body = {"stack_name": self.name, "template": _template(parent or member), "files": files}
         self.id = self._call("POST", "/stacks", body)["stack"]["id"]
         self.path = f"/stacks/{self.name}/{self.id}"
         self._finish("CREATE")
@@ -62,7 +65,7 @@ class Stack:
         """The webhook returns 200 and the stack stays complete even if scaling fails, so only events show the result."""
 
         def results():
-            events = self.events("nested_depth=1&resource_action=SIGNAL&resource_action=UPDATE")
+            events = self.events("nested_depth=2&resource_action=SIGNAL&resource_action=UPDATE")
             return [event for event in events if event["resource_status"] in ("SIGNAL_COMPLETE", "UPDATE_FAILED")]
 
         before = len(results())

@@ -17,7 +17,10 @@ from tests.real.environments import ROOT
 
 from moorage.delegation.clients.models import SERVICE_GRANT
 
+pytestmark = pytest.mark.timeout(1800)
 acceptance = pytest.mark.acceptance
+
+REAUTHENTICATION = {"DEFAULT": {"reauthentication_auth_method": "trusts"}}
 
 
 class Scenario(NamedTuple):
@@ -44,8 +47,12 @@ def whole(tmp_path_factory):
     """A cloud that has followed the guide. Each scenario's stack scaled on a trust before that, as the control."""
     folder = tmp_path_factory.mktemp("whole")
     with running_cloud(folder / "keystone") as keystone, WholeCloud(folder, keystone).servers() as cloud:
-        cloud.stacks = {name: Stack(cloud, keystone.user(*item.roles), name) for name, item in SCENARIOS.items()}
-        for stack in cloud.stacks.values():
+        # Only in this mode does Heat create trusts that allow redelegation, which a remote stack needs.
+        with reconfigured(cloud, "heat-engine", REAUTHENTICATION):
+            cloud.stacks = {name: Stack(cloud, keystone.user(*item.roles), name) for name, item in SCENARIOS.items()}
+
+        cloud.nested = Stack(cloud, keystone.user("member"), "port", parent="nested-group")
+        for stack in (*cloud.stacks.values(), cloud.nested):
             stack.scale_up()
 
         cloud.deploy_delegation()
@@ -123,6 +130,14 @@ def test_a_stack_scales_after_its_update(whole, name):
 
 
 @acceptance
+def test_a_webhook_of_a_nested_stack_follows_the_move(whole):
+    whole.nested.update()
+
+    assert whole.credentials(whole.nested.user) == ["grant"]
+    whole.nested.scale_up()
+
+
+@acceptance
 def test_the_check_names_only_the_service_that_was_left_out(whole):
     assert faults(whole.report_without_cinder) == {("cinder", None)}
 
@@ -187,10 +202,10 @@ def test_a_stack_that_moved_back_scales_on_a_stock_heat(whole):
 
 @acceptance
 def test_stacks_work_with_reauthentication(whole):
-    with reconfigured(whole, "heat-engine", {"DEFAULT": {"reauthentication_auth_method": "trusts"}}):
+    with reconfigured(whole, "heat-engine", REAUTHENTICATION):
         for name in ("quota", "project", "remote-stack", "admin-port"):
             scenario = SCENARIOS[name]
-            stack = Stack(whole, whole.cloud.user(*scenario.roles), name, scaling=False)
+            stack = Stack(whole, whole.cloud.user(*scenario.roles), name, parent="")
             stack.update()
             assert set(whole.credentials(stack.user)) == {"trust" if scenario.obstacle else "grant"}, name
 
