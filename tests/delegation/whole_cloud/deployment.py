@@ -69,6 +69,10 @@ class WholeCloud(Deployment):
         requests.put(url, bytes(1 << 20), headers=headers).raise_for_status()
 
         self.add_encrypted_type()
+        wait_for(self._volume_pools, "Cinder's scheduler knows the backend")
+
+    def _volume_pools(self):
+        return self.call(self.admin, "GET", "cinder", "/scheduler-stats/get_pools")["pools"]
 
     def add_encrypted_type(self):
         created = self.call(self.admin, "POST", "cinder", "/types", {"volume_type": {"name": "encrypted"}})

@@ -113,11 +113,15 @@ def test_the_guide_lists_these_scenarios():
 def test_a_stack_scales_after_its_update(whole, name):
     stack = whole.stacks[name]
     obstacle = SCENARIOS[name].obstacle
+    trusts = whole.trusts(stack.user)
 
     stack.update()
 
     if obstacle:
-        assert set(whole.credentials(stack.user)) == {"trust"}
+        # A remote stack has a credential of its own, which can move.
+        assert whole.credentials(stack.user) == (["trust", "grant"] if name == "remote-stack" else ["trust"])
+        assert whole.trusts(stack.user)[0] in trusts
+        assert not any(stack.id in grant["description"] for grant in whole.grants(stack.user))
         assert any(obstacle in event["resource_status_reason"] for event in stack.events())
         assert obstacle in " ".join(whole.listed[stack.id]["notes"])
     else:

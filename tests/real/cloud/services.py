@@ -159,6 +159,8 @@ class Services:
         self.stop(*programs)
         if "heat-engine" in programs:
             self.database.sql("DELETE FROM heat.service")
+        if "nova-compute" in programs:
+            self.database.sql("UPDATE nova.services SET report_count = 0")
 
         for name in programs:
             folder = self.folder / _service_of(name)
@@ -195,7 +197,11 @@ class Services:
         assert self.processes[name].child.poll() is None, self.processes[name].tail()
 
         if name in WORKERS:
-            registration = {"nova-compute": "placement.inventories", "heat-engine": "heat.service"}.get(name)
+            registration = {
+                # Until its first report, nova-compute may still fail every server that is being built.
+                "nova-compute": "placement.inventories, nova.services WHERE topic = 'compute' AND report_count > 0",
+                "heat-engine": "heat.service",
+            }.get(name)
             rows = registration or f"{_service_of(name)}.services WHERE `binary` = '{name}'"
             return bool(self.database.sql(f"SELECT 1 FROM {rows}"))
 

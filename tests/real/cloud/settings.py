@@ -118,6 +118,9 @@ def specific(cloud, name):
         "cinder": {
             "DEFAULT": {
                 "enabled_backends": "empty",
+                "backend_stats_polling_interval": 5,  # the scheduler may start too late for the first report
+                "periodic_interval": 5,
+                "periodic_fuzzy_delay": 0,
                 "api_paste_config": paste,
                 "resource_query_filters_file": folder / "resource_filters.json",
                 "verify_glance_signatures": "disabled",
