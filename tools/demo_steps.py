@@ -5,7 +5,9 @@ from __future__ import annotations
 import contextlib
 import os
 import shlex
+import shutil
 import signal
+import sys
 import tempfile
 import textwrap
 from collections.abc import Callable
@@ -55,10 +57,17 @@ def keep_running(demo: Deployment, introduction: str, *commands: str) -> None:
 
 
 def run_demo(scenario: Callable[[Path, contextlib.ExitStack], None]) -> None:
-    """Call `scenario` with a temporary folder and a stack for its servers."""
+    """Call `scenario` with a temporary folder and a stack for its servers. A failure keeps the folder."""
     for number in (signal.SIGINT, signal.SIGTERM):
         signal.signal(number, signal.default_int_handler)
-    with contextlib.suppress(KeyboardInterrupt):
-        with tempfile.TemporaryDirectory(prefix="moorage-demo-") as folder, contextlib.ExitStack() as stack:
-            scenario(Path(folder), stack)
-        log("Stopped; nothing is left running")
+
+    folder = Path(tempfile.mkdtemp(prefix="moorage-demo-"))
+    try:
+        with contextlib.suppress(KeyboardInterrupt), contextlib.ExitStack() as stack:
+            scenario(folder, stack)
+    except (Exception, SystemExit):
+        print(f"The demo's logs are in {folder}", file=sys.stderr)
+        raise
+
+    shutil.rmtree(folder)
+    log("Stopped; nothing is left running")

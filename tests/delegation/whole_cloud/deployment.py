@@ -96,8 +96,12 @@ class WholeCloud(Deployment):
         for name in names:
             self.report_progress(f"  $ moorage delegation configure {name}")
             for part in self.printed_configuration(name):
-                if part["target"].endswith("paste.ini") or "[delegation_auth]" in part["text"]:
-                    services.merge(self.services.folder / name / part["target"], part["text"])
+                file = self.services.folder / name / part["target"]
+                _, header, options = part["text"].partition("[delegation_auth]\n")
+                if file.name.endswith("paste.ini"):
+                    services.merge(file, part["text"])
+                elif header:
+                    services.merge(file, header + options)
 
         self.services.start(*names)
         if "neutron" in names:  # its first requests return empty lists if they are concurrent

@@ -25,7 +25,10 @@ class Problem:
     def __str__(self) -> str:
         if self.dead:
             return f"Heat can no longer act for the stack's owner ({self.cause}). Update the stack to repair this"
-        return f"Heat's grant for the stack is paused ({self.cause}). It resumes when an administrator reverts that"
+        return (
+            f"Heat's grant for the stack is paused ({self.cause}). It resumes when an administrator reverts that."
+            " The owner's access must return within the grace period"
+        )
 
 
 def stored_trust_id(context: Any, stack: Any) -> str | None:
