@@ -4,30 +4,21 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
-from typing import Final
 
-from moorage.keystone.backend.state import BackendState, domain_id_of
+from moorage.keystone.backend.state import BackendState
 from moorage.openstack.identity.client import Identity, NotFound
-from moorage.openstack.identity.errors import Forbidden, Refused, ServerFailed
 from moorage.runtime.spec import Event
 
 from .state import (
-    REFUSED,
     ConfigPlan,
     DeleteConfig,
     DeleteTrialDomain,
     DirectoryState,
     TryConfig,
-    UserLookup,
     WriteConfig,
 )
+from .trial import try_config
 from .users import find_user
-
-_TRIAL_DESCRIPTION: Final = "Moorage tries LDAP settings here, and deletes this domain afterwards."
-
-
-def trial_domain_name(state: BackendState) -> str:
-    return f"moorage-trial-{domain_id_of(state.backend.metadata.uid)}"
 
 
 async def perform(state: BackendState, identity: Identity, plan: ConfigPlan) -> BackendState:
@@ -35,7 +26,7 @@ async def perform(state: BackendState, identity: Identity, plan: ConfigPlan) -> 
     assert directory is not None, "decide plans nothing without a lookup"
     match plan:
         case TryConfig():
-            return state.after(external=await _try(state, identity, directory))
+            return state.after(external=await try_config(state, identity, directory))
         case DeleteTrialDomain(id):
             with suppress(NotFound):
                 await identity.directory.delete_config(id)
@@ -51,20 +42,6 @@ async def perform(state: BackendState, identity: Identity, plan: ConfigPlan) -> 
                 await identity.directory.delete_config(domain)
             event = Event("Normal", "DomainConfigDeleted", f"deleted the LDAP configuration of domain {domain}")
             return state.after(external=replace(directory, stored=None), events=state.events_with(event))
-
-
-async def _try(state: BackendState, identity: Identity, directory: DirectoryState) -> DirectoryState:
-    """A disabled domain allows no logins and has no file. Its ID is new each time, so no worker has cached it."""
-    assert directory.desired is not None
-    domain = await identity.create_disabled_domain(trial_domain_name(state), _TRIAL_DESCRIPTION)
-    try:
-        await identity.directory.replace_config(domain.id, directory.desired.config)
-    except (Forbidden, Refused, ServerFailed) as error:
-        return replace(directory, trial_domain=domain.id, trial=UserLookup(REFUSED, str(error)))
-    user = state.directory.user if state.directory else ""
-    return replace(
-        directory, trial_domain=domain.id, trial=await find_user(identity, domain.id, user, may_list=not user)
-    )
 
 
 async def _write(state: BackendState, identity: Identity, directory: DirectoryState) -> DirectoryState:

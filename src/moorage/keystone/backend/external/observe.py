@@ -25,9 +25,9 @@ from moorage.runtime.parsing import text_at
 from moorage.runtime.rules import Unknown
 
 from . import record, web_server
-from .apply import trial_domain_name
 from .connection import identity_of, tls_of
 from .state import DesiredConfig, DirectoryState
+from .trial import trial_domain_name
 from .users import find_user
 
 
