@@ -10,6 +10,7 @@ from typing import Any
 from moorage.app.explain import type_name
 from moorage.app.starters import starter_file
 from moorage.app.systems import SYSTEMS
+from moorage.core.pause import PAUSED
 from moorage.runtime.reconciler import OUTDATED, UNPARSEABLE
 
 _BOUNDS = {
@@ -90,7 +91,7 @@ def _reasons_and_events(report: Any) -> Iterator[str]:
     """List the reasons and events that the kind's report.py declares."""
     yield "## Conditions\n"
     for type_, declared in report.REASONS.items():
-        reasons = dict.fromkeys((*declared, UNPARSEABLE) if type_ == "Ready" else declared)
+        reasons = dict.fromkeys((*declared, PAUSED, UNPARSEABLE) if type_ == "Ready" else declared)
         yield f"- **{type_}:** {', '.join(f'`{reason}`' for reason in reasons)}"
     yield "\n## Events\n"
-    yield ", ".join(f"`{event}`" for event in dict.fromkeys((*report.EVENTS, OUTDATED, UNPARSEABLE))) + "\n"
+    yield ", ".join(f"`{event}`" for event in dict.fromkeys((*report.EVENTS, PAUSED, OUTDATED, UNPARSEABLE))) + "\n"

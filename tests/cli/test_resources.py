@@ -21,6 +21,7 @@ from tests.cli.runner import run_moorage
 
 from moorage.app.status import state_of, with_rollout_condition
 from moorage.core.edits import FORCE_ROLLOUT, Edit, held_message, revision_of
+from moorage.core.pause import PAUSE, PAUSED
 from moorage.keystone.backend.ldap.probe import PROBE_AT
 from moorage.keystone.service.keys.repository import ROTATED_AT, WRITTEN_AT
 from moorage.keystone.types.backend import ROLLOVER
@@ -211,6 +212,17 @@ def test_every_reconcile_requests_a_new_probe(run):
         run("reconcile", BACKEND, *HERE)
         values.add(annotations(run, BACKEND)[PROBE_AT])
     assert len(values) == 2
+
+
+def test_pause_returns_only_once_the_operator_confirms_it(run, set_conditions):
+    assert "not confirmed" in run("pause", BACKEND, *HERE, "--timeout", "1ms", code=1).stderr
+    assert annotations(run, BACKEND)[PAUSE] == "true"
+
+    set_conditions([condition("Ready", "False", PAUSED, "it is paused")])
+    run("pause", BACKEND, *HERE)
+
+    run("resume", BACKEND, *HERE)
+    assert PAUSE not in annotations(run, BACKEND)
 
 
 def test_force_rollout_accepts_only_the_held_change(run, set_conditions):

@@ -9,6 +9,7 @@ from tests.argocd import is_prunable
 from moorage.app.status import state_of
 from moorage.app.systems import KINDS
 from moorage.core.meta import is_terminating, owners_of
+from moorage.core.pause import PAUSE, PAUSED
 
 from . import cinder, delegation, keystone, pocketid
 from .faults import Typo
@@ -117,3 +118,37 @@ async def test_deletion_during_a_fault(subject, fault):
         assert not owners_of(child), Guarantee.DATA
         assert not is_terminating(child), Guarantee.DATA
         assert not is_prunable(child), Guarantee.DATA
+
+
+async def set_pause(subject, value):
+    await subject.client.patch(subject.kind.resource, subject.key, {"metadata": {"annotations": {PAUSE: value}}})
+
+
+@pytest.mark.parametrize("subject", SUBJECTS, indirect=True)
+async def test_a_pause_holds_edits_and_deletion_and_says_so(subject):
+    served = await subject.served()
+    access = await subject.access()
+
+    await set_pause(subject, "true")
+    await subject.edit(subject.edits)
+    state = await settled(subject)
+    assert (state.ready, state.reason) == (False, PAUSED)
+    assert "pending" in state.message, Guarantee.REMOVAL
+    assert await subject.served() == served
+    assert await subject.access() == access
+
+    await set_pause(subject, None)
+    state = await settled(subject)
+    assert state.ready, state.message
+    assert await subject.edit_is_in_effect(), Guarantee.READY
+
+    if (await subject.stored())["metadata"].get("finalizers"):
+        served = await subject.served()
+        await set_pause(subject, "true")
+        await subject.client.delete(subject.kind.resource, subject.key)
+        assert "paused" in (await settled(subject)).message
+        assert await subject.served() == served
+
+        await set_pause(subject, "false")
+        await subject.settle()
+        assert await subject.stored() is None

@@ -11,6 +11,7 @@ import click
 from moorage.core import conditions
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject, key_of
+from moorage.core.pause import PAUSED
 from moorage.core.pending_edits import pending_notice, without_notice
 
 if TYPE_CHECKING:
@@ -58,6 +59,8 @@ def state_of(obj: JsonObject) -> State:
     current = status.get("observedGeneration", 0) >= obj["metadata"].get("generation", 0)
     is_ready = bool(ready and ready.is_true and current)
     causes = [item for item in found if not item.is_true and item.type not in _INFORMATIONAL]
+    if ready and ready.reason == PAUSED:  # the other conditions date from before the pause
+        causes = []
     named = ready.message.partition(":")[0] if ready else ""  # Ready names the first cause by its type
     cause = ready if is_ready or not causes else conditions.find(causes, named) or causes[0]
     if obj["metadata"].get("deletionTimestamp"):

@@ -1,18 +1,23 @@
-"""Ask controllers for a reconcile, a rotation or a forced rollout, through the annotations that they watch."""
+"""Ask controllers for a reconcile, a pause, a rotation or a forced rollout, through the annotations that they watch."""
 
 from __future__ import annotations
 
+import asyncio
 import re
 from collections.abc import Mapping
+from contextlib import aclosing
 from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
 from moorage.app.keystone_lookup import find_keystone
 from moorage.app.selection import Named, read
+from moorage.app.status import state_of
+from moorage.app.waiting import until
 from moorage.core import conditions
 from moorage.core.edits import CHANGE_HELD_BACK, FORCE_ROLLOUT
 from moorage.core.errors import InputError, RefusedError
 from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.pause import PAUSE, PAUSED
 from moorage.core.timestamps import format_timestamp
 from moorage.keystone.backend.ldap.probe import PROBE_AT
 from moorage.keystone.service.keys.repository import ROTATED_AT, WRITTEN_AT, propagated_at, tokens_expired_at
@@ -42,6 +47,22 @@ async def request_reconcile(client: Client, named: Named) -> None:
     if named.resource.kind == "PocketIDOIDCClient" and text_at(obj, "spec", "clientID").startswith("https://"):
         changes[REFRESH] = "true"
     await annotate(client, named, obj, changes)
+
+
+async def set_paused(client: Client, named: Named, *, paused: bool) -> None:
+    await annotate(client, named, await read(client, named), {PAUSE: "true" if paused else None})
+
+
+async def until_paused(client: Client, named: Named, seconds: float) -> None:
+    """Wait for the status to confirm the pause, because a reconcile that has already begun still writes."""
+    try:
+        async with asyncio.timeout(seconds), aclosing(until(client, *named)) as changes:
+            async for obj in changes:
+                if obj is None or any(item["reason"] == PAUSED for item in state_of(obj).conditions):
+                    return
+    except TimeoutError:
+        why = "the pause is stored, but the operator has not confirmed it"
+        raise RefusedError(str(named), why, "Check that the operator runs, and is of this release") from None
 
 
 class Held(NamedTuple):

@@ -33,6 +33,8 @@ COMMANDS = {
     "logs": ("logs", "Print the logs of a resource's pods."),
     "wait": ("wait", "Wait for a condition and show the progress."),
     "reconcile": ("reconcile", "Reconcile a resource now."),
+    "pause": ("pause", "Stop reconciling a resource, so that changes by hand stay."),
+    "resume": ("resume", "Reconcile a paused resource again."),
     "rotate": ("rotate", "Rotate a client secret, Keystone's keys or a SAML key pair."),
     "force-rollout": ("force_rollout", "Roll out a change that is held back."),
     "secret": ("secret", "Create or update a Secret from files."),

@@ -20,6 +20,7 @@ from moorage.core import conditions
 from moorage.core.errors import MoorageError
 from moorage.core.meta import JsonObject, Key, Ref, is_terminating, key_of, ref_of
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.core.pause import PAUSED, pause_message
 from moorage.core.pending_edits import with_pending_notice
 from moorage.core.timestamps import format_timestamp
 from moorage.kube.errors import ApiError, BadRequest, Conflict, Forbidden, Invalid, NotFound
@@ -45,6 +46,8 @@ OUTDATED: Final = "CRDOutdated"
 UNPARSEABLE: Final = "InvalidStoredObject"
 """Condition and event reason for a stored object that does not fit the schema of its kind."""
 _TARGET_POLL: Final = 15.0
+_PAUSE_POLL: Final = 15.0
+"""Notices the end of a related resource's pause even if no watch reports it."""
 _LOADS_PER_OBJECT: Final = 3
 _PRELOAD_AFTER: Final = 4
 """A reconcile that misses this many objects of one type loads all that its controller refers to, in one batch."""
@@ -249,6 +252,10 @@ class Reconciler:
         return Waiting(UNAVAILABLE, message, after=_TARGET_POLL)
 
     async def _reconcile(self, shared: ReconcileContext, key: Key, obj: JsonObject) -> Outcome:
+        if paused := pause_message(obj, self.spec.paused_with(obj, shared.cache)):
+            await self._report_not_ready(obj, PAUSED, paused)
+            return Waiting(PAUSED, paused, after=_PAUSE_POLL)
+
         state = await self.spec.observe(shared, key)
         if state is None:
             return Done()

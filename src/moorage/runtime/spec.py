@@ -171,6 +171,7 @@ class ControllerSpec(Generic[State, Plan]):
         safeguard: applies the deletion policy when the phases cannot, because the stored object cannot be parsed or is
             about to be released.
         placement: lets the children run on a target cluster. Every kind of child must then be among `watches`.
+        paused_with: finds the other resources whose pause also pauses an object.
     """
 
     name: str
@@ -187,3 +188,4 @@ class ControllerSpec(Generic[State, Plan]):
     placement: Placement | None = None
     inherited_finalizers: tuple[str, ...] = ()
     protect: Callable[[ReconcileContext, Key, JsonObject | None], Awaitable[None]] | None = None
+    paused_with: Callable[[JsonObject, Caches], Iterable[JsonObject | None]] = lambda _obj, _caches: ()

@@ -13,6 +13,7 @@ from moorage.cinder.workload.baseline import annotation_of
 from moorage.cinder.workload.health import HealthCache
 from moorage.cinder.workload.names import SCHEDULER, backend_label
 from moorage.core.meta import JsonObject, key_of
+from moorage.core.pause import is_paused
 from moorage.openstack.kinds import DEPLOYMENT, SECRET
 from moorage.runtime.clusters.placement import Parent, Placement
 from moorage.runtime.projection import rolled_out
@@ -45,9 +46,12 @@ def _baseline_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
 
 
 def _spec_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
-    """Annotations do not count, because detaching one backend changes them."""
+    """Of the annotations, only a pause counts, because detaching one backend changes others."""
+    if old is None or new is None or is_paused(old) != is_paused(new):
+        return True
+
     fields = ("uid", "generation", "deletionTimestamp")
-    return old is None or new is None or any(old["metadata"].get(name) != new["metadata"].get(name) for name in fields)
+    return any(old["metadata"].get(name) != new["metadata"].get(name) for name in fields)
 
 
 _WATCHES: Final = (
@@ -73,6 +77,7 @@ def build_controller(host_mounts: Mapping[str, str] | None = None) -> Controller
         report=report,
         watches=_WATCHES,
         indices=indices.INDICES,
+        paused_with=lambda backend, caches: [caches.get(CINDER.resource, indices.parent_key(backend))],
         placement=Placement(
             condition=CREDENTIALS_READY,
             parent=Parent(CINDER.resource, "cinderRef"),

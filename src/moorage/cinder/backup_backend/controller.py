@@ -43,5 +43,6 @@ CONTROLLER: Final[ControllerSpec[BackupBackendState, NoReturn]] = ControllerSpec
     watches=(
         Watch(CINDER.resource, by_index(KIND.resource, indices.BACKUP_BACKENDS_OF, lambda obj: str(key_of(obj)))),
     ),
+    paused_with=lambda backend, caches: [caches.get(CINDER.resource, indices.parent_key(backend))],
     indices=indices.BACKUP_INDICES,
 )

@@ -118,6 +118,10 @@ def build_controller(host_mounts: Mapping[str, str] | None = None) -> Controller
         watches=_WATCHES,
         indices=_INDICES,
         protect=_protect,
+        # It runs the service of its backup backend.
+        paused_with=lambda obj, caches: caches.list(
+            BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_OF, value=_full_name(obj)
+        ),
         placement=Placement(condition="SecretsReady", optional_children=CREATED),
     )
 

@@ -25,7 +25,7 @@ from .federation.sidecar import METADATA_SUFFIX, PAIR_SUFFIX
 from .federation.status_details import BY_KEYSTONE
 from .observe import USABLE, observe
 from .observe_conflicts import BY_DOMAIN, domain_of
-from .reference import external_id, keystone_id
+from .reference import external_id, keystone_id, keystone_key, keystone_type
 from .render import VARIANTS
 from .report import report
 from .state import BackendState, Plan
@@ -151,6 +151,7 @@ CONTROLLER: Final[ControllerSpec[BackendState, Plan]] = ControllerSpec(
         Index(KEYSTONE.resource, BY_ADMIN_SECRET, _admin_secret_of, declared=True),
         CREDENTIAL_INDEX,
     ),
+    paused_with=lambda backend, caches: [caches.get(keystone_type(backend), keystone_key(backend))],
     # Only Ready reports an unavailable target. A False DomainReady would make the Keystone drop the backend's files.
     placement=Placement(
         parent=Parent(KEYSTONE.resource, "keystoneRef"),

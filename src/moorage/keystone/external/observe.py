@@ -8,11 +8,13 @@ import secrets
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import filterfalse
 from typing import Final
 
 from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject, Key
+from moorage.core.pause import is_paused
 from moorage.core.secret_data import secret_data
 from moorage.keystone.backend.federation.served import revisions, served_by
 from moorage.keystone.backend.federation.sidecar import PASSPHRASE_SUFFIX
@@ -58,7 +60,7 @@ async def observe(ctx: ReconcileContext, key: Key) -> ExternalState | None:
         return None
     keystone = KIND.parse(obj)
     stored = ctx.cache.list(BACKEND.resource, index=BY_KEYSTONE, value=external_id(obj))
-    backends = list(_parseable(ctx, stored))
+    backends = list(_parseable(ctx, filterfalse(is_paused, stored)))  # the files of the others stay as they are
     federation, excluded = _federation_secrets(ctx, keystone, backends, stored)
     domains: Sequence[Ensure] = ()
     if keystone.spec.domain_config == "Files":

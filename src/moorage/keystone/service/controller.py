@@ -6,6 +6,7 @@ from functools import partial
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
+from moorage.keystone.types.backend import KIND as BACKEND
 from moorage.keystone.types.service import KIND, PROFILE
 from moorage.openstack.external.kinds import CREATED
 from moorage.openstack.external.protection import protect_database
@@ -18,7 +19,7 @@ from moorage.runtime.spec import ControllerSpec
 from .apply import apply
 from .decide import decide
 from .keys.backup import protect_backups
-from .observe import INDICES, WATCHES, HealthCache, observe
+from .observe import BACKENDS_OF, INDICES, WATCHES, HealthCache, observe
 from .plan import Plan
 from .report import report
 from .retention import corrections, retention_of
@@ -60,6 +61,8 @@ def build_controller() -> ControllerSpec[KeystoneState, Plan]:
         indices=(*INDICES, *_PRUNING.indices),
         protect=_protect,
         safeguard=_follow_deletion_policy,
+        # It writes the files of its backends, and restarts the pods that they share.
+        paused_with=lambda obj, caches: caches.list(BACKEND.resource, index=BACKENDS_OF, value=str(key_of(obj))),
         placement=Placement(condition="SecretsReady", optional_children=CREATED),
         inherited_finalizers=FINALIZERS,
     )

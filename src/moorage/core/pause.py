@@ -1,0 +1,31 @@
+"""The annotation that stops the reconciliation of a resource, so that a change made by hand stays."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Final
+
+from .meta import JsonObject, is_terminating, key_of
+
+PAUSE: Final = "moorage.internal/paused"
+PAUSED: Final = "Paused"
+"""The reason of Ready, and of the warning event."""
+
+
+def is_paused(obj: JsonObject) -> bool:
+    """Any value but `false` pauses, because a misspelled request must not be ignored in an emergency."""
+    annotations = obj["metadata"].get("annotations") or {}
+    return str(annotations.get(PAUSE, "false")).lower() != "false"
+
+
+def pause_message(obj: JsonObject, related: Iterable[JsonObject | None]) -> str:
+    """Explain the pause of the object, or of a related one that it shares. Return "" if there is none."""
+    paused = next((item for item in (obj, *related) if item is not None and is_paused(item)), None)
+    if paused is None:
+        return ""
+
+    key = key_of(paused)
+    who = "it" if paused is obj else f"{paused['kind']} {key.name}"
+    effect = "its deletion waits" if is_terminating(obj) else "nothing is checked, repaired or rotated"
+    namespace = f" -n {key.namespace}" if key.namespace else ""
+    return f"{who} is paused, so {effect}; to continue, run `moorage resume {paused['kind']}/{key.name}{namespace}`"
