@@ -7,14 +7,16 @@ protocol and the ID that the mapping yields, which defaults to the name.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from string import Formatter
 from typing import Final
 
 from moorage.core.edits import Edit
+from moorage.core.meta import JsonObject
 from moorage.core.urls import without_user
+from moorage.keystone.mapping.rules import keystone_rules
 from moorage.keystone.types.backend import KeystoneIdentityBackend, Ldap, LdapGroups, LdapUsers, Spec
-from moorage.keystone.types.federation import MappingRule, MappingUser, Saml
+from moorage.keystone.types.federation import Saml
 
 from .federation.sidecar import federated, provider_name
 
@@ -29,18 +31,24 @@ def id_sources(spec: Spec) -> tuple[str, ...]:
     """Describe the optional sources of IDs: a directory's group attribute, or each mapping rule's user, in order."""
     if spec.ldap is not None:
         return (_attribute(spec.ldap.groups),) if spec.ldap.groups else ()
-    found = (_id_source(rule, spec.saml) for rule in spec.mappings or ())
+    found = (id_source(rule, lambda key: _claim(key, spec.saml)) for rule in keystone_rules(spec.mappings))
     return tuple(filter(None, found))
 
 
-def _id_source(rule: MappingRule, saml: Saml | None) -> str:
+def value_entries(rule: JsonObject) -> list[JsonObject]:
+    """Return the remote entries that fill a rule's placeholders, in order."""
+    return [item for item in rule.get("remote") or () if not item.keys() & {"any_one_of", "not_any_of"}]
+
+
+def id_source(rule: JsonObject, claim_name: Callable[[str], str] = str) -> str:
     """Return "" if the rule yields no user, as with a placeholder that is out of range."""
-    user = next((local.user for local in rule.local if local.user), MappingUser())
-    template = user.id or user.name or ""
-    claims = [_claim(item.type, saml) for item in rule.remote if not (item.any_one_of or item.not_any_of)]
-    if user.type == "local":
-        domain = (user.domain.id or user.domain.name) if user.domain else None
-        template = f"local user ID {user.id}" if user.id else f"local user {user.name} of domain {domain}"
+    user: JsonObject = next((local["user"] for local in rule.get("local") or () if local.get("user")), {})
+    template = user.get("id") or user.get("name") or ""
+    claims = [claim_name(item["type"]) for item in value_entries(rule)]
+    if user.get("type") == "local":
+        domain = user.get("domain") or {}
+        by_name = f"local user {user.get('name')} of domain {domain.get('id') or domain.get('name')}"
+        template = f"local user ID {user['id']}" if user.get("id") else by_name
     try:
         parts = Formatter().parse(template)
         return "".join(text + ("" if index is None else f"{{{claims[int(index)]}}}") for text, index, _, _ in parts)
@@ -62,7 +70,7 @@ def identity_edits(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend, s
     """List the edits that are held back. `sources` are the last `id_sources` that users could log in with."""
     if old.spec.ldap is not None and new.spec.ldap is not None:
         return ldap_edits(old.spec.ldap, new.spec.ldap, sources)
-    return [*renames(old, new), *_source_edits(tuple(sources), id_sources(new.spec))]
+    return [*renames(old, new), *source_edits(tuple(sources), id_sources(new.spec))]
 
 
 def ldap_edits(old: Ldap, new: Ldap, sources: Sequence[str] = ()) -> list[Edit]:
@@ -91,7 +99,7 @@ def renames(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend) -> Itera
         yield Edit(f"{path}.protocolID", before.protocol_id, after.protocol_id, effect)
 
 
-def _source_edits(old: tuple[str, ...], new: tuple[str, ...]) -> Iterator[Edit]:
+def source_edits(old: tuple[str, ...], new: tuple[str, ...]) -> Iterator[Edit]:
     """An appended rule applies only to new users, and removing a rule must revoke access without delay."""
     remaining = iter(old)
     removed = all(source in remaining for source in new)
@@ -117,7 +125,7 @@ def risky_edits(old: Spec, new: Spec) -> Iterator[str]:
     if old.oidc and new.oidc and old.oidc.client_id != new.oidc.client_id and _SUBJECT.search("".join(now)):
         effect = f"if the provider issues a different sub to each client, {_NEW_USER_IDS}"
         yield str(Edit("spec.oidc.clientID", old.oidc.client_id, new.oidc.client_id, effect))
-    if now and set(now) < set(was) and not any(_source_edits(was, now)):
+    if now and set(now) < set(was) and not any(source_edits(was, now)):
         yield f"spec.mappings: a rule was removed: if its users match a rule with another user ID, {_NEW_USER_IDS}"
     effect = "a new name is a new group, without the roles that others gave the old one"
     yield from _replaced("spec.groups", _groups(old), _groups(new), effect)

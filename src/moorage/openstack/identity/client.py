@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from moorage.core.meta import JsonObject
@@ -32,6 +32,8 @@ class Domain:
     name: str
     enabled: bool
     description: str = ""
+    tags: tuple[str, ...] = ()
+    immutable: bool = False
 
 
 class Identity(Caller):
@@ -79,6 +81,9 @@ class Identity(Caller):
         """Change the name, description or enabled flag. Raises NotFound if the domain does not exist."""
         return _domain(await self.call("PATCH", f"/domains/{quoted(id)}", body={"domain": dict(changes)}))
 
+    async def set_domain_tags(self, id: str, tags: Sequence[str]) -> Domain:
+        return _domain(await self.call("PATCH", f"/domains/{quoted(id)}", body={"domain": {"tags": list(tags)}}))
+
     async def delete_domain(self, id: str) -> None:
         """Delete a domain and its identity providers. Raises Forbidden if it is enabled, or NotFound if it is gone."""
         await self.call("DELETE", f"/domains/{quoted(id)}")
@@ -86,4 +91,11 @@ class Identity(Caller):
 
 def _domain(response: JsonObject) -> Domain:
     item = member(response, "domain", "id", "name")
-    return Domain(item["id"], item["name"], bool(item.get("enabled", True)), str(item.get("description") or ""))
+    return Domain(
+        item["id"],
+        item["name"],
+        bool(item.get("enabled", True)),
+        str(item.get("description") or ""),
+        tuple(map(str, item.get("tags") or ())),
+        bool((item.get("options") or {}).get("immutable")),
+    )

@@ -24,6 +24,7 @@ class IdentityProvider:
     enabled: bool
     remote_ids: tuple[str, ...] = ()
     description: str = ""
+    description_is_null: bool = field(default=False, compare=False, repr=False)
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,7 +124,9 @@ def _protocol_path(provider: str, id: str) -> str:
 
 
 def _protocol_body(desired: Protocol) -> JsonObject:
-    return {"protocol": {"mapping_id": desired.mapping_id, "remote_id_attribute": desired.remote_id_attribute}}
+    """An empty attribute is omitted, because the API cannot reset it to null."""
+    attribute = {"remote_id_attribute": desired.remote_id_attribute} if desired.remote_id_attribute else {}
+    return {"protocol": {"mapping_id": desired.mapping_id} | attribute}
 
 
 def _rules(rules: Sequence[JsonObject], version: str) -> JsonObject:
@@ -139,6 +142,7 @@ def _provider(response: JsonObject) -> IdentityProvider:
         enabled=bool(item.get("enabled")),
         remote_ids=tuple(map(str, item.get("remote_ids") or ())),
         description=str(item.get("description") or ""),
+        description_is_null=item.get("description") is None,
     )
 
 

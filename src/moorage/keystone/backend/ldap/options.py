@@ -85,6 +85,10 @@ WRITABLE: Final = frozenset(
 """Legacy options that made a directory writable. Current Keystone ignores them."""
 
 
+def is_boolean(name: str) -> bool:
+    return KNOWN.get(name) is _BOOLEAN
+
+
 def unreadable(values: Mapping[str, str]) -> Iterator[tuple[str, str]]:
     """Yield each unreadable option with its expected type, but never its value."""
     return ((name, form.what) for name in sorted(values) if (form := KNOWN.get(name)) and not form.reads(values[name]))

@@ -1,0 +1,80 @@
+"""The markers by which any installation can tell which backend owns an object in Keystone.
+
+An identity provider's marker ends its description. A domain's is a tag, and also covers its LDAP configuration.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from moorage.openstack.identity.federation import IdentityProvider
+
+if TYPE_CHECKING:
+    from moorage.keystone.types.backend import KeystoneIdentityBackend
+    from moorage.openstack.identity.client import Domain
+
+CREATED: Final = "created"
+ADOPTED: Final = "adopted"
+KEPT: Final = "kept"
+"""Does not say who created the object. Used on a deployed Keystone, and everywhere up to release 0.3.0."""
+
+_TAG_LIMIT: Final = 255
+_TAG: Final = re.compile(r"moorage:(?P<origin>created|adopted):(?P<uid>[\w-]+):(?P<namespace>[\w-]*):(?P<name>[\w.-]*)")
+_DESCRIPTION: Final = re.compile(
+    r"(?P<separator> \| )?KeystoneIdentityBackend (?P<namespace>[\w-]*)/(?P<name>[\w.-]+)"
+    r" \(uid (?P<uid>[\w-]+)\), (?P<origin>created|adopted|kept) by Moorage"
+)
+
+
+class Owner(NamedTuple):
+    """A backend. A tag has room for at least 138 characters of its name."""
+
+    namespace: str
+    name: str
+    uid: str
+
+
+def owner_of(obj: Domain | IdentityProvider | None) -> Owner | None:
+    found = _marker(obj)
+    return Owner(found["namespace"], found["name"], found["uid"]) if found else None
+
+
+def origin_of(obj: Domain | IdentityProvider | None) -> str:
+    """Return CREATED, ADOPTED or KEPT, or "" without a marker."""
+    found = _marker(obj)
+    return found["origin"] if found else ""
+
+
+def is_marked_by(obj: Domain | IdentityProvider | None, backend: KeystoneIdentityBackend) -> bool:
+    owner = owner_of(obj)
+    return owner is not None and owner.uid == backend.metadata.uid
+
+
+def _marker(obj: Domain | IdentityProvider | None) -> re.Match[str] | None:
+    if isinstance(obj, IdentityProvider):
+        return _DESCRIPTION.search(obj.description)
+    return next(filter(None, map(_TAG.fullmatch, obj.tags)), None) if obj else None
+
+
+def marked_tags(domain: Domain, backend: KeystoneIdentityBackend, origin: str) -> tuple[str, ...]:
+    meta = backend.metadata
+    return (*unmarked_tags(domain), f"moorage:{origin}:{meta.uid}:{meta.namespace}:{meta.name}"[:_TAG_LIMIT])
+
+
+def unmarked_tags(domain: Domain) -> tuple[str, ...]:
+    return tuple(tag for tag in domain.tags if not _TAG.fullmatch(tag))
+
+
+def marked_description(text: str | None, backend: KeystoneIdentityBackend, origin: str) -> str:
+    meta = backend.metadata
+    marker = f"KeystoneIdentityBackend {meta.namespace}/{meta.name} (uid {meta.uid}), {origin} by Moorage"
+    return marker if text is None else f"{text} | {marker}"
+
+
+def unmarked_description(provider: IdentityProvider) -> str | None:
+    """Keystone distinguishes an empty description from none."""
+    found = _DESCRIPTION.fullmatch(provider.description)
+    if provider.description_is_null or (found and not found["separator"]):
+        return None
+    return _DESCRIPTION.sub("", provider.description)
