@@ -41,7 +41,7 @@ _PLACEHOLDER: Final = re.compile(r"\{(\d{1,3})\}")
 def of_config(old: JsonObject | None, new: JsonObject | None) -> frozenset[Effect]:
     """Compare two `config` members of the domain configuration API. None means that there is no configuration."""
     if not old or not new:
-        return _access(widens=bool(new), cuts=bool(old))
+        return of_access(widens=bool(new), cuts=bool(old))
 
     before = effective_options(old)
     after = effective_options(new)
@@ -55,7 +55,7 @@ def of_option(name: str, old: str, new: str) -> frozenset[Effect]:
     if name.endswith("_id_attribute"):
         return {"user_id_attribute": _NEW_IDS, "group_id_attribute": _CUTS}.get(name, _NONE)
     if name in ("user_filter", "group_filter"):
-        return _access(widens=not _terms(old) <= _terms(new), cuts=not _terms(new) <= _terms(old))
+        return of_access(widens=not _terms(old) <= _terms(new), cuts=not _terms(new) <= _terms(old))
     if name in ("query_scope", "group_ad_nesting"):
         return _WIDENS if new in ("sub", "true") else _CUTS
 
@@ -83,7 +83,7 @@ def _terms(query: str) -> set[str]:
     return (terms | {term}) - {""}
 
 
-def _access(*, widens: bool, cuts: bool) -> frozenset[Effect]:
+def of_access(*, widens: bool, cuts: bool) -> frozenset[Effect]:
     return (_WIDENS if widens else _NONE) | (_CUTS if cuts else _NONE)
 
 
@@ -123,14 +123,14 @@ class _Rule(NamedTuple):
 def of_rules(old: Sequence[JsonObject] | None, new: Sequence[JsonObject] | None) -> frozenset[Effect]:
     """Compare rules in Keystone's JSON format. None means that there is no mapping."""
     if not old or not new:
-        return _access(widens=bool(new), cuts=bool(old))
+        return of_access(widens=bool(new), cuts=bool(old))
 
     before = [_rule(rule) for rule in old]
     after = [_rule(rule) for rule in new]
     # Only the last matching rule's projects apply, so any rule with projects can hide those of another.
     projects = [[rule for rule in rules if rule.projects] for rules in (before, after)]
     hidden = projects[0] != projects[1] and max(map(len, projects)) > 1
-    access = _access(widens=hidden or not _covers(before, after), cuts=hidden or not _covers(after, before))
+    access = of_access(widens=hidden or not _covers(before, after), cuts=hidden or not _covers(after, before))
     return access | _NEW_IDS if any(source_edits(_id_sources(old), _id_sources(new))) else access
 
 

@@ -12,11 +12,12 @@ from moorage.openstack.identity.errors import Forbidden, Refused, ServerFailed
 from .state import REFUSED, DirectoryState, UserLookup
 from .users import find_user
 
+TRIAL_PREFIX: Final = "moorage-trial-"
 _TRIAL_DESCRIPTION: Final = "Moorage tries LDAP settings here, and deletes this domain afterwards."
 
 
 def trial_domain_name(state: BackendState) -> str:
-    return f"moorage-trial-{domain_id_of(state.backend.metadata.uid)}"
+    return f"{TRIAL_PREFIX}{domain_id_of(state.backend.metadata.uid)}"
 
 
 async def try_config(state: BackendState, identity: Identity, directory: DirectoryState) -> DirectoryState:
