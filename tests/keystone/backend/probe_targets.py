@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import socket
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, Directory
@@ -27,3 +30,10 @@ def target(served: Directory, **changes: object) -> Target:
 
 
 DUMMY_TARGET = Target(("ldap://x",), False, True, None, "cn=svc", SecretText("a"), "ou=p", "(a=*)", False)
+
+
+@contextmanager
+def silent_server(scheme: str = "ldaps") -> Iterator[str]:
+    """Yield the URL of a server that accepts connections and never responds."""
+    with socket.create_server(("127.0.0.1", 0)) as listening:
+        yield f"{scheme}://127.0.0.1:{listening.getsockname()[1]}"

@@ -20,6 +20,7 @@ from .snapshots import OWNED_DOMAIN, UID, serialized, snapshot
 CASES = folders.cases("decide")
 EXTERNAL_ONLY = {
     ("DomainReady", "DomainHasUsers"),
+    ("DomainReady", "WaitingForDirectory"),
     *(
         ("ConfigProjected", reason)
         for reason in (

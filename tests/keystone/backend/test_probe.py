@@ -14,7 +14,7 @@ from unittest.mock import Mock
 
 import pytest
 from tests.keystone.backend.manifests import with_field
-from tests.keystone.backend.probe_targets import DUMMY_TARGET, target
+from tests.keystone.backend.probe_targets import DUMMY_TARGET, silent_server, target
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, Directory, corp
 from tests.real.ports import free_port
 
@@ -98,7 +98,25 @@ def test_unreachable_address_is_reported_or_skipped(served: Directory) -> None:
     assert found.reason == "AddressUnreachable"
     assert dead in found.message
     assert "Connection refused" in found.message
-    assert probe(target(served, urls=(dead, *target(served).urls))).reason == "DirectoryAnswers"
+    for urls in ((dead, served.url), (served.url, dead, served.tls_url)):
+        found = probe(target(served, urls=urls))
+        assert (found.reason, found.may_hang) == ("DirectoryAnswers", False)
+        assert all(f"{url}: " in found.message for url in urls)
+    assert found.message.endswith(f"{served.tls_url}: responds")
+
+
+@pytest.mark.e2e
+@pytest.mark.parametrize(("scheme", "start_tls"), [("ldaps", False), ("ldap", False), ("ldap", True)])
+def test_silent_address_is_reported_in_any_position(served, monkeypatch, scheme, start_tls) -> None:
+    monkeypatch.setattr("moorage.keystone.backend.ldap.probe.RESPONSE_TIMEOUT", 1)
+    with silent_server(scheme) as silent:
+        first = probe(target(served, urls=(silent, served.url), start_tls=start_tls))
+        standby = probe(target(served, urls=(served.url, silent), start_tls=start_tls))
+
+    assert (first.status, first.silent, first.may_hang) == ("False", (silent,), True)
+    assert (standby.status, standby.silent, standby.may_hang) == ("True", (silent,), False)
+    assert silent in first.message
+    assert silent in standby.message
 
 
 @pytest.mark.e2e

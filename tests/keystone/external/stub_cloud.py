@@ -74,8 +74,8 @@ class StubCloud(StubKeystone):
         ldap = stored if self.from_database else self.files.get(self.domains[domain]["name"])
         if ldap is None:
             users = [{"id": uuid.uuid4().hex, "name": name} for name in self.sql_users.get(domain, ())]
-        elif ldap["password"] != self.bind_password or ldap["url"] == UNREACHABLE_URL:
-            self.failed_binds += ldap["url"] != UNREACHABLE_URL
+        elif ldap["password"] != self.bind_password or UNREACHABLE_URL in ldap["url"]:
+            self.failed_binds += UNREACHABLE_URL not in ldap["url"]
             return error(500, "An unexpected error prevented the server from fulfilling your request.")
         else:
             users = [{"id": hashlib.sha256(USER.encode()).hexdigest(), "name": USER}]

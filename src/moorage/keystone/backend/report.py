@@ -56,7 +56,7 @@ _DISABLED: Final = "; it is disabled, and mode Adopt never changes that"
 REASONS: Final = {
     DOMAIN_READY: (
         "DomainProvisioned", "DomainAdopted", "KeystoneNotFound", "WaitingForKeystoneAPI", "AdminSecretUnavailable",
-        "DomainNotFound", "DomainAlreadyExists", "IdentityAPIError", "DefaultDomainRefused", "DomainHasUsers",
+        "DomainNotFound", "DomainAlreadyExists", "IdentityAPIError", "DefaultDomainRefused", "DomainHasUsers", "WaitingForDirectory",
     ),
     FEDERATION_OBJECTS_READY: (
         "FederationObjectsProvisioned", "NoMappingRules", "IdentityAPIError", "WaitingForConfigProjection", "WaitingForMappings",

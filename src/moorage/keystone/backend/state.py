@@ -104,7 +104,7 @@ class Impact(IntEnum):
 class ProbeResult:
     """A probe result. The status is Unknown if no probe was possible yet; `retry_at` is set after a rejected bind.
 
-    `user` is the name of one user who was found.
+    `user` is the name of one user who was found. `silent` lists the URLs that accept a connection and never respond.
     """
 
     status: Literal["True", "False", "Unknown"]
@@ -114,6 +114,12 @@ class ProbeResult:
     failed_binds: int = 0
     retry_at: datetime | None = None
     user: str = field(default="", compare=False, repr=False)
+    silent: tuple[str, ...] = ()
+
+    @property
+    def may_hang(self) -> bool:
+        """Whether a request could block a Keystone worker. Keystone does not reach a standby while a server works."""
+        return self.reason == "ProbePending" or (bool(self.silent) and self.status != "True")
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from moorage.keystone.backend.state import BackendState
 from moorage.openstack.identity.client import Identity, NotFound
 from moorage.runtime.spec import Event
 
+from . import record
 from .state import (
     ConfigPlan,
     DeleteConfig,
@@ -48,5 +49,5 @@ async def _write(state: BackendState, identity: Identity, directory: DirectorySt
     assert directory.desired is not None
     await identity.directory.replace_config(directory.domain, directory.desired.config)
     user = directory.trial.detail if directory.trial else state.directory.user if state.directory else ""
-    lookup = await find_user(identity, directory.domain, user, may_list=not user)
+    lookup = None if record.may_hang(state) else await find_user(identity, directory.domain, user, may_list=not user)
     return replace(directory, stored=directory.desired.visible, written=True, lookup=lookup)

@@ -5,9 +5,17 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.outcome import Outcome, Waiting
+from moorage.keystone.backend.ldap.target import adds_any
 from moorage.keystone.backend.rule import OBJECT_POLL, POLL, Rule, RuleResult, failed
-from moorage.keystone.backend.state import BackendState, Impact, Lookup
-from moorage.keystone.types.backend import ADOPT_CONFIG, CHANGE_HELD_BACK, FORCE_ROLLOUT, LookupFailure
+from moorage.keystone.backend.state import BackendState, Impact, Lookup, ProbeResult
+from moorage.keystone.types.backend import (
+    ADOPT_CONFIG,
+    CHANGE_HELD_BACK,
+    CONFIG_PROJECTED,
+    DOMAIN_READY,
+    FORCE_ROLLOUT,
+    LookupFailure,
+)
 from moorage.keystone.types.external import DOMAINS_SUFFIX, FEDERATION_SUFFIX
 
 from . import record
@@ -24,6 +32,8 @@ _PROBE_NOW: Final = "To check again at once, change the annotation moorage.inter
 def domain_has_no_local_users(state: BackendState) -> RuleResult:
     """A rule for DomainReady. Keystone reads a domain's users from one source only."""
     lookup = state.external.lookup if state.external else None
+    if lookup is None and _first_lookup_is_postponed(state):
+        return _not_asked(state, "WaitingForDirectory")
     if lookup is None or not lookup.local_users:
         return None
     message = (
@@ -31,6 +41,19 @@ def domain_has_no_local_users(state: BackendState) -> RuleResult:
         " whom an LDAP configuration would lock out: use another domain, or delete those users first"
     )
     return Waiting("DomainHasUsers", message, after=OBJECT_POLL)
+
+
+def _first_lookup_is_postponed(state: BackendState) -> bool:
+    """An adopted domain may have local users, or an installed file that names a silent server."""
+    ready = state.stored(DOMAIN_READY)
+    from_files = state.keystone is not None and state.keystone.domain_config == "Files"
+    return from_files and state.adopts and record.may_hang(state) and not (ready and ready.is_true)
+
+
+def _not_asked(state: BackendState, reason: str) -> Waiting:
+    risk = "block one of its workers" if record.may_hang(state) else "lock the bind account"
+    why = state.directory.message if state.directory else ""
+    return Waiting(reason, f"Keystone is not asked for a user, because that could {risk}: {why}", after=POLL)
 
 
 def keystone_was_queried(state: BackendState) -> RuleResult:
@@ -48,6 +71,8 @@ def keystone_was_queried(state: BackendState) -> RuleResult:
         return Waiting("WaitingForProjection", f"domain {state.domain_name!r} is not ready", after=POLL)
     if state.external is not None and state.external.domain != state.found.id:
         return Waiting("WaitingForProjection", f"domain {state.domain_name!r} was just created", after=0.0)
+    if _first_lookup_is_postponed(state):
+        return _not_asked(state, "WaitingForProjection")
     if domain_has_no_local_users(state):
         return Waiting("WaitingForProjection", f"domain {state.domain_name!r} has other users", after=OBJECT_POLL)
     return None
@@ -102,11 +127,20 @@ def _objection(state: BackendState, directory: DirectoryState) -> Outcome | None
         return Waiting("WaitingForProjection", "the settings are being checked against the directory", after=POLL)
     if state.rejection is not None and _rejection_blocks(state, directory):
         return _not_written(state, directory, UNUSABLE, state.rejection.message, POLL)
+    if state.directory is not None and _silence_blocks(state.directory, directory):
+        why = f"a server that does not respond would block Keystone's workers ({state.directory.message})"
+        return _not_written(state, directory, UNUSABLE, why, POLL)
     tried = directory.trial is not None
     failure = record.failure_after(state, directory) if tried else record.backoff(state, directory)
     if failure is None or (directory.trial is not None and directory.trial.found):
         return None
     return _not_written(state, directory, failure.reason, _explain(state, failure), _delay(failure))
+
+
+def _silence_blocks(probed: ProbeResult, directory: DirectoryState) -> bool:
+    """A silent standby blocks only the change that adds it, so that a password can still be rotated."""
+    stored = (directory.stored or {}).get("ldap") or {}
+    return probed.may_hang or adds_any(probed.silent, str(stored.get("url", "")))
 
 
 def _rejection_blocks(state: BackendState, directory: DirectoryState) -> bool:
@@ -172,10 +206,17 @@ def keystone_finds_a_user(state: BackendState) -> RuleResult:
         return Waiting(IGNORED, _ignored(state), after=POLL)
     if (failure := record.failure_after(state, directory)) is not None:
         return Waiting(failure.reason, _explain(state, failure), after=_delay(failure))
-    why = state.directory.message if state.directory else ""
-    return Waiting(
-        UNUSABLE, f"Keystone is not asked for a user, because that could lock the bind account: {why}", after=POLL
-    )
+    if state.directory is not None and state.directory.reason == "ProbePending":
+        return None if _was_verified(state, directory) else _not_asked(state, "WaitingForProjection")
+    return _not_asked(state, UNUSABLE)
+
+
+def _was_verified(state: BackendState, directory: DirectoryState) -> bool:
+    """A slow first probe after the operator restarts must not interrupt Ready."""
+    before = state.stored(CONFIG_PROJECTED)
+    if before is None or directory.written:
+        return False
+    return before.is_true and before.observed_generation == state.backend.metadata.generation
 
 
 def _delay(failure: LookupFailure) -> float:

@@ -128,6 +128,8 @@ def _should_query(state: BackendState, directory: DirectoryState) -> bool:
     from_files = state.keystone is not None and state.keystone.domain_config == "Files"
     if state.terminating:
         return from_files and state.deletes_domain and not record.backoff(state, directory)
+    if record.may_hang(state) and (from_files or directory.stored is not None):
+        return False
     ready = state.stored(DOMAIN_READY)
     if (from_files or directory.stored is None) and (
         ready is None or not ready.is_true or record.recorded(state).writing

@@ -43,6 +43,11 @@ def needs_write(state: BackendState, directory: DirectoryState) -> bool:
     return not is_current(state, directory) or (failure is not None and failure.rewrite is True)
 
 
+def may_hang(state: BackendState) -> bool:
+    """Whether asking for a directory user could block one of Keystone's workers."""
+    return state.directory is not None and state.directory.may_hang
+
+
 def last_failure(state: BackendState, directory: DirectoryState) -> LookupFailure | None:
     """Return the recorded failure, unless something has changed that could fix it."""
     failure = recorded(state).failure

@@ -2,18 +2,25 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import Final
 
+from moorage.core.digest import json_digest
+from moorage.core.meta import JsonObject
+from moorage.keystone.backend.ldap.target import split_urls
 from moorage.keystone.backend.state import BackendState, domain_id_of
 from moorage.openstack.identity.client import Identity
 from moorage.openstack.identity.errors import Forbidden, Refused, ServerFailed
 
-from .state import REFUSED, DirectoryState, UserLookup
+from .state import REFUSED, DesiredConfig, DirectoryState, UserLookup
 from .users import find_user
 
 TRIAL_PREFIX: Final = "moorage-trial-"
 _TRIAL_DESCRIPTION: Final = "Moorage tries LDAP settings here, and deletes this domain afterwards."
+_POOL_OPTIONS: Final = {"pool_connection_lifetime": "60", "pool_retry_max": "1"}
+"""A repeated trial gets a new connection, and an unreachable server occupies a worker for only one timeout."""
+_AFTER_PORT: Final = re.compile(r"(?<![:/])[/?].*")
 
 
 def trial_domain_name(state: BackendState) -> str:
@@ -25,10 +32,23 @@ async def try_config(state: BackendState, identity: Identity, directory: Directo
     assert directory.desired is not None
     domain = await identity.create_disabled_domain(trial_domain_name(state), _TRIAL_DESCRIPTION)
     try:
-        await identity.directory.replace_config(domain.id, directory.desired.config)
+        await identity.directory.replace_config(domain.id, _isolated(directory.desired))
     except (Forbidden, Refused, ServerFailed) as error:
         return replace(directory, trial_domain=domain.id, trial=UserLookup(REFUSED, str(error)))
     user = state.directory.user if state.directory else ""
     return replace(
         directory, trial_domain=domain.id, trial=await find_user(identity, domain.id, user, may_list=not user)
     )
+
+
+def _isolated(desired: DesiredConfig) -> JsonObject:
+    """Give the trial a connection pool of its own, because a failed search can leave a dead connection in it.
+
+    A worker shares one pool among all domains with the same URL text, and libldap ignores the DN in a server's URL.
+    Pools are never closed, so the DN depends on the settings instead of being new each time. Turning the pool off would
+    also turn off its timeout.
+    """
+    ldap = desired.config["ldap"]
+    dn = f"cn=moorage-trial-{json_digest(desired.visible)[:16]}"
+    url = ",".join(f"{_AFTER_PORT.sub('', address)}/{dn}" for address in split_urls(ldap["url"]))
+    return {**desired.config, "ldap": {**ldap, **_POOL_OPTIONS, "url": url}}

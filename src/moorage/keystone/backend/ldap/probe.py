@@ -22,7 +22,7 @@ from urllib.parse import urlsplit
 from weakref import WeakValueDictionary
 
 import structlog
-from ldap3 import NONE, SIMPLE, Connection, Server, Tls
+from ldap3 import BASE, NONE, SIMPLE, Connection, Server, Tls
 from ldap3.core.exceptions import LDAPException, LDAPOperationResult
 
 from moorage.core.meta import Key
@@ -30,7 +30,7 @@ from moorage.keystone.backend.ca_bundles import UnusableBundle
 from moorage.keystone.backend.state import Impact, ProbeResult
 from moorage.supervision import spawn
 
-from .probe_errors import NO_LDAP, describe_error, is_certificate_error, roots
+from .probe_errors import NO_LDAP, describe_error, is_certificate_error, is_silence, roots
 from .search import DEFINITE_RESULTS, referral, search
 from .target import Target
 
@@ -55,6 +55,7 @@ _LOCALHOST: Final = (
     "Keystone's LDAP library checks the certificate of localhost against the pod's own host name. "
     "In spec.ldap.url, use another name or address from the certificate, such as 127.0.0.1"
 )
+_NOT_CONNECTED: Final = ("AddressUnreachable", "TLSFailed")
 _CONCURRENT: Final = 4
 _log = structlog.get_logger("moorage.directory")
 
@@ -64,7 +65,8 @@ async def refused(target: Target) -> ProbeResult | None:
 
     Return None if one does, or if a host name needs resolving, which could block.
     """
-    loop, found = asyncio.get_running_loop(), None
+    loop = asyncio.get_running_loop()
+    failures = []
     for url in target.urls:
         try:
             host, port, _ = _endpoint(target, url)
@@ -76,38 +78,60 @@ async def refused(target: Target) -> ProbeResult | None:
                 transport, _ = await loop.create_connection(asyncio.Protocol, host, port)
         except OSError as error:
             why = os.strerror(error.errno) if error.errno else "timed out"
-            found = ProbeResult("False", "AddressUnreachable", f"{_without_userinfo(url)}: {why}")
+            failures.append(ProbeResult("False", "AddressUnreachable", f"{_without_userinfo(url)}: {why}"))
         else:
             transport.abort()
             return None
-    return found
+    return _combined(failures, []) if failures else None
 
 
 def probe(target: Target) -> ProbeResult:
-    """Try each address until one responds. Blocks for up to a few seconds per address."""
-    found = ProbeResult("Unknown", "ProbeNotPossible", "no address is declared")
-    impact = Impact.REJECTED
+    """Probe every address. Blocks for up to a few seconds per address.
+
+    Only the first server that responds gets the password, so that a probe costs at most one failed bind.
+    """
+    tried = []
     for url in target.urls:
-        found = _probe(target, url)
-        if found.reason not in ("AddressUnreachable", "TLSFailed"):
-            return found
-        impact = min(impact, found.impact)  # Keystone may reach an address that the operator cannot
-        found = replace(found, impact=impact)
-    return found
+        tried.append(_probe(target, url))
+        if tried[-1].reason not in _NOT_CONNECTED:
+            break
+    if not tried:
+        return ProbeResult("Unknown", "ProbeNotPossible", "no address is declared")
+
+    return _combined(tried, [_probe(target, url, is_standby=True) for url in target.urls[len(tried) :]])
 
 
-def _probe(target: Target, url: str) -> ProbeResult:
+def _combined(tried: list[ProbeResult], standbys: list[ProbeResult]) -> ProbeResult:
+    """The last address that was tried decides, and the message also reports the others."""
+    found = tried[-1]
+    if found.reason in _NOT_CONNECTED:
+        # Keystone may reach an address that the operator cannot.
+        found = replace(found, impact=min(item.impact for item in tried))
+    elif found.status == "True" and any(item.silent for item in tried):
+        # Keystone's timeouts do not cover a TLS handshake, so it may never get to the server that works.
+        found = replace(found, status="False", reason="AddressUnreachable")
+
+    results = tried + standbys
+    silent = tuple(url for item in results for url in item.silent)
+    return replace(found, message="; ".join(item.message for item in results), silent=silent)
+
+
+def _probe(target: Target, url: str, *, is_standby: bool = False) -> ProbeResult:
     stage = "AddressUnreachable"
+    host = ""
     try:
+        host = urlsplit(url).hostname or ""
         server = _server(target, url, _trusted(target, url))
         socket.create_connection((server.host, server.port), CONNECT_TIMEOUT).close()
-        if target.verify and (server.ssl or target.start_tls) and urlsplit(url).hostname == "localhost":
+        if target.verify and (server.ssl or target.start_tls) and host == "localhost":
             return ProbeResult("False", "TLSFailed", f"{_without_userinfo(url)}: {_LOCALHOST}", Impact.REJECTED)
         stage = "TLSFailed" if server.ssl else "AddressUnreachable"
         with _connected(server, target) as connection:
             if target.start_tls:
                 stage = "TLSFailed"
                 connection.start_tls(read_server_info=False)
+            if is_standby:
+                return _ping(connection, url)
             stage = "BindFailed"
             if not connection.bind(read_server_info=False):
                 return _unfinished_bind(connection, target, url)
@@ -116,9 +140,16 @@ def _probe(target: Target, url: str) -> ProbeResult:
     except UnusableBundle as unusable:
         return ProbeResult("False", "TLSFailed", str(unusable), Impact.REJECTED)
     except (LDAPException, OSError, ValueError, *NO_LDAP) as error:
-        parts = urlsplit(url)
-        why = describe_error(error, target, parts.hostname or "", secure=parts.scheme == "ldaps")
-        return ProbeResult("False", stage, f"{_without_userinfo(url)}: {why}", _impact(error, target))
+        why = describe_error(error, target, host, secure=url.startswith("ldaps://"))
+        silent = (url,) if is_silence(error) else ()
+        return ProbeResult("False", stage, f"{_without_userinfo(url)}: {why}", _impact(error, target), silent=silent)
+
+
+def _ping(connection: Connection, url: str) -> ProbeResult:
+    """Read the root entry without a bind. A refusal is a response too."""
+    with suppress(LDAPOperationResult):
+        connection.search("", "(objectClass=*)", BASE)
+    return ProbeResult("True", "DirectoryAnswers", f"{_without_userinfo(url)}: responds")
 
 
 def _unfinished_bind(connection: Connection, target: Target, url: str) -> ProbeResult:
@@ -219,6 +250,7 @@ class _Entry:
     running: asyncio.Task[None] | None = None
     rejection: ProbeResult | None = None
     retried: bool = False
+    revision: str = ""
     unreachable_since: datetime | None = None
 
     def is_fresh(self, now: datetime, fresh: timedelta) -> bool:
@@ -269,6 +301,13 @@ class Probes:
             if entry.account.rejection == entry.result:
                 entry.account.rejection = None
             entry.retried, entry.at = True, None
+
+    def expire_success(self, key: Key, target: Target, revision: str) -> None:
+        """Drop a success that predates `revision` of the backend, even if the probed settings are the same."""
+        entry = self._entry(key, target)
+        if entry.revision != revision and entry.result is not None and entry.result.status == "True":
+            entry.result = None
+        entry.revision = revision
 
     def begin(self, key: Key, target: Target, now: Callable[[], datetime]) -> None:
         """Start a probe unless one is running or the result is fresh."""

@@ -70,6 +70,11 @@ def is_certificate_error(error: Exception) -> bool:
     return isinstance(error, LDAPCertificateError) or "doesn't match" in text or "certificate verify failed" in text
 
 
+def is_silence(error: Exception) -> bool:
+    """Whether the server accepted the connection, and then did not respond in time."""
+    return isinstance(error, LDAPException) and not isinstance(error, LDAPOperationResult) and "timed out" in str(error)
+
+
 def _explain(error: Exception, target: Target, host: str, *, secure: bool) -> str:
     if isinstance(error, LDAPOperationResult):
         return _explain_result(error, target)
@@ -78,7 +83,7 @@ def _explain(error: Exception, target: Target, host: str, *, secure: bool) -> st
         return f"its certificate is not valid for {host}: use a host name from the certificate"
     if found := _VERIFY.search(text):
         return _explain_verification(found[1], target)
-    if "timed out" in text and isinstance(error, LDAPException):
+    if is_silence(error):
         return "accepts the connection but does not respond"
     if secure and any(mark in text for mark in _NO_TLS):
         return "does not respond with TLS; is it ldap://?"

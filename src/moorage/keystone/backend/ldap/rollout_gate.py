@@ -37,7 +37,7 @@ from moorage.runtime.context import ReconcileContext
 
 from .mounted import MountedConfig, mounted_config
 from .probe import PENDING, PROBE_AT, Probes
-from .target import Target, target_of
+from .target import Target, adds_any, target_of
 from .variant import ca_key, conf_key, credentials
 
 _CLUSTER_LOCAL: Final = re.compile(r"://([\w-]+|[\w.-]+\.(svc|cluster\.local)\.?)(?![\w.-])", re.IGNORECASE)
@@ -101,6 +101,8 @@ async def start(ctx: ReconcileContext, candidate: Candidate) -> Target:
     stored = candidate.backend.status.directory_rejection
     if stored is not None and stored.revision == candidate.revision:
         probes.restore(key, replace(target, probe_at=stored.probe_at or ""), _from_status(stored))
+    if candidate.backend.spec.keystone_ref.is_external:  # an edit may start a trial in the cloud's own workers
+        probes.expire_success(key, target, candidate.revision)
     probes.begin(key, target, ctx.now)
     return target
 
@@ -114,6 +116,8 @@ async def evaluate(ctx: ReconcileContext, candidate: Candidate, target: Target) 
         caches.mounted_probes.forget(key)
     elif edits := _unrecorded_edits(candidate.backend, candidate.replaces):
         hold = Hold(candidate.revision, edits=edits)
+    elif adds_any(result.silent, candidate.replaces.ldap.url):
+        hold = Hold(candidate.revision, result)
     elif rejection is not None:
         hold = await _compare(ctx, candidate, candidate.replaces, rejection)
         if hold is None and _was_held(candidate.backend):

@@ -38,6 +38,8 @@ def search(connection: Connection, target: Target, url: str) -> ProbeResult:
     """Search on a bound connection. `url` is the address to show in failure messages."""
     connection.raise_exceptions = False
     result = _sample(connection, target, url)
+    if result.status == "True" and len(target.urls) > 1:
+        result = replace(result, message=f"{url}: {result.message}")
     if result.status == "True" and target.inverts_enabled and _has_enabled_flags(connection, target):
         message = (
             "users have an `enabled` attribute and Keystone inverts it, so disabled users can log in and enabled ones"

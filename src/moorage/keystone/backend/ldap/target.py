@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 
 from moorage.core.secret import SecretText
@@ -51,10 +52,20 @@ class Target:
     inverts_enabled: bool = False
 
 
+def split_urls(url: str) -> tuple[str, ...]:
+    """Like Keystone, separate addresses at commas and whitespace."""
+    return tuple(url.replace(",", " ").split())
+
+
+def adds_any(urls: Iterable[str], current: str) -> bool:
+    """Whether one of `urls` is missing from the `url` option `current`."""
+    return not {url.rstrip("/") for url in urls} <= {url.rstrip("/") for url in split_urls(current)}
+
+
 def target_of(ldap: Ldap, extra: dict[str, str], credentials: BindCredentials, ca: bytes | None) -> Target:
     users = _tree("users", ldap.users, "inetOrgPerson", "sn")
     return Target(
-        urls=tuple(part.strip() for part in ldap.url.split(",")),
+        urls=split_urls(ldap.url),
         start_tls=extra.get("use_tls", "").lower() in TRUE_WORDS,
         verify=verifies_certificate(extra),
         ca=ca,
