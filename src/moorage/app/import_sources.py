@@ -11,12 +11,15 @@ from typing import Any, Final, NamedTuple
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.yamltext import Unreadable, load_all
-from moorage.keystone.importing import conf_file, domain_config
+from moorage.keystone.importing import conf_file, domain_config, templates
 from moorage.runtime import manifests
 
 _DOMAIN_FILE: Final = re.compile(r"keystone\.(.+)\.(conf|json)")
 _JSON_START: Final = re.compile(r"\s*(\{|\[\s*[{\]])")
 _MANIFEST_START: Final = re.compile(r"((#.*|---\r?|\r?)\n)*(apiVersion|kind):")
+_MAX_CONF_LENGTH: Final = 1024 * 1024
+_MAX_DOCUMENT_LENGTH: Final = 4 * 1024 * 1024
+"""A Secret of 1 MiB, in base64, and again in kubectl's annotation."""
 _NO_DOMAIN_FILE: Final = "contains no keystone.DOMAIN.conf or keystone.DOMAIN.json"
 
 
@@ -55,6 +58,9 @@ def read_sources(file: str, notes: list[str]) -> list[Source]:
 def settings_in(source: Source) -> conf_file.Settings | None:
     """Return a domain's options, or None if the source should be a mapping."""
     if not _is_structured(source):
+        if len(source.text) > _MAX_CONF_LENGTH:
+            raise InputError(source.label, "is larger than 1 MiB", "Check that it is a domain file")
+        templates.refuse_statements(source.label, source.text)
         return conf_file.parse(source.label, source.text)
     documents = _documents(source)
     if len(documents) == 1 and domain_config.is_domain_config(documents[0]):
@@ -100,8 +106,11 @@ def _is_structured(source: Source) -> bool:
 
 
 def _documents(source: Source) -> list[Any]:
+    if len(source.text) > _MAX_DOCUMENT_LENGTH:
+        raise InputError(source.label, "is larger than 4 MiB", "Import only the domain files, Secret or mapping")
     try:
         return [item for item in load_all(source.text) if item is not None] if _is_structured(source) else []
     except Unreadable as error:
+        templates.refuse_statements(source.label, source.text)
         where = f"{source.label}:{error.line}:{error.column}"
         raise InputError(where, error.why, "Correct the syntax there") from error

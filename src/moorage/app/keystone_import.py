@@ -15,7 +15,7 @@ from moorage.core.errors import InputError
 from moorage.core.meta import Key
 from moorage.core.unfilled import MARKER, placeholder, unfilled
 from moorage.core.yamlwrite import dump_all
-from moorage.keystone.importing import federation, ldap
+from moorage.keystone.importing import federation, ldap, templates
 from moorage.keystone.importing.conf_file import Settings
 from moorage.keystone.importing.result import Imported, resource_name
 from moorage.runtime import manifests
@@ -32,6 +32,8 @@ class ImportOptions:
     domain: str | None
     provider: federation.Provider
     is_external: bool = False
+    is_literal: bool = False
+    """Whether values that look like templates are real values."""
 
 
 def import_files(files: Sequence[str], options: ImportOptions, notes: list[str] | None = None) -> dict[str, Imported]:
@@ -44,6 +46,7 @@ def import_files(files: Sequence[str], options: ImportOptions, notes: list[str] 
     results: dict[str, Imported] = {}
     for source in sources:
         settings = settings_in(source)
+        templates.refuse_driver(source.label, settings or {})
         if settings is not None and len(sources) > 1 and not ldap.is_ldap(settings):
             has_ldap = any(section == "ldap" for section, _ in settings)
             effect = "Keystone does not use its [ldap] options" if has_ldap else "the domain needs no LDAP backend"
@@ -78,7 +81,10 @@ def _import_mapping(source: Source, options: ImportOptions) -> Imported:
     mapping = mapping_in(source.label, source.text)
     domain = options.domain or placeholder("the name of the provider's existing domain")
     result = _start(options, options.domain or source.path.stem, domain)
-    federation.convert(source.label, mapping.rules, options.provider, result, schema_2=mapping.schema_2)
+    rules = list(mapping.rules)
+    if not options.is_literal:
+        rules = templates.without_templates(rules, "rules", result.left_out)
+    federation.convert(source.label, rules, options.provider, result, schema_2=mapping.schema_2)
     return result
 
 
@@ -87,7 +93,7 @@ def _import_domain(source: Source, settings: Settings, options: ImportOptions) -
         why = "the file is not named keystone.DOMAIN.conf or keystone.DOMAIN.json"
         raise InputError(source.label, why, "Name the domain with --domain")
     result = _start(options, domain, domain)
-    ldap.convert(source.label, settings, result, source.read_beside)
+    ldap.convert(source.label, settings, result, source.read_beside, is_literal=options.is_literal)
     return result
 
 

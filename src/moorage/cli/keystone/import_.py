@@ -36,6 +36,9 @@ from moorage.core.printable import printable
 )
 @click.option("--issuer", help="OIDC issuer or SAML entity ID, for a mapping.")
 @click.option("--client-id", help="OIDC client ID, for a mapping.")
+@click.option(
+    "--literal", is_flag=True, help="Import values that look like templates, such as {{ name }}, as they are."
+)
 def command(
     files: tuple[str, ...],
     keystone: str,
@@ -47,6 +50,7 @@ def command(
     type_: str | None,
     issuer: str | None,
     client_id: str | None,
+    literal: bool = False,
 ) -> None:
     """Convert domain files and mappings into manifests.
 
@@ -59,7 +63,7 @@ def command(
     from moorage.app.new_files import create_files
     from moorage.keystone.importing.federation import Provider
 
-    options = ImportOptions(keystone, namespace, name, domain, Provider(type_, issuer, client_id), external)
+    options = ImportOptions(keystone, namespace, name, domain, Provider(type_, issuer, client_id), external, literal)
     skipped: list[str] = []
     results = import_files(files, options, skipped)
     for line in skipped:

@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
-from moorage.core.unfilled import placeholder
+from moorage.core.unfilled import MARKER, placeholder
 from moorage.keystone.backend.federation.claim_names import MELLON, OIDC, bare_name, is_key, suggested_key
 from moorage.keystone.mapping.rules import LISTS
 from moorage.keystone.types.federation import MappingLocal, MappingRemote
@@ -161,7 +161,8 @@ class _NativeClaims:
 
 def _remote(path: str, remote: JsonObject, claims: _Claims | _NativeClaims) -> JsonObject:
     lists = {name: remote[name] for name in LISTS if name in remote and (remote[name] or name != "blacklist")}
-    entry: JsonObject = {"type": claims.key(remote["type"], has_condition=bool(lists))}
+    claim = remote["type"]
+    entry: JsonObject = {"type": claim if MARKER.fullmatch(claim) else claims.key(claim, has_condition=bool(lists))}
     for name, values in lists.items():
         entry[MappingRemote.alias_of(name)] = _values(f"{path}.{name}", values, claims.result)
     if lists and remote.get("regex"):

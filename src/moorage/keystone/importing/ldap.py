@@ -12,7 +12,7 @@ from typing import Final
 from moorage.core.errors import InputError
 from moorage.core.meta import JsonObject
 from moorage.core.spelling import did_you_mean
-from moorage.core.unfilled import placeholder
+from moorage.core.unfilled import MARKER, placeholder
 from moorage.keystone.backend.ldap.options import KNOWN, TRUE_WORDS, WRITABLE, unreadable
 from moorage.keystone.backend.ldap.trust import SYSTEM_CA_DIR
 from moorage.keystone.backend.ldap.variant import OPTIONS, uses_enabled_defaults
@@ -20,6 +20,7 @@ from moorage.render.ini import UnsafeValue, encode
 
 from .conf_file import Settings
 from .result import Imported
+from .templates import without_templates
 
 ReadFile = Callable[[str], str]
 """Returns a file's text, or raises InputError."""
@@ -28,6 +29,20 @@ LDAP_DRIVERS: Final = ("ldap", "keystone.identity.backends.ldap.Identity")
 _REMOVED: Final = WRITABLE | {"use_dumb_member", "dumb_member", "allow_subtree_delete"}
 """Options for writing to the directory, which Keystone no longer does."""
 _EMPTY_IS_UNSET: Final = ("user_filter", "group_filter", "user_tree_dn", "group_tree_dn", "pool_size")
+_EMPTY_IS_HARMLESS: Final = (
+    "user_pass_attribute",
+    "user_default_project_id_attribute",
+    "debug_level",
+    "page_size",
+)
+"""An empty value acts like the default. Keystone checks passwords with a bind, and never returns the attribute."""
+_CLOUD_WIDE: Final = ("assignment", "resource", "role")
+_CLOUD_WIDE_IDENTITY: Final = (
+    "domain_specific_drivers_enabled",
+    "domain_configurations_from_database",
+    "domain_config_dir",
+)
+_REMOVED_WRITES: Final = re.compile(r"(project|tenant|role)_allow_(create|update|delete)")
 _CERTIFICATE: Final = re.compile(r"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----")
 _OPTION_NAME: Final = re.compile(r"[A-Za-z]+([_-][A-Za-z]+)+|driver|debug|caching")
 
@@ -54,21 +69,27 @@ def certificates_in(text: str) -> str:
     return "".join(f"{found}\n" for found in _CERTIFICATE.findall(text.replace("\r\n", "\n")))
 
 
-def convert(file: str, settings: Settings, result: Imported, read_file: ReadFile) -> None:
-    """Fill in `result`, or raise InputError if Keystone would not use the file as an LDAP domain."""
+def convert(file: str, settings: Settings, result: Imported, read_file: ReadFile, *, is_literal: bool = True) -> None:
+    """Fill in `result`, or raise InputError if Keystone would not use the file as an LDAP domain.
+
+    Unless `is_literal`, values that look like templates become placeholders.
+    """
     if not is_ldap(settings):
         fix = "Only LDAP domains can be imported. Without this option, Keystone uses its SQL database"
         raise InputError(file, f"[identity] driver is not ldap ({describe_driver(settings)})", fix)
     values = _known_values(settings, result)
-    for name, expected in unreadable(values):
+    if not is_literal:
+        values = without_templates(values, "", result.left_out)
+    for name, expected in unreadable({name: value for name, value in values.items() if not _is_unfilled(value)}):
         raise InputError(settings["ldap", name].place(file), f"Keystone cannot read {name}", f"It expects {expected}")
     _replace_unwritable(values, result)
+    _omit_empty(values, result)
     references = {"bindCredentialsSecretRef": _bind_secret(values, result), **_tls(values, result, read_file)}
     ldap = _typed_fields(values, result) | references
     if uses_enabled_defaults(values):
         values["user_enabled_invert"] = "false"
         result.notes.append("user_enabled_invert is set to false, because Moorage's default differs from Keystone's")
-    if values.get("page_size", "").strip():
+    if values.get("page_size", "").strip() and not _is_unfilled(values["page_size"]):
         values["page_size"] = str(int(values["page_size"]))
     result.spec = {"type": "LDAP", "ldap": ldap, "extraOptions": dict(sorted(values.items()))}
 
@@ -81,11 +102,26 @@ def _known_values(settings: Settings, result: Imported) -> dict[str, str]:
             values[name] = setting.value
             if setting.repeated:
                 result.notes.append(f"{where}{name} is set more than once; the last value applies")
-        elif section == "ldap" and name in _REMOVED:
+        elif section == "ldap" and (name in _REMOVED or _REMOVED_WRITES.fullmatch(name)):
             result.notes.append(f"{where}{name} is omitted, because Keystone no longer writes to directories")
+        elif section in _CLOUD_WIDE and name == "driver" and "sql" in setting.value.split("."):
+            result.notes.append(f"{where}[{section}] driver is omitted, because sql is Keystone's default")
+        elif section == "identity" and name in _CLOUD_WIDE_IDENTITY:
+            result.notes.append(f"{where}{name} is omitted, because Keystone reads it only from keystone.conf")
         elif (section, name) != ("identity", "driver"):
             result.left_out.append(f"{where}{_why_unknown(section, name)}")
     return values
+
+
+def _is_unfilled(value: str) -> bool:
+    return MARKER.fullmatch(value) is not None
+
+
+def _omit_empty(values: dict[str, str], result: Imported) -> None:
+    for name in _EMPTY_IS_HARMLESS:
+        if values.get(name) == "":
+            del values[name]
+            result.notes.append(f"{name} is omitted, because it is empty")
 
 
 def _why_unknown(section: str, name: str) -> str:
@@ -120,7 +156,10 @@ def _bind_secret(values: dict[str, str], result: Imported) -> JsonObject:
 def _tls(values: dict[str, str], result: Imported, read_file: ReadFile) -> JsonObject:
     """Move the trusted CAs into a Secret, since the paths do not exist in Keystone's pods."""
     file, folder = values.pop("tls_cacertfile", ""), values.pop("tls_cacertdir", "")
-    if "ldaps://" not in values.get("url", "").lower() and values.get("use_tls", "").lower() not in TRUE_WORDS:
+    url = values.get("url", "")
+    start_tls = values.get("use_tls", "")
+    may_use_tls = bool(file or folder) and (_is_unfilled(url) or _is_unfilled(start_tls))
+    if "ldaps://" not in url.lower() and start_tls.lower() not in TRUE_WORDS and not may_use_tls:
         if file or folder:
             result.notes.append("the CA settings are omitted, because the connection does not use TLS")
         return {}
@@ -176,11 +215,14 @@ def _add_required_defaults(typed: dict[str, str], result: Imported) -> None:
         defaults["use_pool"] = "true"
     for name, value in defaults.items():
         if name not in typed:
-            typed[name] = value
-            result.notes.append(f"{name} is set to Keystone's default, {value}")
+            # A placeholder is recognized only as a whole value.
+            typed[name] = placeholder(MARKER.sub("SUFFIX", value)) if MARKER.search(value) else value
+            result.notes.append(f"{name} is set to Keystone's default, {typed[name]}")
 
 
 def _field_value(name: str, value: str) -> str | int | bool:
+    if _is_unfilled(value):
+        return value
     if name == "use_pool":
         return value.lower() in TRUE_WORDS
-    return int(value) if name == "pool_size" and not value.startswith("<") else value
+    return int(value) if name == "pool_size" else value

@@ -22,6 +22,8 @@ _STRICT_RDNS: Final = re.compile(_STRICT_RDN, re.DOTALL | re.ASCII)
 _STRICT_DN: Final = re.compile(rf"{_STRICT_RDN}(?:[,;+]{_STRICT_RDN})*", re.DOTALL | re.ASCII)
 _ESCAPE: Final = re.compile(rb"\\([0-9A-Fa-f]{2}|.)", re.DOTALL)
 _NAMES: Final = ("_attribute", "_objectclass")
+_OPTIONAL: Final = ("user_description_attribute", "group_desc_attribute")
+"""An empty value makes Keystone leave the field out."""
 _VERIFIED: Final = ("demand", "hard")
 
 
@@ -31,6 +33,8 @@ def value_warning(option: str, value: str) -> str:
         return "" if _DN.fullmatch(value) else "is not a DN: write one such as ou=people,dc=example,dc=org"
     if option.endswith("_filter"):
         return _filter_warning(value)
+    if option in _OPTIONAL and not value:
+        return ""
     if option.endswith(_NAMES):
         return (
             "" if _NAME.fullmatch(value) else "is not an attribute or object class name, such as uid or inetOrgPerson"
