@@ -15,7 +15,8 @@ def fake():
 
 @pytest.fixture
 def run(fake, tmp_path):
-    return partial(running.run, tmp_path, fake.environment)
+    """The directories of these tests do not exist, so they are not contacted."""
+    return partial(running.run, tmp_path, fake.environment, "--directories", "none")
 
 
 @pytest.fixture

@@ -27,6 +27,7 @@ class FakeKeystone:
         self.objects = {"/domains/default": DEFAULT} | {f"/roles/{role['id']}": role for role in ROLES.values()}
         self.assignments = []
         self.requests = []
+        self.logins = []
         self.truncated = set()
         self.password = PASSWORD
         self.passes_header = lambda name: True
@@ -107,6 +108,7 @@ class FakeKeystone:
     def _log_in(self, path, headers, body):
         if found := re.fullmatch(f"{PROVIDERS}/(.+)/protocols/(.+)/auth", path):
             return self._federated_login(found[2], found[1], found[2], headers)
+        self.logins.append(body["auth"])
         identity = body["auth"]["identity"]
         (method,) = identity["methods"]
         if method != "password":

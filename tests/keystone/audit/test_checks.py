@@ -8,7 +8,10 @@ from tests.keystone.audit.fake_keystone import DEFAULT, rule
 from moorage.cli.keystone.audit import command
 from moorage.keystone.audit.checks import find_faults
 from moorage.keystone.audit.findings import KINDS, SEVERITIES
-from moorage.keystone.audit.snapshot import Collection, Snapshot
+from moorage.keystone.audit.snapshot import Collection, GroupRef, Snapshot
+
+ACTIVE_DIRECTORY = {"user_enabled_attribute": "userAccountControl", "user_enabled_mask": 2, "user_enabled_default": 512}
+ADMIN = [{"name": "{0}", "roles": [{"name": "Admin"}]}]
 
 
 def ids(**state):
@@ -25,6 +28,8 @@ def local_user(domain, **fields):
     [
         (rule("OIDC-sub"), None),
         (rule("REMOTE_USER"), None),
+        (rule("OIDC-sub", groups="{0}"), "rule-incomplete"),
+        (rule("OIDC-sub", groups="{0}", domain=DEFAULT), "rule-claim-unrestricted"),
         (rule("HTTP_OIDC_SUB"), "rule-trusts-headers"),
         (rule("HTTP_OIDC_SUB", {"type": "REMOTE_ADDR", "any_one_of": ["10.0.0.1"]}), "rule-trusts-headers"),
         (rule("OIDC-sub", **local_user({"name": "Default"})), "rule-names-any-user"),
@@ -58,6 +63,17 @@ def test_rule_is_judged(given, expected):
         ({"use_pool": [True]}, "domain-config-unreadable"),
         ({"url": "ldaps://a,ldap://b"}, "ldap-without-tls"),
         ({"url": "ldap://a", "use_tls": True}, None),
+        ({"tls_cacertfile": None}, "ldap-tls-unusable"),
+        ({"tls_cacertfile": None, "url": "ldap://a", "use_tls": True}, "ldap-tls-unusable"),
+        ({"use_tls": True}, "ldap-tls-unusable"),
+        (ACTIVE_DIRECTORY, None),
+        (ACTIVE_DIRECTORY | {"user_enabled_mask": None}, "ldap-enabled-flag-wrong"),
+        (ACTIVE_DIRECTORY | {"user_attribute_ignore": ["enabled"]}, "ldap-enabled-flag-wrong"),
+        (ACTIVE_DIRECTORY | {"user_enabled_default": None}, "ldap-setting-suspect"),
+        ({"user_enabled_attribute": "nsAccountLock"}, "ldap-enabled-flag-wrong"),
+        ({"user_attribute_ignore": "enabled"}, "ldap-setting-suspect"),
+        ({"user_enabled_mask": 0, "user_pass_attribute": ""}, None),
+        ({"user_filter": "cn=a"}, "ldap-setting-suspect"),
         ({"tls_req_cert": "allow"}, "ldap-certificate-unverified"),
         ({"user_filter": "(cn=%s)"}, "ldap-password-in-value"),
         ({"user_filter": "(cn=%99999999999s)"}, "ldap-password-in-value"),
@@ -67,8 +83,51 @@ def test_rule_is_judged(given, expected):
     ],
 )
 def test_directory_is_judged(options, expected):
-    config = {"identity": {"driver": "ldap"}, "ldap": {"url": "ldaps://ldap.example.org"} | options}
+    working = {"url": "ldaps://ldap.example.org", "tls_cacertfile": "/ca.pem"}
+    config = {"identity": {"driver": "ldap"}, "ldap": working | options}
     assert ids(configs={"c": config}) == ([expected] if expected else [])
+
+
+def federation(given, *, mapping="m", enabled=True):
+    return {
+        "mappings": Collection({"m": {"rules": [given]}}),
+        "providers": Collection({"p": {"id": "p", "enabled": enabled, "remote_ids": ["p"], "domain_id": "c"}}, True),
+        "protocols": {"p": Collection({"openid": {"id": "openid", "mapping_id": mapping}}, True)},
+    }
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        (rule("OIDC-sub", projects=ADMIN), "rule-grants-admin"),
+        (rule("OIDC-sub", {"type": "OIDC-iss", "any_one_of": ["p"]}, projects=ADMIN), "rule-grants-admin"),
+        (rule("OIDC-sub", {"type": "OIDC-g", "not_any_of": ["guest"]}, projects=ADMIN), "rule-grants-admin"),
+        (rule("OIDC-sub", {"type": "OIDC-g", "whitelist": ["ops"]}, projects=ADMIN), "rule-grants-admin"),
+        (rule("OIDC-sub", {"type": "g", "any_one_of": [".*"], "regex": True}, projects=ADMIN), "rule-grants-admin"),
+        (rule("OIDC-sub", {"type": "g", "any_one_of": ["^admin$"], "regex": True}, projects=ADMIN), None),
+        (rule("OIDC-role", projects=[{"name": "p", "roles": [{"name": "{0}"}]}]), "rule-grants-admin"),
+        (rule("OIDC-sub", group={"id": "g1"}), "rule-grants-admin"),
+        (rule("OIDC-sub", group={"name": "own", "domain": {"name": "corp"}}), "rule-grants-admin"),
+        (rule("OIDC-sub", group={"name": "ops", "domain": {"name": "corp"}}), None),
+        (rule("OIDC-sub", **local_user(DEFAULT, name="admin")), "rule-grants-admin"),
+        (rule("OIDC-g", group_ids="{0}"), "rule-grants-admin"),
+        (rule("OIDC-g", groups="{0}", domain=DEFAULT), "rule-grants-admin"),
+        (rule("OIDC-g", groups="{0}", domain={"name": "corp"}), "rule-claim-unrestricted"),
+        (rule({"type": "OIDC-g", "blacklist": ["ops"]}, groups="{0}", domain=DEFAULT), "rule-claim-unrestricted"),
+        (rule({"type": "OIDC-g", "whitelist": ["ops"]}, groups="{0}", domain=DEFAULT), None),
+    ],
+)
+def test_paths_to_the_admin_role(given, expected):
+    groups = {GroupRef("g1", "ops", "default"), GroupRef("g2", "own", "c")}
+    found = ids(**federation(given), admin_groups=groups, administrators={"u": "admin@Default"})
+    assert found == ([expected] if expected else [])
+
+
+def test_faults_of_an_unused_mapping_fail_no_audit():
+    faulty = rule("OIDC-sub", groups="{0}", **local_user(DEFAULT))
+    assert ids(**federation(faulty)) == ["rule-names-any-user", "rule-incomplete"]
+    assert set(ids(**federation(faulty, mapping="other"))) == {"unused-rule-faulty", "mapping-unused"}
+    assert set(ids(**federation(faulty, enabled=False))) == {"unused-rule-faulty"}
 
 
 def test_identity_section_is_judged():

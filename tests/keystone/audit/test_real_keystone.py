@@ -35,6 +35,8 @@ def plant_federation(cloud):
     domain = cloud.create("domain", name="acme")
     cloud.create("group", name="staff", domain_id=domain)
     cloud.create("role", name="local-role", domain_id=domain)
+    operators = cloud.create("group", name="operators", domain_id="default")
+    cloud.call("PUT", f"/domains/{domain}/groups/{operators}/roles/{cloud.roles['admin']}")
     rules = [
         rule("HTTP_OIDC_SUB"),
         rule("OIDC-sub", user={"name": "{0}", "type": "local", "domain": {"name": "Default"}}),
@@ -42,6 +44,7 @@ def plant_federation(cloud):
         rule("OIDC-sub", group={"name": "gone", "domain": {"name": "acme"}}),
         rule("OIDC-sub", projects=[{"name": "p", "roles": [{"name": "gone"}]}]),
         rule("OIDC-sub", user={"name": "{1}"}),
+        rule("OIDC-groups", groups="{0}", domain={"name": "Default"}),
         rule("OIDC-sub", group={"name": "staff", "domain": {"name": "acme"}}),
         rule("OIDC-sub", projects=[{"name": "p", "roles": [{"name": "member"}, {"name": "local-role"}]}]),
     ]
@@ -59,11 +62,14 @@ def plant_federation(cloud):
         "group-missing",
         "role-missing",
         "placeholder-without-value",
+        "grants-admin",
     ]
     return {(f"rule-{kind}", f"mapping acme, rules[{number}]") for number, kind in enumerate(kinds)} | {
         ("provider-accepts-any-issuer", "identity provider acme"),
         ("provider-without-protocol", "identity provider idle"),
         ("protocol-mapping-missing", "protocol acme/saml2"),
+        ("protocol-method-missing", "protocol acme/openid"),
+        ("protocol-method-missing", "protocol acme/saml2"),
         ("mapping-unused", "mapping unused"),
     }
 
@@ -153,6 +159,18 @@ def test_dead_directory_hides_only_names(site, tmp_path):
         site.directory.start()
     assert {id for id, _ in site.expected - findings(result)} == {"assignment-actor-missing"}
     assert gaps(result) == {("failed", "names in role assignments")}
+    assert findings(result) - site.expected == {("ldap-lookup-fails", "domain corp")}
+
+
+def test_wrong_bind_password_is_found(site, tmp_path):
+    domain = site.cloud.create("domain", name="expired")
+    config = {"identity": {"driver": "ldap"}, "ldap": {"url": site.directory.url, "user": CORP_READER, "password": "x"}}
+    site.cloud.call("PUT", f"/domains/{domain}/config", {"config": config})
+    try:
+        result = report(tmp_path, login(site.cloud, "auditor", SYSTEM))
+    finally:
+        site.cloud.call("DELETE", f"/domains/{domain}/config")
+    assert {name for id, name in findings(result) if id == "ldap-lookup-fails"} == {"domain expired"}
 
 
 @pytest.mark.acceptance
@@ -184,7 +202,7 @@ def test_list_limit_causes_no_false_finding(tmp_path, release):
             for path, body in (
                 (f"{MAPPINGS}/{id}", {"mapping": {"rules": rules}}),
                 (f"{PROVIDERS}/{id}", {"identity_provider": {"enabled": True, "remote_ids": [id]}}),
-                (f"{PROVIDERS}/{id}/protocols/openid", {"protocol": {"mapping_id": id}}),
+                (f"{PROVIDERS}/{id}/protocols/mapped", {"protocol": {"mapping_id": id}}),
             ):
                 requests.put(server.url + path, json=body, headers=headers).raise_for_status()
         result = report(tmp_path, login(server, "admin", SYSTEM))

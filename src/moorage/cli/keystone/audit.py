@@ -16,6 +16,7 @@ from moorage.core.printable import printable
 if TYPE_CHECKING:
     from moorage.core.meta import Key
     from moorage.keystone.audit.api import Api
+    from moorage.keystone.audit.directories import Directories
     from moorage.keystone.audit.snapshot import Snapshot
 
 _TIMEOUT: Final = 120
@@ -35,6 +36,12 @@ _TIMEOUT: Final = 120
     is_flag=True,
     help="Test whether forged claim headers reach Keystone. Creates and deletes an identity provider and a mapping.",
 )
+@click.option(
+    "--directories",
+    type=click.Choice(["reachable", "all", "none"]),
+    default="reachable",
+    help="LDAP domains in which Keystone looks up a user. By default, those whose server is reachable from here.",
+)
 @click.option("--out", type=click.Path(), metavar="FOLDER", help="Write manifests for what was found to this folder.")
 @click.option("--keystone", default="keystone", help="Name of the ExternalKeystone in those manifests.")
 @click.option("--namespace", "-n", default="openstack", help="Namespace of those manifests.")
@@ -49,6 +56,7 @@ def command(
     namespace: str,
     quiet: bool,
     output: Output,
+    directories: Directories = "reachable",
 ) -> None:
     """Find dangerous, broken and stale settings in any Keystone.
 
@@ -70,7 +78,7 @@ def command(
     progress = (lambda _line: None) if quiet else _note
     with open_cloud(os_cloud, _TIMEOUT) as region:
         api = Api(region)
-        snapshot = collect(api, progress)
+        snapshot = collect(api, progress, directories)
         failure = _check_headers(api, snapshot, progress) if check_headers else None
     report = Report(api.url, find_faults(snapshot), snapshot.gaps, api.requests)
     # JSON is ASCII, so that a name from the cloud cannot control the terminal.

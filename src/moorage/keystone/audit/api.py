@@ -28,6 +28,7 @@ _PAGE_SIZE: Final = "5000"
 _PAGINATED: Final = frozenset({"/domains"})
 """Lists that Keystone silently cuts at `max_db_limit` unless the request has a `limit`."""
 _ANONYMOUS_TIMEOUT: Final = 20
+_UNKNOWN_PROTOCOL: Final = "/OS-FEDERATION/identity_providers/moorage-check/protocols/moorage-check/auth"
 _ROOT_CAUSE: Final = re.compile(r"\[(?:Errno -?\d+|SSL: \w+)\] ([^'\"()]+)")
 """Finds the operating system's or OpenSSL's message in the nested errors of urllib3."""
 
@@ -52,7 +53,6 @@ class Api:
         self.url = _api_url(region)
         """Ends in `/v3`. It is not taken from the catalog, whose addresses may be unreachable from here."""
         self.requests = 0
-        self._check_settings(region)
         # keystoneauth logs a failed version discovery, and then raises an error with the same text.
         logging.getLogger("keystoneauth").setLevel(logging.CRITICAL)
         self.access = self._log_in()
@@ -106,6 +106,14 @@ class Api:
         status = response.status_code
         return status if error_of(path, status, _decoded(response), ()).is_keystones else 0
 
+    def auth_methods(self) -> list[str] | None:
+        """Keystone lists its `[auth] methods` when it refuses a protocol that is not among them."""
+        response = self._send("GET", _UNKNOWN_PROTOCOL, authenticated=False, timeout=_ANONYMOUS_TIMEOUT)
+        try:
+            return list(_decoded(response)["error"]["identity"]["methods"])
+        except (KeyError, TypeError):
+            return None
+
     def _send(self, method: str, path: str, **options: Any) -> Response:
         self.requests += 1
         try:  # A redirect would carry the token to another server.
@@ -114,12 +122,6 @@ class Api:
             raise Unreachable(f"{method} {path}", "Keystone did not respond in time") from None
         except exceptions.ConnectionError:
             raise Unreachable(f"{method} {path}", "the connection failed or broke") from None
-
-    def _check_settings(self, region: CloudRegion) -> None:
-        if region.config.get("auth_type") in ("password", "v3password") and not region.auth.get("password"):
-            raise InputError("credentials", "no password", "Add it to clouds.yaml, or set OS_PASSWORD")
-        if self.ca_file and not self.ca_file.exists():
-            raise InputError(f"cacert {self.ca_file}", "no such file", "Correct it in clouds.yaml or OS_CACERT")
 
     def _log_in(self) -> AccessInfo:
         """Return the token's details. A rejected credential is never sent again, so the account is not locked."""

@@ -12,11 +12,13 @@ from typing import Final, TypeVar
 
 from moorage.core.errors import InputError, TransportError
 from moorage.core.meta import JsonObject
-from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound, Unreachable
+from moorage.openstack.identity.directory import is_mapped_id
+from moorage.openstack.identity.errors import Forbidden, IdentityError, NotFound, ServerFailed, Unreachable
 from moorage.openstack.identity.requests import member, quoted
 
 from .api import Api
 from .canary import MAPPINGS, PROVIDERS, is_canary_mapping, is_canary_provider
+from .directories import Directories, try_directories
 from .rules import rule_fault, rules_of
 from .snapshot import Collection, Gap, GroupRef, Snapshot, is_admin_role
 
@@ -25,10 +27,12 @@ MAX_ADMINISTRATORS: Final = 50
 MAX_TRUSTS: Final = 100
 _MAX_UNREACHABLE: Final = 5
 """Consecutive requests without a response. A broken directory drops some connections, but not all."""
+_DIRECTORY_FAILS: Final = "a directory fails, and more requests could lock its bind account or block Keystone"
 _ALWAYS_UNSEEN: Final = (
     Gap("outside-api", "domain files and keystone.conf", "the API shows neither them nor whether stored settings are in effect"),
     Gap("outside-api", "the web server and proxies", "the API does not show which paths they protect"),
     Gap("outside-api", "directory passwords", "the API never returns them"),
+    Gap("skipped", "the users in directories", "a lookup tests the bind and the search, but not whom a filter admits"),
     Gap("skipped", "application credentials and trusts of other users", "only those of administrators are read"),
 )  # fmt: skip
 
@@ -36,7 +40,7 @@ Progress = Callable[[str], None]
 _Item = TypeVar("_Item")
 
 
-def collect(api: Api, progress: Progress) -> Snapshot:
+def collect(api: Api, progress: Progress, directories: Directories = "none") -> Snapshot:
     """Raises InputError if the credential can read nothing, and TransportError if Keystone stops responding."""
     reader = _Reader(api, progress)
     snapshot = reader.snapshot
@@ -44,7 +48,10 @@ def collect(api: Api, progress: Progress) -> Snapshot:
         snapshot.gaps.append(Gap("forbidden", "other domains", "the credential is scoped to one domain"))
     reader.read_lists()
     reader.read_protocols()
+    reader.read_auth_methods()
     reader.read_domain_configs()
+    progress("trying the directories")
+    try_directories(api, snapshot, directories)
     reader.read_mapped_groups()
     reader.read_mapped_roles()
     reader.read_assignments()
@@ -60,6 +67,7 @@ class _Reader:
         self._api, self._progress = api, progress
         self._roles: Collection[JsonObject] = Collection()
         self._unreachable = 0
+        self._failed_domains: set[str] = set()
         self.snapshot = Snapshot(api.url)
 
     def read_lists(self) -> None:
@@ -94,6 +102,14 @@ class _Reader:
             path = f"{PROVIDERS}/{quoted(id)}/protocols"
             self.snapshot.protocols[id] = self._collection(f"protocols of identity provider {id}", path, "protocols")
 
+    def read_auth_methods(self) -> None:
+        if not any(self.snapshot.routes()):
+            return
+        with self._reading(what := "[auth] methods"):
+            self.snapshot.auth_methods = self._api.auth_methods()
+            if self.snapshot.auth_methods is None:
+                self.snapshot.gaps.append(Gap("skipped", what, "the response did not list them"))
+
     def read_domain_configs(self) -> None:
         for id in self._counted("domain configurations", [*self.snapshot.domains.items]):
             with self._reading(f"configuration of domain {self.snapshot.domain_name(id)}", may_be_absent=True):
@@ -102,9 +118,19 @@ class _Reader:
     def read_mapped_groups(self) -> None:
         groups = sorted({group for rule in rules_of(self.snapshot) for group in rule.groups(self.snapshot)})
         for group in self._counted("the groups that mappings name", groups):
-            with self._reading(f"group {group.id or group.name}"):
-                if not self._exists(group):
-                    self.snapshot.missing_groups.add(group)
+            what = f"group {group.id or group.name}"
+            if self._may_read(what, group.id, group.domain_id):
+                with self._reading(what, domain=group.domain_id):
+                    if not self._exists(group):
+                        self.snapshot.missing_groups.add(group)
+
+    def _may_read(self, what: str, id: str, domain: str = "") -> bool:
+        """Avoid a directory that has failed. Without its domain, an actor with a mapped ID may be in any of them."""
+        failed = {*self._failed_domains, *self.snapshot.failed_directories, *self.snapshot.silent_directories}
+        is_risky = domain in failed if domain else bool(failed) and is_mapped_id(id)
+        if is_risky:
+            self.snapshot.gaps.append(Gap("failed", what, _DIRECTORY_FAILS))
+        return not is_risky
 
     def _exists(self, group: GroupRef) -> bool:
         if not group.id:
@@ -135,6 +161,9 @@ class _Reader:
         """Keystone looks names up in the directories. If one is broken, the list without names still works."""
         self._progress("reading role assignments, which can take minutes on a large cloud")
         for what, query in (("names in role assignments", {"include_names": "true"}), ("role assignments", {})):
+            if query and self.snapshot.silent_directories:
+                self.snapshot.gaps.append(Gap("failed", what, _DIRECTORY_FAILS))
+                continue
             with self._reading(what):
                 self.snapshot.assignments = self._list(what, "/role_assignments", "role_assignments", query)
                 return
@@ -146,11 +175,17 @@ class _Reader:
             item for item in snapshot.assignments if item["role"]["id"] in admin_roles or is_admin_role(item["role"])
         ]
         users = [item["user"] for item in held if "user" in item]
-        groups = {item["group"]["id"]: item["group"].get("name") for item in held if "group" in item}
-        existing = sorted(id for id, name in groups.items() if name != "")
-        for id in self._limited("members of groups with the admin role", existing, MAX_ADMIN_GROUPS):
-            with self._reading(what := f"members of group {groups[id] or id}"):
-                users += self._list(what, f"/groups/{quoted(id)}/users", "users")
+        groups = {
+            group["id"]: GroupRef(group["id"], group.get("name", ""), group.get("domain", {}).get("id", ""))
+            for item in held
+            if (group := item.get("group")) and group.get("name") != ""
+        }
+        snapshot.admin_groups = set(groups.values())
+        for id in self._limited("members of groups with the admin role", sorted(groups), MAX_ADMIN_GROUPS):
+            what = f"members of group {groups[id].name or id}"
+            if self._may_read(what, id, groups[id].domain_id):
+                with self._reading(what, domain=groups[id].domain_id):
+                    users += self._list(what, f"/groups/{quoted(id)}/users", "users")
         for user in users:
             if user.get("name") != "":  # an empty name marks a user who no longer exists
                 domain = snapshot.domain_name(user.get("domain_id") or user.get("domain", {}).get("id", ""))
@@ -159,7 +194,10 @@ class _Reader:
     def read_credentials(self) -> None:
         names = self.snapshot.administrators
         for id in self._limited("application credentials of administrators", [*names], MAX_ADMINISTRATORS):
-            with self._reading(what := f"application credentials of {names[id]}"):
+            what = f"application credentials of {names[id]}"
+            if names[id] == id and not self._may_read(what, id):  # a known name shows that the user's directory works
+                continue
+            with self._reading(what, domain=""):
                 path = f"/users/{quoted(id)}/application_credentials"
                 self.snapshot.credentials[id] = self._list(what, path, "application_credentials")
 
@@ -191,10 +229,12 @@ class _Reader:
         return listing.items
 
     @contextmanager
-    def _reading(self, what: str, *, may_be_absent: bool = False) -> Iterator[None]:
+    def _reading(self, what: str, *, may_be_absent: bool = False, domain: str | None = None) -> Iterator[None]:
+        """`domain` is the one whose directory the request may use, or "" if that is not known."""
         unreachable, self._unreachable = self._unreachable + 1, 0
         try:
-            yield
+            with self._remembering_failure(domain):
+                yield
         except Unreachable as error:
             if unreachable >= _MAX_UNREACHABLE:
                 raise TransportError(
@@ -207,6 +247,15 @@ class _Reader:
                 self.snapshot.gaps.append(
                     Gap("forbidden" if isinstance(error, Forbidden) else "failed", what, error.why)
                 )
+
+    @contextmanager
+    def _remembering_failure(self, domain: str | None) -> Iterator[None]:
+        try:
+            yield
+        except (Unreachable, ServerFailed):
+            if domain is not None:
+                self._failed_domains.add(domain)
+            raise
 
     def _limited(self, what: str, ids: Sequence[str], limit: int) -> Iterator[str]:
         if len(ids) > limit:

@@ -24,6 +24,10 @@ KINDS: Final[Mapping[str, Kind]] = {
         "dangerous",
         "Map to ephemeral users or to a domain of the provider's own, or list the allowed names in any_one_of",
     ),
+    "rule-grants-admin": Kind(
+        "dangerous",
+        "Limit the rule with any_one_of, list the allowed groups and roles in whitelist, or grant a lesser role",
+    ),
     "rule-regex-exponential": Kind("dangerous", "Avoid nested repetition: write ^a+$ instead of ^(a+)+$"),
     "provider-accepts-any-issuer": Kind(
         "dangerous", "Run `openstack identity provider set --remote-id ISSUER PROVIDER`"
@@ -46,14 +50,31 @@ KINDS: Final[Mapping[str, Kind]] = {
     "rule-placeholder-without-value": Kind(
         "broken", "Add a remote entry for the claim. Entries with any_one_of or not_any_of give no value"
     ),
+    "rule-incomplete": Kind("broken", "Name the domain in the rule's local entry"),
     "rule-regex-invalid": Kind("broken", "Correct the expression, or remove regex from the entry"),
     "protocol-mapping-missing": Kind(
         "broken", "Create the mapping, or run `openstack federation protocol set` with another one"
+    ),
+    "protocol-method-missing": Kind(
+        "broken", "Append the protocol to [auth] methods in keystone.conf, and restart Keystone"
     ),
     "provider-without-protocol": Kind(
         "broken", "Run `openstack federation protocol create`, or disable the identity provider"
     ),
     "ldap-reference-unresolved": Kind("broken", "Write $$ for each dollar sign, or write the value out"),
+    "ldap-tls-unusable": Kind("broken", "Use either ldaps:// or use_tls, and name the CA in tls_cacertfile"),
+    "ldap-lookup-fails": Kind(
+        "broken", "Check the server, its certificate and the bind password. Keystone's log has the cause"
+    ),
+    "ldap-server-silent": Kind("broken", "Repair the server, or remove it from url"),
+    "ldap-enabled-flag-wrong": Kind("broken", "Correct the options with PATCH /v3/domains/ID/config"),
+    "ldap-setting-suspect": Kind("verify", "Check the option against the directory"),
+    "rule-claim-unrestricted": Kind(
+        "verify", "List the allowed values in whitelist, unless only the cloud's administrators control the claim"
+    ),
+    "unused-rule-faulty": Kind(
+        "verify", "Delete the mapping, or correct it before a provider or [oauth2] in keystone.conf uses it"
+    ),
     "rule-trusts-headers": Kind(
         "verify",
         "Use names such as OIDC-sub or MELLON_NAME_ID, unless a proxy strips these headers at every address, as"

@@ -16,6 +16,7 @@ _REQUEST_VARIABLE: Final = re.compile(
     r"HTTP_.*|REMOTE_(ADDR|HOST|PORT)|(REQUEST|QUERY|PATH|SCRIPT|SERVER|CONTENT)_[A-Z_]+"
 )
 """Variables that a request has without any login. X-Forwarded-For can even set REMOTE_ADDR."""
+_ONLY_PLACEHOLDER: Final = re.compile(r"\{([0-9]{0,4})\}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,13 +43,23 @@ class Rule:
     def headers(self) -> list[str]:
         return sorted({entry["type"] for entry in self.remote if entry["type"].startswith("HTTP_")})
 
+    def source_of(self, text: str) -> JsonObject | None:
+        """Return the remote entry that supplies the whole text, if the text is one placeholder."""
+        found = _ONLY_PLACEHOLDER.fullmatch(text)
+        if not found or (index := int(found[1] or 0)) >= len(self.sources):
+            return None
+        return self.sources[index]
+
     def texts(self) -> Iterator[str]:
         """Yield the strings in which Keystone substitutes placeholders."""
         return _texts(self.local)
 
+    def roles(self) -> set[str]:
+        """Return the roles as written, including placeholders."""
+        return {role["name"] for project in self._projects() for role in project["roles"]}
+
     def role_names(self) -> set[str]:
-        names = (role["name"] for project in self._projects() for role in project["roles"])
-        return set(filter(_is_literal, names))
+        return set(filter(_is_literal, self.roles()))
 
     def domains(self) -> Iterator[JsonObject]:
         """Yield the domains that the rule names literally."""

@@ -68,6 +68,13 @@ class Snapshot:
     """Paths of the objects that an interrupted header check left behind."""
     headers: HeaderResults = field(default_factory=HeaderResults)
     gaps: list[Gap] = field(default_factory=list)
+    admin_groups: set[GroupRef] = field(default_factory=set)
+    """Groups with the admin role. Their names and domains are empty if Keystone could not list them."""
+    auth_methods: list[str] | None = None
+    failed_directories: dict[str, str] = field(default_factory=dict)
+    """Keystone's error by domain ID."""
+    silent_directories: dict[str, str] = field(default_factory=dict)
+    """The probe's message by domain ID."""
 
     def domain_id(self, reference: JsonObject) -> str | None:
         """Resolve a rule's domain. Names ignore case, as they do in MySQL."""
@@ -84,6 +91,13 @@ class Snapshot:
         for id, protocols in self.protocols.items():
             for protocol in protocols.items.values():
                 yield self.providers.items[id], protocol
+
+    @property
+    def has_all_routes(self) -> bool:
+        return self.providers.is_complete and all(protocols.is_complete for protocols in self.protocols.values())
+
+    def providers_of(self, mapping: str) -> list[JsonObject]:
+        return [provider for provider, protocol in self.routes() if protocol["mapping_id"] == mapping]
 
 
 def is_admin_role(role: JsonObject) -> bool:

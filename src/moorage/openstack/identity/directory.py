@@ -24,7 +24,12 @@ class User:
     @property
     def is_local(self) -> bool:
         """Whether the user is stored in Keystone's database. Outside the default domain, all others have a SHA-256 ID."""
-        return not _MAPPED_ID.fullmatch(self.id)
+        return not is_mapped_id(self.id)
+
+
+def is_mapped_id(id: str) -> bool:
+    """Whether Keystone derived this user or group ID from one outside its database."""
+    return _MAPPED_ID.fullmatch(id) is not None
 
 
 class Directory:

@@ -6,9 +6,12 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
+from moorage.core.meta import JsonObject
 from moorage.keystone.audit.findings import Finding
 from moorage.keystone.audit.snapshot import Snapshot
 from moorage.keystone.backend.ldap.options import KNOWN, TRUE_WORDS, unreadable
+from moorage.keystone.backend.ldap.syntax import value_warning
+from moorage.keystone.backend.ldap.variant import enabled_flag_warnings, uses_enabled_defaults
 from moorage.keystone.importing.domain_config import inserts_password, options_of
 from moorage.keystone.importing.ldap import LDAP_DRIVERS
 
@@ -20,11 +23,22 @@ _REFERENCE: Final = re.compile(r"\$\{?(?!ldap\.|identity\.)[A-Za-z_]")
 def check(snapshot: Snapshot) -> Iterator[Finding]:
     for id, config in snapshot.configs.items():
         label = f"domain {snapshot.domain_name(id)}"
-        identity, ldap = options_of(config, "identity"), options_of(config, "ldap")
-        yield from _loading(label, identity, ldap)
-        if identity.get("driver") in LDAP_DRIVERS:
-            yield from _escapes(label, ldap)
-            yield from _transport(label, ldap)
+        yield from check_config(label, config)
+        if why := snapshot.failed_directories.get(id):
+            yield Finding("ldap-lookup-fails", label, f"Keystone cannot look up a user, so nobody can log in: {why}")
+        if why := snapshot.silent_directories.get(id):
+            yield Finding("ldap-server-silent", label, f"{why}, so a login can block a Keystone worker")
+
+
+def check_config(label: str, config: JsonObject) -> Iterator[Finding]:
+    identity = options_of(config, "identity")
+    ldap = options_of(config, "ldap")
+    yield from _loading(label, identity, ldap)
+    if identity.get("driver") in LDAP_DRIVERS:
+        yield from _escapes(label, ldap)
+        yield from _transport(label, ldap)
+        yield from _enabled_flag(label, ldap)
+        yield from _syntax(label, ldap)
 
 
 def _loading(label: str, identity: Mapping[str, str], ldap: Mapping[str, str]) -> Iterator[Finding]:
@@ -57,3 +71,30 @@ def _transport(label: str, ldap: Mapping[str, str]) -> Iterator[Finding]:
         yield Finding(
             "ldap-certificate-unverified", label, "any server can pose as the directory and collect passwords"
         )
+
+    if starts_tls and urls.startswith("ldaps"):
+        yield Finding("ldap-tls-unusable", label, "Keystone refuses use_tls with an ldaps:// URL, so nobody can log in")
+    elif (starts_tls or urls.startswith("ldaps")) and not (ldap.get("tls_cacertfile") or ldap.get("tls_cacertdir")):
+        yield Finding("ldap-tls-unusable", label, "Keystone refuses TLS without a CA option, so nobody can log in")
+
+
+def _enabled_flag(label: str, ldap: Mapping[str, str]) -> Iterator[Finding]:
+    """Apply admission's checks, with Keystone's default for user_enabled_invert instead of Moorage's."""
+    ignoring = {"user_enabled_invert": "false", "user_attribute_ignore": ldap.get("user_attribute_ignore", "")}
+    if why := next(enabled_flag_warnings(ignoring), ""):
+        # Without any user_enabled_* option, the directory may have no such flag.
+        yield Finding("ldap-setting-suspect" if uses_enabled_defaults(ldap) else "ldap-enabled-flag-wrong", label, why)
+        return
+
+    # With a mask, only entries without the attribute are affected, and Active Directory has none.
+    has_mask = bool(ldap.get("user_enabled_mask", "").strip(" 0"))
+    effective = {name: value for name, value in ldap.items() if has_mask or name != "user_enabled_mask"}
+    for why in enabled_flag_warnings(effective):
+        yield Finding("ldap-setting-suspect" if has_mask else "ldap-enabled-flag-wrong", label, why)
+
+
+def _syntax(label: str, ldap: Mapping[str, str]) -> Iterator[Finding]:
+    for name, value in ldap.items():
+        is_literal = value and "$" not in value and "%" not in value
+        if is_literal and name != "tls_req_cert" and (why := value_warning(name, value)):
+            yield Finding("ldap-setting-suspect", label, f"[ldap] {name} {why}")

@@ -2,30 +2,56 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
-from typing import Final
+from contextlib import suppress
+
+from pydantic import ValidationError
 
 from moorage.core.meta import JsonObject
 from moorage.core.printable import printable
 from moorage.keystone.audit.findings import Finding
 from moorage.keystone.audit.rules import Rule, is_from_request, rules_of
 from moorage.keystone.audit.snapshot import Snapshot
-from moorage.keystone.backend.federation.mapping_validation import check_placeholders
+from moorage.keystone.backend.federation.mapping_validation import check_local, check_placeholders
 from moorage.keystone.mapping.matching import NotAPattern, compiled
 from moorage.keystone.mapping.regex_exponential import is_exponential
 from moorage.keystone.mapping.rules import LISTS
+from moorage.keystone.types.federation import MappingLocal
 
-_ONLY_PLACEHOLDER: Final = re.compile(r"\{([0-9]{0,4})\}")
+from . import admin_rules
 
 
 def check(snapshot: Snapshot) -> Iterator[Finding]:
     for rule in rules_of(snapshot):
-        yield from _headers(snapshot, rule)
-        yield from _any_user(rule)
-        yield from _regexes(rule)
-        yield from _placeholders(rule)
-        yield from _missing_objects(snapshot, rule)
+        for finding in _check_rule(snapshot, rule):
+            yield _lowered_if_inactive(snapshot, rule, finding)
+
+
+def _check_rule(snapshot: Snapshot, rule: Rule) -> Iterator[Finding]:
+    yield from _headers(snapshot, rule)
+    yield from _any_user(rule)
+    yield from admin_rules.check(snapshot, rule)
+    yield from _regexes(rule)
+    yield from _placeholders(rule)
+    yield from _incomplete_entries(rule)
+    yield from _missing_objects(snapshot, rule)
+
+
+def _lowered_if_inactive(snapshot: Snapshot, rule: Rule, finding: Finding) -> Finding:
+    if not snapshot.has_all_routes or any(item.get("enabled") for item in snapshot.providers_of(rule.mapping)):
+        return finding
+    why = f"applies only if the mapping is used, which no enabled provider does: {finding.message}"
+    if finding.reaches("broken"):
+        return Finding("unused-rule-faulty", rule.label, f"{finding.id} {why}")
+    return finding._replace(message=why)
+
+
+def _incomplete_entries(rule: Rule) -> Iterator[Finding]:
+    for index, local in enumerate(rule.local):
+        fields = {name: local[name] for name in local.keys() & {"user", "group", "groups", "domain", "projects"}}
+        with suppress(ValidationError):  # a backend has limits that Keystone does not have
+            for error in check_local(f"local[{index}]", MappingLocal.model_validate(fields)):
+                yield Finding("rule-incomplete", rule.label, f"{error.path}: {error.detail}")
 
 
 def _headers(snapshot: Snapshot, rule: Rule) -> Iterator[Finding]:
@@ -69,10 +95,9 @@ def _any_user(rule: Rule) -> Iterator[Finding]:
 
 def _is_unrestricted(rule: Rule, text: str) -> bool:
     """Whether the text is one placeholder, and the rule has no list of the values that its claim may have."""
-    found = _ONLY_PLACEHOLDER.fullmatch(text)
-    if not found or (index := int(found[1] or 0)) >= len(rule.sources):
+    source = rule.source_of(text)
+    if source is None:
         return False
-    source = rule.sources[index]
     conditions = (entry for entry in rule.remote if entry["type"] == source["type"] and "any_one_of" in entry)
     lists = [(source, source.get("whitelist")), *((entry, entry["any_one_of"]) for entry in conditions)]
     return not any(values is not None and not (entry.get("regex") and _allows_admin(values)) for entry, values in lists)

@@ -11,6 +11,7 @@ from moorage.keystone.audit.snapshot import Snapshot
 def check(snapshot: Snapshot) -> Iterator[Finding]:
     yield from _enabled_providers(snapshot)
     yield from _missing_mappings(snapshot)
+    yield from _missing_methods(snapshot)
     yield from _unused_mappings(snapshot)
     for path in snapshot.leftovers:
         yield Finding("header-check-leftover", path, "a header check created it, and was killed or is still running")
@@ -35,8 +36,18 @@ def _missing_mappings(snapshot: Snapshot) -> Iterator[Finding]:
             yield Finding("protocol-mapping-missing", f"protocol {provider['id']}/{protocol['id']}", why)
 
 
+def _missing_methods(snapshot: Snapshot) -> Iterator[Finding]:
+    """Tokenless authorization uses the protocol x509, which needs no method."""
+    if snapshot.auth_methods is None:
+        return
+    for provider, protocol in snapshot.routes():
+        if provider.get("enabled") and protocol["id"] not in (*snapshot.auth_methods, "x509"):
+            why = f"[auth] methods lacks {protocol['id']}, so logins at the protocol's URLs fail"
+            yield Finding("protocol-method-missing", f"protocol {provider['id']}/{protocol['id']}", why)
+
+
 def _unused_mappings(snapshot: Snapshot) -> Iterator[Finding]:
-    if snapshot.providers.is_complete and all(protocols.is_complete for protocols in snapshot.protocols.values()):
+    if snapshot.has_all_routes:
         used = {protocol["mapping_id"] for _, protocol in snapshot.routes()}
         for id in snapshot.mappings.items.keys() - used:
             yield Finding("mapping-unused", f"mapping {id}", "no protocol uses it")

@@ -111,7 +111,7 @@ def _check_rule(path: str, number: int, rule: MappingRule, checker: _RegexChecke
     silent = [index for index, remote in enumerate(rule.remote) if remote.any_one_of or remote.not_any_of]
     for index, local in enumerate(rule.local):
         where = f"{path}.local[{index}]"
-        yield from _check_local(where, local)
+        yield from check_local(where, local)
         for place, text in _texts(where, local):
             yield from check_placeholders(place, text, number, len(rule.remote) - len(silent), silent)
 
@@ -159,7 +159,7 @@ def _has_top_level_alternation(pattern: str) -> bool:
     return False
 
 
-def _check_local(path: str, local: MappingLocal) -> Iterator[FieldError]:
+def check_local(path: str, local: MappingLocal) -> Iterator[FieldError]:
     if local.group and not _identifies_group(local.group):
         yield invalid(f"{path}.group", local.group.name or "", "exactly one of id, or name with domain, must be set")
     if local.groups is not None and not _names(local.domain):

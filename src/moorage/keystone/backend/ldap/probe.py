@@ -26,6 +26,7 @@ from ldap3 import BASE, NONE, SIMPLE, Connection, Server, Tls
 from ldap3.core.exceptions import LDAPException, LDAPOperationResult
 
 from moorage.core.meta import Key
+from moorage.core.secret import SecretText
 from moorage.keystone.backend.ca_bundles import UnusableBundle
 from moorage.keystone.backend.state import Impact, ProbeResult
 from moorage.supervision import spawn
@@ -99,6 +100,14 @@ def probe(target: Target) -> ProbeResult:
         return ProbeResult("Unknown", "ProbeNotPossible", "no address is declared")
 
     return _combined(tried, [_probe(target, url, is_standby=True) for url in target.urls[len(tried) :]])
+
+
+def probe_anonymously(url: str, *, start_tls: bool) -> ProbeResult:
+    """Find out whether a server responds. No credential is sent, so its certificate is not verified."""
+    target = Target(
+        (url,), start_tls, verify=False, ca=None, user="", password=SecretText(""), base="", query="", subtree=False
+    )
+    return _guarded(lambda: _probe(target, url, is_standby=True))
 
 
 def _combined(tried: list[ProbeResult], standbys: list[ProbeResult]) -> ProbeResult:

@@ -267,10 +267,10 @@ def _check_extra(ldap: Ldap, extra: Mapping[str, str]) -> Iterator[Finding]:
     unknown = [name for name in sorted(extra) if _NAME.fullmatch(name) and _is_unknown(ldap, name)]
     if unknown:
         yield f"spec.extraOptions: Keystone does not know these options of [ldap]: {', '.join(unknown)}"
-    yield from (f"spec.extraOptions: {warning}" for warning in _enabled_flag_warnings(extra))
+    yield from (f"spec.extraOptions: {warning}" for warning in enabled_flag_warnings(extra))
 
 
-def _enabled_flag_warnings(extra: Mapping[str, str]) -> Iterator[str]:
+def enabled_flag_warnings(extra: Mapping[str, str]) -> Iterator[str]:
     """Find combinations of user_enabled_* options with which Keystone misreads who is enabled."""
     ignored = map(str.strip, extra.get("user_attribute_ignore", "").split(","))
     if "enabled" in ignored and not uses_enabled_defaults(extra):

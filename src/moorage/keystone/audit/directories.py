@@ -1,0 +1,129 @@
+"""Ask Keystone for a user of each stored LDAP domain, without blocking a worker or locking a bind account."""
+
+from __future__ import annotations
+
+import errno
+import os
+from concurrent.futures import ThreadPoolExecutor
+from typing import Final, Literal, NamedTuple, TypeAlias
+
+from moorage.core.meta import JsonObject
+from moorage.keystone.backend.ldap.options import TRUE_WORDS
+from moorage.keystone.backend.ldap.probe import probe_anonymously
+from moorage.keystone.backend.ldap.target import split_urls
+from moorage.keystone.backend.state import ProbeResult
+from moorage.keystone.importing.domain_config import options_of
+from moorage.keystone.importing.ldap import LDAP_DRIVERS
+from moorage.openstack.identity.errors import Forbidden, IdentityError, ServerFailed, Unreachable
+
+from .api import Api
+from .checks.domains import check_config
+from .snapshot import Gap, Snapshot
+
+Directories: TypeAlias = Literal["reachable", "all", "none"]
+
+_USER: Final = "moorage-audit"
+"""A search by name needs a bind like any other. A list would read the whole directory, and store an ID for each user."""
+_CONCURRENT: Final = 16
+_FIX_FIRST: Final = frozenset(
+    {
+        "domain-config-unreadable",
+        "ldap-password-in-value",
+        "ldap-reference-unresolved",
+        "ldap-tls-unusable",
+        "ldap-certificate-unverified",  # a lookup turns verification off for the whole worker
+    }
+)
+
+
+class _Server(NamedTuple):
+    url: str
+    start_tls: bool
+
+    def probe(self) -> ProbeResult:
+        if not self.url.startswith(("ldap://", "ldaps://")):
+            return ProbeResult("Unknown", "ProbeNotPossible", "a URL starts with neither ldap:// nor ldaps://")
+        return probe_anonymously(self.url, start_tls=self.start_tls)
+
+
+def try_directories(api: Api, snapshot: Snapshot, which: Directories) -> None:
+    """Record each directory that fails, and a gap for each that was not tried."""
+    servers = {}
+    for id, config in snapshot.configs.items():
+        if options_of(config, "identity").get("driver") not in LDAP_DRIVERS:
+            continue
+        if why := _reason_to_skip(snapshot, id, which):
+            _add_gap(snapshot, "skipped", id, why)
+        else:
+            servers[id] = _servers(config)
+
+    distinct = list({server for found in servers.values() for server in found})
+    with ThreadPoolExecutor(_CONCURRENT) as pool:
+        probes = dict(zip(distinct, pool.map(_Server.probe, distinct), strict=True))
+
+    lookups = _Lookups(api, snapshot, which)
+    for id, found in servers.items():
+        lookups.try_domain(id, [probes[server] for server in found])
+
+
+class _Lookups:
+    def __init__(self, api: Api, snapshot: Snapshot, which: Directories) -> None:
+        self._api = api
+        self._snapshot = snapshot
+        self._which = which
+        self._failed_accounts: set[str] = set()
+        self._may_be_blocked = False
+
+    def try_domain(self, id: str, probes: list[ProbeResult]) -> None:
+        if silent := [probe.message for probe in probes if probe.silent]:
+            self._snapshot.silent_directories[id] = "; ".join(silent)
+            return
+
+        account = options_of(self._snapshot.configs[id], "ldap").get("user", "").lower().replace(" ", "")
+        # Keystone moves past a refused connection at once.
+        first = next((probe for probe in probes if not probe.message.endswith(os.strerror(errno.ECONNREFUSED))), None)
+        if why := self._risk(account, first):
+            _add_gap(self._snapshot, "skipped", id, why)
+            return
+
+        self._look_up(id)
+        if id in self._snapshot.failed_directories and account and first:
+            self._failed_accounts.add(account)
+
+    def _risk(self, account: str, first: ProbeResult | None) -> str:
+        if self._may_be_blocked:
+            return "an earlier lookup got no response, and another could block a second worker"
+        if first and account in self._failed_accounts:
+            return "a lookup with the same bind account failed, and another could lock it"
+        if first and first.status != "True" and self._which != "all":
+            return f"it is not reachable from here ({first.message}); `--directories all` tries it anyway"
+        return ""
+
+    def _look_up(self, id: str) -> None:
+        try:
+            self._api.get("/users", {"domain_id": id, "name": _USER})
+        except IdentityError as error:
+            if isinstance(error, ServerFailed) and error.is_keystones:
+                self._snapshot.failed_directories[id] = error.why
+            else:
+                self._may_be_blocked = isinstance(error, Unreachable | ServerFailed)
+                _add_gap(self._snapshot, "forbidden" if isinstance(error, Forbidden) else "failed", id, error.why)
+
+
+def _reason_to_skip(snapshot: Snapshot, id: str, which: Directories) -> str:
+    if which == "none":
+        return "--directories is none"
+    if snapshot.domains.items[id].get("enabled") is False:
+        return "the domain is disabled"
+    faults = _FIX_FIRST.intersection(finding.id for finding in check_config("", snapshot.configs[id]))
+    return f"fix {min(faults)} first" if faults else ""
+
+
+def _servers(config: JsonObject) -> list[_Server]:
+    ldap = options_of(config, "ldap")
+    start_tls = ldap.get("use_tls", "").lower() in TRUE_WORDS
+    return [_Server(url, start_tls) for url in split_urls(ldap.get("url", "ldap://localhost").lower())]
+
+
+def _add_gap(snapshot: Snapshot, kind: str, id: str, why: str) -> None:
+    snapshot.gaps.append(Gap(kind, f"the directory of domain {snapshot.domain_name(id)}", why))
