@@ -42,6 +42,8 @@ MISTAKES = {
     "misplaced": (COMPLETE + "      region_name: one\n", "auth.region_name"),
     "brace": (COMPLETE + f"    note: a{{{PASSWORD}}}\n", "stray"),
     "no scheme": (COMPLETE.replace("http://", ""), "auth_url"),
+    "no user": (COMPLETE.replace(" auditor", ""), "username"),
+    "pasted": (COMPLETE.replace(" auditor", "\xa0auditor"), "non-breaking space"),
     "deep": ("clouds: " + "[" * 100_000, "nest"),
     "large": ("#" * 2_000_000, "1 MiB"),
     "recursive": ("clouds: &a {production: *a}", "alias"),

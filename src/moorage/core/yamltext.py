@@ -169,7 +169,7 @@ def load_all(text: str) -> Iterator[Any]:
         for part in _split_json(readable.text):
             yield from _documents(part)
     except Unreadable as error:
-        raise _explained(Unreadable(error.why, error.line, readable.column(error.line, error.column)), text) from error
+        raise explained(Unreadable(error.why, error.line, readable.column(error.line, error.column)), text) from error
 
 
 def _split_json(text: str) -> list[str]:
@@ -186,7 +186,7 @@ def _split_json(text: str) -> list[str]:
     return [text] if text[end:].strip() else parts
 
 
-def _explained(error: Unreadable, text: str) -> Unreadable:
+def explained(error: Unreadable, text: str) -> Unreadable:
     """Name a tab or invisible space near a syntax error. The parser often notices it only on the next line."""
     if "U+" in error.why or "given twice" in error.why:
         return error

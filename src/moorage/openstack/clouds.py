@@ -37,6 +37,8 @@ _GENERAL_SETTINGS: Final = (
     "region_name",
 )
 """Settings with an OS_* variable that openstacksdk must see before it loads the authentication plugin."""
+_OLD_NAMES: Final = {"project_id": ("tenant_id",), "project_name": ("tenant_name",)}
+_USER_LOGINS: Final = ("password", "v3password", "v3totp")
 _MAX_NAMES: Final = 20
 _log = logging.getLogger(__name__)
 
@@ -132,7 +134,7 @@ def _apply_variables(config: JsonObject, options: Sequence[Opt]) -> None:
     """Variables override the entry. Warn about that, because an openrc file of another cloud may still be loaded."""
     overriding = []
     for option in options:
-        key = next(filter(_variable, _spellings(option)), None)
+        key = next(filter(_variable, (*_spellings(option), *_OLD_NAMES.get(option.dest, ()))), None)
         if key is None or key in _GENERAL_SETTINGS:
             continue
         if _setting(config, option) not in (None, _variable(key)):
@@ -144,7 +146,7 @@ def _apply_variables(config: JsonObject, options: Sequence[Opt]) -> None:
 
 
 def _add_default_domains(config: JsonObject) -> None:
-    if config["auth_type"] not in ("password", "v3password", "v3totp"):
+    if config["auth_type"] not in _USER_LOGINS:
         return
     given = {key for key, value in (config | config["auth"]).items() if value}
     for owner, name in (("user", "username"), ("project", "project_name")):
@@ -172,6 +174,9 @@ def _check_connection(region: CloudRegion, origin: str) -> None:
     if (url := region.auth.get("auth_url")) and not _is_http_url(url):
         fix = f"Set it in {origin}, like https://cloud.example.org/identity"
         raise InputError("auth_url", "must be an http or https URL", fix)
+
+    if region.config["auth_type"] in _USER_LOGINS and not (region.auth.get("username") or region.auth.get("user_id")):
+        raise InputError("credentials", "no username or user_id", f"Add one to {origin}")
 
     certificate = region.config.get("cert")
     paths = {"cacert": ca_file(region), "cert": certificate, "key": certificate and region.config.get("key")}

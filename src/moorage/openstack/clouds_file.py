@@ -88,7 +88,9 @@ def _parse(path: str, text: str) -> tuple[Any, Any]:
         where = f"{path}:{error.line}" if error.line else path
         if re.match(r" *\t", "".join(text.splitlines()[error.line - 1 : error.line])):
             raise InputError(where, "is not valid YAML: it has a tab", "Indent with spaces") from None
-        cause = re.sub(r"""['"].{2,}['"]""", "...", error.why)  # quoted text may be a password
+        cause = re.sub(
+            r"""['"].{2,}['"]""", "...", yamltext.explained(error, text).why
+        )  # quoted text may be a password
         raise InputError(where, f"is not valid YAML: {cause}", fix) from None
     except (yaml.YAMLError, ValueError):
         raise InputError(path, "has a value that YAML cannot read, such as an invalid date", "Quote it") from None

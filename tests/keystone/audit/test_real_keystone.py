@@ -179,7 +179,7 @@ def test_header_check_follows_apache(tmp_path):
     with existing_cloud(tmp_path, authority=Authority()) as cloud:
         cloud.admin("PUT", f"{MAPPINGS}/acme", {"mapping": {"rules": [rule("HTTP_OIDC_SUB")]}})
         cloud.admin("PUT", f"{PROVIDERS}/acme", {"identity_provider": {"enabled": True, "remote_ids": ["acme"]}})
-        cloud.admin("PUT", f"{PROVIDERS}/acme/protocols/openid", {"protocol": {"mapping_id": "acme"}})
+        cloud.admin("PUT", f"{PROVIDERS}/acme/protocols/mapped", {"protocol": {"mapping_id": "acme"}})
         exposed = report(tmp_path, {"OS_CLOUD": CLOUD}, "--check-headers")
         (cloud.includes / "strip.conf").write_text("RequestHeader unset OIDC-SUB\n")
         cloud.restart()

@@ -180,12 +180,16 @@ class _Reader:
             for item in held
             if (group := item.get("group")) and group.get("name") != ""
         }
-        snapshot.admin_groups = set(groups.values())
         for id in self._limited("members of groups with the admin role", sorted(groups), MAX_ADMIN_GROUPS):
             what = f"members of group {groups[id].name or id}"
             if self._may_read(what, id, groups[id].domain_id):
                 with self._reading(what, domain=groups[id].domain_id):
                     users += self._list(what, f"/groups/{quoted(id)}/users", "users")
+                    if not groups[id].name:
+                        group = member(self._api.get(f"/groups/{quoted(id)}"), "group", "name", "domain_id")
+                        groups[id] = GroupRef(id, group["name"], group["domain_id"])
+        snapshot.admin_groups = set(groups.values())
+
         for user in users:
             if user.get("name") != "":  # an empty name marks a user who no longer exists
                 domain = snapshot.domain_name(user.get("domain_id") or user.get("domain", {}).get("id", ""))
