@@ -1,10 +1,11 @@
 """The audit tries each directory, and avoids requests that could block a worker or lock an account."""
 
+import threading
+
 import pytest
 from tests.keystone.audit.fake_keystone import error, rule
-from tests.keystone.audit.running import findings
-from tests.keystone.backend.probe_targets import silent_server
-from tests.keystone.backend.test_probe_errors import server_replying
+from tests.keystone.audit.running import findings, report
+from tests.keystone.backend.probe_targets import server_replying, silent_server
 
 pytestmark = pytest.mark.integration
 
@@ -56,12 +57,16 @@ def test_failed_bind_account_is_used_once(fake, audit, unclear):
     assert "GET /groups" not in fake.requests
 
 
-def test_lookups_stop_after_one_without_a_response(fake, audit, unclear):
+def test_lookups_stop_after_a_timeout(fake, tmp_path, unclear):
     for name in "abc":
         fake.add_domain(name, url=unclear, user=f"cn={name}")
-    fake.intercept = lambda request: (0, None) if request == "GET /users" else None
-    assert not audit("--directories", "all")["complete"]
+    finished = threading.Event()
+    fake.intercept = lambda request: (0, None) if request == "GET /users" and finished.wait(60) else None
+    result = report(tmp_path, fake.environment | {"OS_API_TIMEOUT": "5"}, "--directories", "all")
+    finished.set()
+
     assert fake.requests.count("GET /users") == 1
+    assert {"the directory of domain b", "names in role assignments"} <= unseen(result)
 
 
 def test_failing_domain_file_is_asked_for_one_group(fake, audit):

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import socket
+import ssl
+import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 
 from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, Directory
@@ -37,3 +39,23 @@ def silent_server(scheme: str = "ldaps") -> Iterator[str]:
     """Yield the URL of a server that accepts connections and never responds."""
     with socket.create_server(("127.0.0.1", 0)) as listening:
         yield f"{scheme}://127.0.0.1:{listening.getsockname()[1]}"
+
+
+@contextmanager
+def server_replying(response: bytes, context: ssl.SSLContext | None = None) -> Iterator[int]:
+    """Yield the port of a server that sends these bytes to every client and disconnects."""
+    with socket.create_server(("127.0.0.1", 0)) as listening:
+
+        def serve() -> None:
+            with suppress(OSError):
+                while True:
+                    taken, _ = listening.accept()
+                    with suppress(OSError), context.wrap_socket(taken, server_side=True) if context else taken as peer:
+                        if peer.recv(500):
+                            peer.sendall(response)
+
+        thread = threading.Thread(target=serve, daemon=True)
+        thread.start()
+        yield listening.getsockname()[1]
+        listening.shutdown(socket.SHUT_RDWR)
+        thread.join(20)

@@ -3,17 +3,14 @@
 from __future__ import annotations
 
 import re
-import socket
 import ssl
-import threading
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 from ldap3.core.exceptions import LDAPSocketReceiveError
-from tests.keystone.backend.probe_targets import DUMMY_TARGET, target
+from tests.keystone.backend.probe_targets import DUMMY_TARGET, server_replying, target
 from tests.real.certificates import Authority
 from tests.real.directory import Directory, corp
 
@@ -34,26 +31,6 @@ def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Directory]:
     """One directory for all tests of this file."""
     with corp(tmp_path_factory.mktemp("slapd")) as running:
         yield running
-
-
-@contextmanager
-def server_replying(response: bytes, context: ssl.SSLContext | None = None) -> Iterator[int]:
-    """Yield the port of a server that sends these bytes to every client and disconnects."""
-    with socket.create_server(("127.0.0.1", 0)) as listening:
-
-        def serve() -> None:
-            with suppress(OSError):
-                while True:
-                    taken, _ = listening.accept()
-                    with suppress(OSError), context.wrap_socket(taken, server_side=True) if context else taken as peer:
-                        if peer.recv(500):
-                            peer.sendall(response)
-
-        thread = threading.Thread(target=serve, daemon=True)
-        thread.start()
-        yield listening.getsockname()[1]
-        listening.shutdown(socket.SHUT_RDWR)
-        thread.join(20)
 
 
 def error_message(found: Found) -> str:

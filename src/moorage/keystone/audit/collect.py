@@ -161,7 +161,7 @@ class _Reader:
         """Keystone looks names up in the directories. If one is broken, the list without names still works."""
         self._progress("reading role assignments, which can take minutes on a large cloud")
         for what, query in (("names in role assignments", {"include_names": "true"}), ("role assignments", {})):
-            if query and self.snapshot.silent_directories:
+            if query and (self.snapshot.silent_directories or self.snapshot.lookup_timed_out):
                 self.snapshot.gaps.append(Gap("failed", what, _DIRECTORY_FAILS))
                 continue
             with self._reading(what):

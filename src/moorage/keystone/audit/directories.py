@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import errno
 import os
+import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Final, Literal, NamedTuple, TypeAlias
 
@@ -24,6 +25,8 @@ Directories: TypeAlias = Literal["reachable", "all", "none"]
 
 _USER: Final = "moorage-audit"
 """A search by name needs a bind like any other. A list would read the whole directory, and store an ID for each user."""
+_SLOW_FAILURE_SECONDS: Final = 5
+"""A later failure is probably a timeout, after which the worker may still be waiting."""
 _CONCURRENT: Final = 16
 _FIX_FIRST: Final = frozenset(
     {
@@ -72,7 +75,6 @@ class _Lookups:
         self._snapshot = snapshot
         self._which = which
         self._failed_accounts: set[str] = set()
-        self._may_be_blocked = False
 
     def try_domain(self, id: str, probes: list[ProbeResult]) -> None:
         if silent := [probe.message for probe in probes if probe.silent]:
@@ -91,8 +93,8 @@ class _Lookups:
             self._failed_accounts.add(account)
 
     def _risk(self, account: str, first: ProbeResult | None) -> str:
-        if self._may_be_blocked:
-            return "an earlier lookup got no response, and another could block a second worker"
+        if self._snapshot.lookup_timed_out:
+            return "an earlier lookup timed out, and another could block a second worker"
         if first and account in self._failed_accounts:
             return "a lookup with the same bind account failed, and another could lock it"
         if first and first.status != "True" and self._which != "all":
@@ -100,14 +102,14 @@ class _Lookups:
         return ""
 
     def _look_up(self, id: str) -> None:
+        started = time.monotonic()
         try:
             self._api.get("/users", {"domain_id": id, "name": _USER})
+        except (ServerFailed, Unreachable) as error:  # on many LDAP errors, uWSGI just closes the connection
+            self._snapshot.failed_directories[id] = error.why
+            self._snapshot.lookup_timed_out = time.monotonic() - started >= _SLOW_FAILURE_SECONDS
         except IdentityError as error:
-            if isinstance(error, ServerFailed) and error.is_keystones:
-                self._snapshot.failed_directories[id] = error.why
-            else:
-                self._may_be_blocked = isinstance(error, Unreachable | ServerFailed)
-                _add_gap(self._snapshot, "forbidden" if isinstance(error, Forbidden) else "failed", id, error.why)
+            _add_gap(self._snapshot, "forbidden" if isinstance(error, Forbidden) else "failed", id, error.why)
 
 
 def _reason_to_skip(snapshot: Snapshot, id: str, which: Directories) -> str:

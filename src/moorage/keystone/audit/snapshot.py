@@ -75,6 +75,7 @@ class Snapshot:
     """Keystone's error by domain ID."""
     silent_directories: dict[str, str] = field(default_factory=dict)
     """The probe's message by domain ID."""
+    lookup_timed_out: bool = False
 
     def domain_id(self, reference: JsonObject) -> str | None:
         """Resolve a rule's domain. Names ignore case, as they do in MySQL."""
