@@ -68,3 +68,25 @@ def test_files_are_private_and_never_overwritten(moorage, tmp_path):
 def test_bad_input_is_refused(moorage, words):
     done = moorage("init", *words)
     assert (done.returncode, done.stdout) == (2, "")
+
+
+@pytest.mark.parametrize(
+    ("parent", "starter", "field", "kind"),
+    [
+        ("externalkeystone", "ldap", "keystoneRef", {"kind": "ExternalKeystone"}),
+        ("externalkeystone", "oidc", "keystoneRef", {"kind": "ExternalKeystone"}),
+        ("externalkeystone", "saml", "keystoneRef", {"kind": "ExternalKeystone"}),
+        ("keystone", "ldap", "keystoneRef", {}),
+        ("cinder", "rbd", "cinderRef", {}),
+    ],
+)
+def test_a_backend_refers_to_the_service_in_its_folder(moorage, tmp_path, parent, starter, field, kind):
+    (tmp_path / "draft.yaml").write_text("{")
+    moorage("init", parent, "--name", "east", "--namespace", "clouds", "--out", ".")
+    moorage("init", starter, "--name", "new", "--out", ".")
+
+    text = (tmp_path / f"{starter}-new.yaml").read_text()
+    *_, backend = yaml.safe_load_all(text)
+    assert backend["spec"][field] == {"name": "east", **kind}
+    assert backend["metadata"]["namespace"] == "clouds"
+    assert findings(MARKER.sub(CEPH_KEY, text)) == ()

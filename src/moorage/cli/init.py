@@ -22,12 +22,15 @@ def command(kind: str, name: str | None, namespace: str | None, out: Path | None
     Includes the Secrets that the resource needs. Passwords that Moorage sets are generated. Credentials of other
     systems are `<REPLACE with ...>` placeholders, which `lint` and `apply` reject. No file is ever overwritten.
 
+    A backend refers to the Keystone, ExternalKeystone or Cinder in FOLDER, if there is exactly one, and takes its
+    namespace.
+
     Example:  moorage init keystone
     """
     from moorage.app.new_files import create_files
     from moorage.app.starters import starter_file
 
-    file, text = starter_file(kind, name, namespace)
+    file, text = starter_file(kind, name, namespace, out)
     if out is None:
         click.echo(text, nl=False)
         return

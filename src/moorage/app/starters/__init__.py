@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import secrets
 from importlib.resources import files
+from pathlib import Path
 from string import Template
 from typing import Final, NamedTuple
 
@@ -14,25 +15,29 @@ from moorage.app.cluster import kind_named
 from moorage.core import names
 from moorage.core.errors import InputError
 
+from .parents import Parent, find_parent
+
 
 class Starter(NamedTuple):
-    """The default name and namespace."""
+    """The default name and namespace, and the kinds that the resource can attach to."""
 
     name: str
     namespace: str = "openstack"
+    parent_kinds: tuple[str, ...] = ()
 
 
+_KEYSTONES: Final = ("Keystone", "ExternalKeystone")
 STARTERS: Final = {
     "keystone": Starter("keystone"),
     "externalkeystone": Starter("cloud"),
-    "ldap": Starter("corp"),
-    "sample-directory": Starter("planetexpress"),
-    "oidc": Starter("sso"),
-    "saml": Starter("saml"),
+    "ldap": Starter("corp", parent_kinds=_KEYSTONES),
+    "sample-directory": Starter("planetexpress", parent_kinds=("Keystone",)),
+    "oidc": Starter("sso", parent_kinds=_KEYSTONES),
+    "saml": Starter("saml", parent_kinds=_KEYSTONES),
     "cinder": Starter("cinder"),
-    "nfs": Starter("nfs"),
-    "rbd": Starter("rbd"),
-    "cinderbackupbackend": Starter("backups"),
+    "nfs": Starter("nfs", parent_kinds=("Cinder",)),
+    "rbd": Starter("rbd", parent_kinds=("Cinder",)),
+    "cinderbackupbackend": Starter("backups", parent_kinds=("Cinder",)),
     "delegatableservice": Starter("heat"),
     "pocketidinstance": Starter("main", "pocket-id"),
     "pocketidoidcclient": Starter("my-app", "pocket-id"),
@@ -40,18 +45,28 @@ STARTERS: Final = {
     "pocketidusergroup": Starter("staff", "pocket-id"),
     "pocketidapi": Starter("orders", "pocket-id"),
 }
+_SAML_KEY_PAIR: Final = """
+    sp:
+      # Create this Secret, with Keystone's own key pair in tls.crt and tls.key.
+      certificateSecretRef:
+        name: {name}-sp"""
 _DEFAULT_TYPES: Final = {"keystoneidentitybackend": "ldap", "cinderbackend": "nfs"}
 
 
-def starter_file(kind: str, name: str | None, namespace: str | None) -> tuple[str, str]:
-    """Return a file name and the manifests, or raise InputError."""
+def starter_file(kind: str, name: str | None, namespace: str | None, folder: Path | None = None) -> tuple[str, str]:
+    """Return a file name and the manifests, or raise InputError. A backend attaches to its service in `folder`."""
     chosen = _starter_named(kind)
     name = STARTERS[chosen].name if name is None else name
-    namespace = STARTERS[chosen].namespace if namespace is None else namespace
+    kinds = STARTERS[chosen].parent_kinds
+    parent = find_parent(folder, kinds, namespace) if kinds else None
+    if namespace is None:
+        namespace = (parent and parent.namespace) or STARTERS[chosen].namespace
     for option, value in (("--name", name), ("--namespace", namespace)):
         if problems := names.dns1123_label(value):
             raise InputError(f"{option} {value!r}", problems[0])
+
     text = Template(files(__name__).joinpath(f"{chosen}.yaml.in").read_text()).substitute(
+        _parent_fields(parent, name) if parent else {},
         name=_scalar(name),
         prefix=name,
         namespace=_scalar(namespace),
@@ -59,6 +74,31 @@ def starter_file(kind: str, name: str | None, namespace: str | None) -> tuple[st
         password=json.dumps(secrets.token_hex(16)),
     )
     return f"{chosen}.yaml" if name == chosen else f"{chosen}-{name}.yaml", text
+
+
+def _parent_fields(parent: Parent, name: str) -> dict[str, str]:
+    """An existing cloud's Apache passes claims as variables, whereas Moorage's proxy passes them as headers."""
+    if parent.kind != "ExternalKeystone":
+        return {
+            "parent": f"name: {_scalar(parent.name)}",
+            "federation_hint": (
+                "The Keystone needs spec.bootstrap.publicEndpoint and spec.federation: see `moorage init keystone`."
+            ),
+            "oidc_user": "HTTP_OIDC_PREFERRED_USERNAME",
+            "oidc_issuer": "HTTP_OIDC_ISS",
+            "saml_user": "HTTP_MELLON_USERNAME",
+            "saml_issuer": "HTTP_MELLON_IDP",
+            "saml_key_pair": "",
+        }
+    return {
+        "parent": f"kind: ExternalKeystone\n    name: {_scalar(parent.name)}",
+        "federation_hint": "The cloud's Apache needs the files that `moorage export` writes.",
+        "oidc_user": "OIDC-preferred_username",
+        "oidc_issuer": "OIDC-iss",
+        "saml_user": "MELLON_username",
+        "saml_issuer": "MELLON_IDP",
+        "saml_key_pair": _SAML_KEY_PAIR.format(name=name),
+    }
 
 
 def _starter_named(kind: str) -> str:
