@@ -83,7 +83,7 @@ contract: .venv/.ready  ## test an empty, disposable Pocket-ID; WRITES to it (en
 
 acceptance: .venv/.ready  ## run the slow outside suites and the tests on older releases (needs root; not in CI)
 	@$(APT) $(PODS) slapd memcached mariadb-server rabbitmq-server haproxy $(SWIFT) apache2-bin $(APACHE_AUTH) chromium $(JAVA) $(CEPH) $(NFS_VM)
-	@$(PY) tools/conformance.py spire rabbitmq
+	@$(PY) tools/conformance.py spire rabbitmq helm
 	@$(PY) tools/keycloak.py
 	@$(PYTEST) -m acceptance $(or $(TESTS),tests)
 

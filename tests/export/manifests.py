@@ -17,10 +17,11 @@ from tests.keystone.external import federated
 
 from moorage.core.meta import JsonObject
 
-LAYOUTS = ("plain", "kolla-ansible", "openstack-helm", "rhoso")
+LAYOUTS = ("plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rhoso")
 HORIZON_FILES = {
     "plain": "etc/openstack-dashboard/local_settings.d/_9999_moorage.py",
     "kolla-ansible": "add-to-horizon-settings.py",
+    "openstack-ansible": "add-to-user_variables.yml",
     "openstack-helm": "horizon-values.yaml",
     "rhoso": "add-to-control-plane.yaml",
 }

@@ -175,3 +175,10 @@ def test_undeclared_methods_become_a_step(tmp_path):
     result = export(tmp_path, [federated.cloud(), *oidc()])
     assert b"methods" not in result.files["etc/keystone/keystone.conf.d/moorage.conf"]
     assert [step for step in result.report["steps"] if "[auth] methods" in step and "openid" in step]
+
+
+def test_backend_with_the_wrong_reference_is_named(tmp_path):
+    process = export(tmp_path, [cloud(), *ldap(keystoneRef={"name": "keystone"})], "plain", "-o", "text").process
+    assert process.returncode == 2
+    assert "openstack/planetexpress" in process.stderr
+    assert "{kind: ExternalKeystone, name: cloud}" in process.stderr

@@ -54,6 +54,9 @@ def installed(result, layout):
     content = result.files[HORIZON_FILES[layout]].decode()
     if layout == "openstack-helm":
         return yaml.safe_load(content)["conf"]["horizon"]["local_settings_d"]["_9999_moorage"]
+    if layout == "openstack-ansible":
+        [(name, value)] = yaml.safe_load(content)["horizon_extra_local_settings"].items()
+        return f"{name} = {value}"
     if layout == "rhoso":
         return yaml.safe_load(content)["spec"]["horizon"]["template"]["customServiceConfig"]
     return jinja2.Template(content).render() if layout == "kolla-ansible" else content
@@ -184,3 +187,11 @@ def test_existing_domain_field_is_kept(dropdown):
         OPENSTACK_KEYSTONE_DOMAIN_CHOICES=(("Staff", "Our staff"),),
     )
     assert (settings["OPENSTACK_KEYSTONE_DOMAIN_DROPDOWN"], domains(settings)) == (dropdown, ["Staff", "ldap"])
+
+
+def test_openstack_ansible_settings_need_no_defaults(tmp_path):
+    source = installed(export(tmp_path, [cloud(), *ldap(), *oidc()], "openstack-ansible"), "openstack-ansible")
+    settings = {"_": str, "WEBSSO_ENABLED": True, "WEBSSO_CHOICES": (("saml2", "Own"),)}
+    exec(source, settings)
+    assert [label for label, _ in offered(settings)] == ["Keystone Credentials", "Own", "acme"]
+    assert domains(settings) == ["Default", "planetexpress"]

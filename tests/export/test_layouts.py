@@ -1,5 +1,7 @@
 """The files of each layout, read the way its tool reads them."""
 
+import base64
+import hashlib
 import json
 import re
 
@@ -11,6 +13,7 @@ from hypothesis import strategies as st
 from tests.export.manifests import (
     BIND_PASSWORD,
     HORIZON_FILES,
+    LAYOUTS,
     TEMPLATE_TEXT,
     ceph_key,
     cloud,
@@ -86,7 +89,7 @@ def test_plain_steps_name_the_backends_to_enable(tmp_path):
     assert [step for step in steps if "fast,filer" in step and "enabled_backends" in step]
 
 
-@pytest.mark.parametrize("layout", ["plain", "kolla-ansible", "rhoso"])
+@pytest.mark.parametrize("layout", ["plain", "kolla-ansible", "openstack-ansible", "rhoso"])
 def test_api_domain_becomes_a_request_body(tmp_path, layout):
     files = export(tmp_path, [cloud(domainConfig="API"), *ldap(password="a$b%c")], layout).files
     request = "secrets/api/keystone.planetexpress.json"
@@ -183,13 +186,19 @@ def test_helm_warns_when_it_replaces_values_that_had_the_secrets(tmp_path):
     assert path in str(note)
 
 
-def test_helm_backends_name_their_files(tmp_path):
-    secrets, lists = helm_mounts(export(tmp_path, [*nfs(), *rbd(spec=TEMPLATE_OPTION)], "openstack-helm"), "cinder")
-    [source] = lists["etcSources"]["cinder_volume"]
-    [snippet] = (obj for obj in secrets if obj["metadata"]["name"] == source["secret"]["name"])
-    sections = secret_files(snippet)["moorage.conf"]
+@pytest.mark.parametrize("service", ["cinder_volume", "cinder_backup"])
+def test_helm_backends_name_their_files(tmp_path, service):
+    result = export(tmp_path, [*nfs(), *rbd(spec=TEMPLATE_OPTION)], "openstack-helm")
+    secrets, lists = helm_mounts(result, "cinder")
+    assert lists.keys() == {"mounts"}, "charts before 2026.1 ignore etcSources"
+
+    sections = "".join(
+        f"[{section}]\n{name} = {value}\n"
+        for section, options in result.yaml("secrets/cinder-values.yaml")["conf"]["cinder"].items()
+        for name, value in options.items()
+    )
     fast = read_options(tmp_path, sections, "fast", "goodness_function", "rbd_ceph_conf")
-    pod = lists["mounts"]["cinder_volume"]["cinder_volume"]
+    pod = lists["mounts"][service][service]
     files = mounted(secrets, pod["volumes"], pod["volumeMounts"])
     assert files.keys() == {fast["rbd_ceph_conf"], "/etc/ceph/ceph.client.cinder.keyring"}
     assert fast["goodness_function"] == TEMPLATE_TEXT
@@ -228,7 +237,7 @@ def test_rhoso_mounts_the_plain_files(tmp_path):
         [extra] = template["extraMounts"][0]["extraVol"]
         files |= mounted(secrets, extra["volumes"], extra["mounts"])
         pods += extra["propagation"]
-    assert (files, pods) == (expected, ["Keystone", "fast"])
+    assert (files, pods) == (expected, ["Keystone", "fast", "CinderBackup"])
     [include] = (
         obj for obj in secrets if obj["metadata"]["name"] == keystone["httpdCustomization"]["customConfigSecret"]
     )
@@ -238,3 +247,66 @@ def test_rhoso_mounts_the_plain_files(tmp_path):
         "nas_secure_file_operations": "false",
         "nfs_mount_options": None,
     }
+
+
+@pytest.mark.parametrize("layout", LAYOUTS)
+def test_first_steps_say_what_is_replaced(tmp_path, layout):
+    steps = "\n".join(export(tmp_path, everything(), layout).report["steps"])
+    first = steps[: steps.index("Apply the manifests")]
+    subjects = ("--current", "OIDCProviderMetadataURL", "/websso/openid", "sso_callback_template", "active-active")
+    assert [subject for subject in subjects if subject not in first] == []
+
+
+def test_plain_ceph_files_reach_cinder_backup(tmp_path):
+    files = export(tmp_path, rbd()).report["files"]
+    assert ["cinder-backup" in file["instruction"] for file in files if "etc/ceph" in file["path"]] == [True, True]
+
+
+def test_kolla_first_ceph_backend_gives_nova_its_keyring(tmp_path):
+    result = export(tmp_path, rbd(clusterName="second", user="fast"), "kolla-ansible")
+    keyring = "{ceph_cluster}.client.{ceph_cinder_user}.keyring".format_map(result.yaml("first-ceph-globals.yml"))
+    assert ceph_key().encode() in result.files[f"secrets/config/nova/{keyring}"]
+    assert [step for step in result.report["steps"] if "--tags cinder,nova" in step]
+
+
+def test_kolla_libvirt_secret_is_only_for_its_user(tmp_path):
+    uuid = "11111111-1111-1111-1111-111111111111"
+    documents = [*rbd("a"), *rbd("b", user="b"), *rbd("c", clusterName="c"), *rbd("d", secretUUID=uuid)]
+    template = export(tmp_path, documents, "kolla-ansible").files["config/cinder/cinder-volume.conf"]
+    conf = jinja(template, cinder_rbd_secret_uuid="kolla")
+    found = [read_options(tmp_path, conf, name, "rbd_secret_uuid")["rbd_secret_uuid"] for name in "abcd"]
+    assert found == ["kolla", "", "", uuid]
+
+
+def test_kolla_nfs_conditions_precede_the_run(tmp_path):
+    steps = "\n".join(export(tmp_path, nfs(), "kolla-ansible").report["steps"])
+    assert steps.index("cinder_cluster_name") < steps.index("nfs_mount_point_base") < steps.index("reconfigure")
+
+
+def test_openstack_ansible_domain_equals_the_plain_file(tmp_path):
+    expected = plain_files(tmp_path, [cloud(), *ldap()], DOMAIN_FILE)[DOMAIN_FILE]
+    content = export(tmp_path, [cloud(), *ldap()], "openstack-ansible").files["secrets/add-to-user_secrets.yml"]
+    assert b"password: !unsafe " in content
+
+    options = yaml.safe_load(content.replace(b"!unsafe", b""))["keystone_ldap"]["planetexpress"]
+    lines = "".join(f"{name} = {value}".rstrip() + "\n" for name, value in options.items())
+    assert expected.decode() == f"[identity]\ndriver = ldap\n\n[ldap]\n{lines}"
+
+
+def test_openstack_ansible_allows_the_callback_script(tmp_path):
+    result = export(tmp_path, [cloud(), *oidc()], "openstack-ansible")
+    [script] = re.findall(b"<script>(.*)</script>", result.files["moorage-federation/sso_callback_template.html"])
+    directives = "\n".join(result.yaml("add-to-user_variables.yml")["_keystone_httpd_base_options"]).encode()
+    assert INCLUDE in directives
+    assert b"'sha256-%s'" % base64.b64encode(hashlib.sha256(script).digest()) in directives
+
+
+def test_openstack_ansible_installs_the_plain_ceph_files(tmp_path):
+    expected = plain_files(tmp_path, rbd(), "/etc/ceph")
+    result = export(tmp_path, rbd(), "openstack-ansible")
+    files = {"/etc/openstack_deploy/" + path.removeprefix("secrets/"): data for path, data in result.files.items()}
+    [extra] = result.yaml("add-to-user_variables.yml")["ceph_extra_confs"]
+    assert {extra["dest"]: files[extra["src"]], extra["keyring_dest"]: files[extra["keyring_src"]]} == expected
+    assert (
+        "{ceph_keyrings_dir}/{cinder_ceph_client}.keyring".format_map(result.yaml("first-ceph-variables.yml")) in files
+    )

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
+from moorage.app.export.reasons import Reason
 from moorage.cli.options import Output, output_option, paths_argument
 from moorage.cli.output import print_json
 from moorage.core.printable import printable
@@ -15,7 +17,7 @@ if TYPE_CHECKING:
     from moorage.app.export.run import ExportSummary
     from moorage.core.meta import JsonObject
 
-LAYOUTS = ("plain", "kolla-ansible", "openstack-helm", "rhoso")
+LAYOUTS = ("plain", "kolla-ansible", "openstack-ansible", "openstack-helm", "rhoso")
 """Repeated here, so that `--help` imports no layout."""
 
 
@@ -26,8 +28,29 @@ LAYOUTS = ("plain", "kolla-ansible", "openstack-helm", "rhoso")
     "--layout", type=click.Choice(LAYOUTS), default="plain", show_default=True, help="The tool that deploys the cloud."
 )
 @click.option("--document", multiple=True, metavar="URL=FILE", help="Use FILE in place of the metadata at URL.")
+@click.option(
+    "--current",
+    type=click.Path(path_type=Path),
+    multiple=True,
+    help="A file or folder of the deployment's current configuration, to check for conflicts. Repeatable.",
+)
+@click.option(
+    "--accept",
+    type=click.Choice([reason.value for reason in Reason]),
+    multiple=True,
+    metavar="REASON",
+    help="Write the files despite conflicts with this reason. Repeatable.",
+)
 @output_option
-def command(paths: tuple[str, ...], out: Path, layout: str, document: tuple[str, ...], output: Output) -> None:
+def command(
+    paths: tuple[str, ...],
+    out: Path,
+    layout: str,
+    document: tuple[str, ...],
+    output: Output,
+    current: tuple[Path, ...],
+    accept: tuple[str, ...],
+) -> None:
     """Write the files that attach backends to an existing cloud.
 
     Needs no server. PATHS hold CinderBackends, or an ExternalKeystone with its LDAP, OIDC and SAML backends, and the
@@ -35,18 +58,19 @@ def command(paths: tuple[str, ...], out: Path, layout: str, document: tuple[str,
 
     Identity backends also give Horizon's login settings. For a Keystone that Moorage deploys, these are the only output.
 
-    Passwords and keys go only into OUT/secrets. If anything is refused, nothing is written and the exit status is 1.
-    Files of an earlier export that are no longer needed are deleted, unless they were edited.
+    Passwords and keys go only into OUT/secrets. If anything is refused or in conflict, nothing is written and the exit
+    status is 1. Files of an earlier export that are no longer needed are deleted, unless they were edited.
 
     Example:  moorage export cloud --out /tmp/exported --layout kolla-ansible
     """
     from moorage.app.export.run import export_files
 
-    result = export_files(paths, out, layout, document)
+    result = export_files(paths, out, layout, document, current=current, accepted=accept)
     problems = [
         *map(str, result.notes),
         *(f"{item.kind} {item.namespace}/{item.name}: warning: {item.message}" for item in result.warnings),
         *(f"{item.kind} {item.key}: refused: {item.why}" for item in result.refused),
+        *(f"{item.source}: conflict {item.reason}: {item.message}" for item in result.conflicts),
     ]
     for line in problems:
         click.echo(printable(line), err=True)
@@ -54,9 +78,11 @@ def command(paths: tuple[str, ...], out: Path, layout: str, document: tuple[str,
         print_json({"out": str(out), "layout": layout, **_to_wire(result)})
     elif result.refused:
         click.echo("Nothing was written.", err=True)
+    elif not result.written:
+        click.echo("Nothing was written. Resolve each conflict, or add --accept REASON.", err=True)
     else:
         _print_instructions(out, result)
-    raise click.exceptions.Exit(1 if result.refused else 0)
+    raise click.exceptions.Exit(0 if result.written else 1)
 
 
 def _print_instructions(out: Path, result: ExportSummary) -> None:
@@ -72,5 +98,6 @@ def _to_wire(result: ExportSummary) -> JsonObject:
         "files": [{"path": file.path, "secret": file.secret, "instruction": file.instruction} for file in result.files],
         "steps": [step.instruction for step in result.steps],
         "refused": [{"kind": item.kind, **item.key._asdict(), "why": item.why} for item in result.refused],
+        "conflicts": [asdict(conflict) for conflict in result.conflicts],
         "warnings": [finding._asdict() for finding in result.warnings],
     }

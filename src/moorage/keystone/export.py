@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from moorage.core.errors import InputError
@@ -32,6 +32,8 @@ class Domain:
     name: str
     settings: bytes | JsonObject = field(repr=False)
     uses_tls: bool
+    options: Mapping[str, str] = field(default_factory=dict, repr=False)
+    """The unescaped `[ldap]` section."""
 
     @property
     def file_name(self) -> str:
@@ -46,6 +48,10 @@ class Identity:
     domains: tuple[Domain, ...]
     federation: WebServer | None
     fallback_used: bool
+
+    @property
+    def has_oidc(self) -> bool:
+        return self.federation is not None and web_server.SECRETS_FILE in self.federation.files
 
     def refusal(self, why: str) -> Skipped:
         return Skipped(EXTERNAL.kind, self.keystone.key, why)
@@ -131,4 +137,4 @@ def _orphans(objects: Sequence[JsonObject], keystones: set[Key]) -> Iterator[Ski
 def _domain(keystone: ExternalKeystone, item: AttachedBackend, file: bytes) -> Domain:
     section = validated_section(item.backend, item.inputs)
     settings = api_config(section) if keystone.spec.domain_config == "API" else file
-    return Domain(item.domain, settings, "tls_cacertfile" in section)
+    return Domain(item.domain, settings, "tls_cacertfile" in section, section)

@@ -16,6 +16,17 @@ from .model import Step
 MODULE: Final = "_9999_moorage"
 """Horizon runs the files of local_settings.d in the order of their names."""
 ORIGIN_PATH: Final = "/auth/websso/"
+DEFAULTS: Final[dict[str, object]] = {
+    "AVAILABLE_REGIONS": [],
+    "OPENSTACK_KEYSTONE_DEFAULT_DOMAIN": "Default",
+    "OPENSTACK_KEYSTONE_DOMAIN_CHOICES": (),
+    "OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT": False,
+    "WEBSSO_CHOICES": (),
+    "WEBSSO_ENABLED": False,
+    "WEBSSO_IDP_MAPPING": {},
+    "WEBSSO_KEYSTONE_URL": None,
+}
+"""The settings that the file reads, as in a Horizon without domains or providers."""
 
 _DOMAINS: Final = """\
 if not OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT:

@@ -16,8 +16,15 @@ from moorage.keystone.external.web_server import WebServer
 
 from .identity_parts import web_files
 
+JINJA_OPENING: Final = re.compile(r"\{(?=[{%#])")
 _WORD: Final = re.compile(r"[A-Za-z/][A-Za-z0-9_./-]+")
 """Text that Go's YAML parser and PyYAML resolve alike. They differ on `y`, `n`, `1e3` and `0o7`."""
+
+
+class _Unsafe(str):
+    """Text that Ansible must not render as a template."""
+
+    __slots__ = ()
 
 
 class _Dumper(yaml.SafeDumper):
@@ -30,6 +37,12 @@ class _Dumper(yaml.SafeDumper):
 
 
 _Dumper.add_representer(str, _Dumper.represent_text)
+_Dumper.add_representer(_Unsafe, lambda dumper, text: dumper.represent_scalar("!unsafe", str(text), '"'))
+
+
+def ansible_literal(text: str) -> str:
+    """Return a value that Ansible reads as `text` from a file of `to_yaml`."""
+    return _Unsafe(text) if JINJA_OPENING.search(text) else text
 
 
 def to_yaml(comment: str, *documents: JsonObject) -> bytes:

@@ -10,17 +10,21 @@ from moorage.cinder.export import VolumeBackend
 from moorage.keystone.export import Identity, Logins
 from moorage.openstack.offline import Skipped
 
+from .current.deployment import Deployment
+from .reasons import Reason
+
 SECRETS: Final = "secrets"
 """The only folder whose files may contain secrets."""
 
 
 @dataclass(frozen=True, slots=True)
 class Cloud:
-    """Everything that the manifests attach to one cloud."""
+    """Everything that the manifests attach to one cloud, and what that cloud already has."""
 
     identity: Identity | None
     volumes: tuple[VolumeBackend, ...]
     logins: Logins | None = None
+    current: Deployment = field(default_factory=Deployment)
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +49,15 @@ class Step:
     instruction: str
 
 
-Output: TypeAlias = Iterator[File | Step | Skipped]
+@dataclass(frozen=True, slots=True)
+class Conflict:
+    """Something at `source` in the current configuration that the export would replace or not work with."""
+
+    reason: Reason
+    source: str
+    message: str
+
+
+Output: TypeAlias = Iterator[File | Step | Skipped | Conflict]
 """A `Skipped` is something that the layout cannot express. It stops the export."""
 Layout: TypeAlias = Callable[[Cloud], Output]

@@ -15,17 +15,18 @@ from moorage.cinder.ceph import CONFIG_DIR as CEPH_DIR
 from moorage.cinder.export import VolumeBackend
 from moorage.core.meta import JsonObject
 from moorage.keystone.export import Identity, Logins
-from moorage.render.ini import render_ini
+from moorage.render.ini import encode
 from moorage.runtime.manifests import Note
 
-from . import horizon_parts, identity_parts, volume_parts
+from . import conflicts, horizon_parts, identity_parts, volume_parts
+from .current.deployment import Deployment
 from .manifests import federation_objects, mount, revision, secret, to_yaml, volume
-from .model import SECRETS, Cloud, File, Output, Step
+from .model import SECRETS, Cloud, Conflict, File, Output, Step
+from .reasons import Reason
 
 _DOMAINS: Final = "moorage-keystone-domains"
 _FEDERATION: Final = "moorage-keystone-federation"
 _INCLUDE: Final = "moorage-keystone-include"
-_BACKENDS: Final = "moorage-cinder-backends"
 _CEPH: Final = "moorage-cinder-ceph"
 _INCLUDE_FILE: Final = "/etc/apache2/conf-enabled/moorage.conf"
 _KEEP: Final = {"helm.sh/resource-policy": "keep"}
@@ -34,7 +35,8 @@ _KEEP: Final = {"helm.sh/resource-policy": "keep"}
 
 def layout(cloud: Cloud) -> Output:
     if cloud.identity:
-        yield from _keystone(cloud.identity)
+        yield from conflicts.other_domain_folder(cloud.identity, cloud.current)
+        yield from _keystone(cloud.identity, cloud.current)
         if identity_parts.domain_files(cloud.identity):  # the chart's Job creates those of `ks_domains`
             yield from identity_parts.create_domains(cloud.identity)
         yield from identity_parts.identity_steps(cloud.identity)
@@ -43,9 +45,9 @@ def layout(cloud: Cloud) -> Output:
     if cloud.logins:
         yield from _horizon(cloud.logins)
     if cloud.volumes:
-        yield from _cinder(cloud.volumes)
+        yield from _cinder(cloud.volumes, cloud.current)
         names = ",".join(backend.name for backend in cloud.volumes)
-        yield Step(f"Append {names} to conf.cinder.DEFAULT.enabled_backends in your own values.")
+        yield Step(f"Append {names} to conf.cinder.DEFAULT.enabled_backends in your own values. Its default is rbd1.")
     yield from volume_parts.volume_steps(cloud.volumes)
 
 
@@ -86,7 +88,7 @@ def _horizon(logins: Logins) -> Output:
     yield from horizon_parts.steps(logins)
 
 
-def _keystone(identity: Identity) -> Output:
+def _keystone(identity: Identity, current: Deployment) -> Output:
     settings: JsonObject = {}
     conf: JsonObject = {"keystone": settings}
     secrets, volumes, mounts = [], [], []
@@ -96,6 +98,7 @@ def _keystone(identity: Identity) -> Output:
         volumes.append(volume(_DOMAINS))
         mounts += [mount(_DOMAINS, f"{identity_parts.DOMAINS_DIR}/{name}") | {"subPath": name} for name in files]
     elif identity.domains:
+        yield from _abandoned_domain_files(current)
         settings["identity"] = {
             **identity_parts.DOMAIN_DRIVERS["identity"],
             "domain_configurations_from_database": "true",
@@ -111,21 +114,48 @@ def _keystone(identity: Identity) -> Output:
     if secrets:
         settings |= _restart_trigger(secrets)
         pod = {"mounts": {"keystone_api": {"keystone_api": {"volumes": volumes, "volumeMounts": mounts}}}}
+        yield from _mounts_in_use(current, mounts)
         yield from _mounted_files("keystone", secrets, pod)
     yield _values_file("keystone", conf)
 
 
-def _cinder(backends: Sequence[VolumeBackend]) -> Output:
-    """An RBD backend in `conf.backends` would make the chart require its own Ceph cluster, so use a snippet."""
-    sections = render_ini({backend.name: volume_parts.container_options(backend) for backend in backends})
-    secrets = [secret(_BACKENDS, {"moorage.conf": sections.encode()})]
-    pod: JsonObject = {"etcSources": {"cinder_volume": [{"secret": {"name": _BACKENDS}}]}}
+def _abandoned_domain_files(current: Deployment) -> Output:
+    if current.option("identity", "domain_configurations_from_database").is_true():
+        return
+
+    effect = "the values turn on domain_configurations_from_database, so Keystone ignores domain files"
+    yield Step(f"Check that no domain is configured by a mounted file: {effect}.")
+    for existing in current.mounts:
+        if existing.path.startswith(identity_parts.DOMAINS_DIR):
+            yield Conflict(Reason.DOMAINS_IGNORED, existing.place, f"{effect}; set spec.domainConfig to Files")
+
+
+def _mounts_in_use(current: Deployment, mounts: Sequence[JsonObject]) -> Output:
+    """A file cannot be mounted inside a folder that is a Secret's volume, either."""
+    paths = {item["mountPath"] for item in mounts}
+    folders = {path.rpartition("/")[0] for path in paths}
+    yield from conflicts.mounts_in_use(current, paths | folders, "project Moorage's Secret into that volume instead")
+
+
+def _cinder(backends: Sequence[VolumeBackend], current: Deployment) -> Output:
+    """Put the sections into cinder.conf.
+
+    An RBD backend in `conf.backends` would make the chart require its own Ceph cluster, and charts before 2026.1 load
+    no other file.
+    """
+    settings: JsonObject = {
+        backend.name: {name: encode(value) for name, value in volume_parts.container_options(backend).items()}
+        for backend in backends
+    }
     if files := {name: content for backend in backends for name, content in volume_parts.ceph_files(backend).items()}:
-        secrets.append(secret(_CEPH, files))
+        secrets = [secret(_CEPH, files)]
         mounts = [mount(_CEPH, f"{CEPH_DIR}/{name}") | {"subPath": name} for name in files]
-        pod["mounts"] = {"cinder_volume": {"cinder_volume": {"volumes": [volume(_CEPH)], "volumeMounts": mounts}}}
-    yield from _mounted_files("cinder", secrets, pod)
-    yield _values_file("cinder", {"cinder": _restart_trigger(secrets)})
+        lists = {"volumes": [volume(_CEPH)], "volumeMounts": mounts}
+        pod = {"mounts": {service: {service: lists} for service in ("cinder_volume", "cinder_backup")}}
+        settings |= _restart_trigger(secrets)
+        yield from _mounts_in_use(current, mounts)
+        yield from _mounted_files("cinder", secrets, pod)
+    yield _values_file("cinder", {"cinder": settings})
 
 
 def _restart_trigger(secrets: list[JsonObject]) -> JsonObject:

@@ -10,16 +10,18 @@ from moorage.keystone.backend.render_inputs import HOST_DIRECTORY
 from moorage.keystone.export import Identity, Logins
 from moorage.render.ini import render_ini
 
-from . import horizon_parts, identity_parts, volume_parts
+from . import conflicts, horizon_parts, identity_parts, volume_parts
 from .model import Cloud, File, Output, Step
 
 _KEYSTONE_SETTINGS: Final = "/etc/keystone/keystone.conf.d/moorage.conf"
 _HORIZON_SETTINGS: Final = f"/etc/openstack-dashboard/local_settings.d/{horizon_parts.MODULE}.py"
 _CINDER_DIR: Final = "/etc/cinder"
+_CEPH_CLIENTS: Final = "cinder-volume and cinder-backup"
 
 
 def layout(cloud: Cloud) -> Output:
     if cloud.identity:
+        yield from conflicts.other_domain_folder(cloud.identity, cloud.current)
         yield from _keystone(cloud.identity)
     if cloud.logins:
         yield from _horizon(cloud.logins)
@@ -63,9 +65,9 @@ def _volume_backend(backend: VolumeBackend) -> Output:
     if isinstance(storage, CephFiles):
         config = f"{CEPH_DIR}/{volume_parts.ceph_config_name(backend)}"
         options = {"rbd_ceph_conf": config}
-        yield _file(config, storage.config.encode(), "cinder-volume", "Cinder's")
+        yield _file(config, storage.config.encode(), _CEPH_CLIENTS, "Cinder's")
         keyring = f"{CEPH_DIR}/{storage.keyring_name}"
-        yield _file(keyring, storage.keyring.encode(), "cinder-volume", "Cinder's", secret=True)
+        yield _file(keyring, storage.keyring.encode(), _CEPH_CLIENTS, "Cinder's", secret=True)
     else:
         shares = f"{_CINDER_DIR}/moorage-{backend.name}.shares"
         options = {"nfs_shares_config": shares}

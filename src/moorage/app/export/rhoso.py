@@ -13,9 +13,11 @@ from moorage.keystone.export import Identity
 from moorage.openstack.offline import Skipped
 from moorage.render.ini import render_ini
 
-from . import horizon_parts, identity_parts, volume_parts
+from . import conflicts, horizon_parts, identity_parts, volume_parts
+from .current.deployment import Deployment
 from .manifests import federation_objects, mount, secret, to_yaml, volume
-from .model import Cloud, File, Output, Step
+from .model import Cloud, Conflict, File, Output, Step
+from .reasons import Reason
 
 _DOMAINS: Final = "moorage-keystone-domains"
 _FEDERATION: Final = "moorage-keystone-federation"
@@ -33,6 +35,7 @@ def layout(cloud: Cloud) -> Output:
     if cloud.identity:
         if template := _keystone_template(cloud.identity, secrets):
             spec["keystone"] = {"template": template}
+        yield from conflicts.other_domain_folder(cloud.identity, cloud.current)
         yield from identity_parts.domain_requests(cloud.identity)
         yield from identity_parts.create_domains(cloud.identity)
         yield from identity_parts.identity_steps(cloud.identity)
@@ -46,7 +49,7 @@ def layout(cloud: Cloud) -> Output:
         yield File("secrets.yaml", to_yaml(_APPLY, *secrets), _APPLY, secret=True)
     if spec:
         yield File("add-to-control-plane.yaml", to_yaml(_MERGE, {"spec": spec}), _MERGE)
-    yield from _shared_mounts({obj["metadata"]["name"] for obj in secrets})
+    yield from _shared_mounts({obj["metadata"]["name"] for obj in secrets}, cloud.current)
     yield from volume_parts.volume_steps(cloud.volumes)
 
 
@@ -86,8 +89,9 @@ def _cinder_template(backends: Sequence[VolumeBackend], secrets: list[JsonObject
     template: JsonObject = {"cinderVolumes": services}
     if files := {name: content for backend in backends for name, content in volume_parts.ceph_files(backend).items()}:
         secrets.append(secret(_CEPH, files))
+        pods = [backend.name for backend in backends if isinstance(backend.storage, CephFiles)]
         extra = {
-            "propagation": [backend.name for backend in backends if isinstance(backend.storage, CephFiles)],
+            "propagation": [*pods, "CinderBackup"],
             "extraVolType": "Ceph",
             "volumes": [volume(_CEPH)],
             "mounts": [mount(_CEPH, CEPH_DIR)],
@@ -119,11 +123,17 @@ def _extra_mounts(extra: JsonObject) -> list[JsonObject]:
     return [{"name": "moorage", "extraVol": [extra]}]
 
 
-def _shared_mounts(secrets: set[str]) -> Iterator[Step]:
+def _shared_mounts(secrets: set[str], current: Deployment) -> Output:
     for name, path in ((_DOMAINS, identity_parts.DOMAINS_DIR), (_CEPH, CEPH_DIR)):
         if name in secrets:
-            yield Step(
-                f"If the control plane already mounts {path}, project the Secret {name} into that volume instead."
-            )
+            fix = f"project the Secret {name} into that volume instead"
+            yield from conflicts.mounts_in_use(current, {path}, fix)
+            yield Step(f"If the control plane already mounts {path}, {fix}.")
+
     if _INCLUDE in secrets:
-        yield Step(f"If customConfigSecret is already set, keep it and add the entry of {_INCLUDE} to that Secret.")
+        fix = f"keep it and add the entry of {_INCLUDE} to that Secret"
+        existing = current.variable("httpdCustomization").get("customConfigSecret")
+        included = any(identity_parts.INCLUDE in source.text for source in current.apache)
+        if existing.text() not in ("", _INCLUDE) and not included:
+            yield Conflict(Reason.SETTING_INCOMPATIBLE, existing.place, f"the export replaces this field; {fix}")
+        yield Step(f"If customConfigSecret is already set, {fix}.")

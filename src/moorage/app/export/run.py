@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import secrets
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -19,17 +19,19 @@ from moorage.keystone.backend.reference import is_external
 from moorage.keystone.export import Identity, Logins, identity, logins
 from moorage.keystone.offline import Documents
 from moorage.keystone.types.backend import KIND as IDENTITY_BACKEND
+from moorage.keystone.types.external import KIND as EXTERNAL
 from moorage.openstack.offline import References, Skipped, namespaced_key
 from moorage.runtime.manifests import Note
 from moorage.runtime.offline import Finding
 
-from . import kolla_ansible, openstack_helm, plain, rhoso
-from .model import SECRETS, Cloud, File, Layout, Step
-from .volume_parts import check_keyrings
+from . import conflicts, kolla_ansible, openstack_ansible, openstack_helm, plain, precautions, rhoso
+from .current.read import read_deployment
+from .model import SECRETS, Cloud, Conflict, File, Layout, Step
 
 LAYOUTS: Final[Mapping[str, Layout]] = {
     "plain": plain.layout,
     "kolla-ansible": kolla_ansible.layout,
+    "openstack-ansible": openstack_ansible.layout,
     "openstack-helm": openstack_helm.layout,
     "rhoso": rhoso.layout,
 }
@@ -40,34 +42,54 @@ _PASSPHRASE: Final = re.compile(rb"[A-Za-z0-9_-]{32,}")
 
 
 class ExportSummary(NamedTuple):
-    """If anything is refused, nothing was written."""
+    """The result of an export."""
 
     files: Sequence[File]
     steps: Sequence[Step]
     refused: Sequence[Skipped]
     warnings: Sequence[Finding]
     notes: Sequence[Note]
+    conflicts: Sequence[Conflict] = ()
+    written: bool = False
+    """False if anything is refused, or a conflict is not accepted."""
 
 
-def export_files(paths: Sequence[str], out: Path, layout: str, document: Sequence[str]) -> ExportSummary:
+def export_files(
+    paths: Sequence[str],
+    out: Path,
+    layout: str,
+    document: Sequence[str],
+    *,
+    current: Sequence[Path] = (),
+    accepted: Collection[str] = (),
+) -> ExportSummary:
+    """Export, unless the `current` configuration has a conflict whose reason is not `accepted`."""
     fetched = Documents(documents(document), datetime.now(UTC))
     found = admit_files(paths)
-    references, passphrase = References(found.others), _kept_passphrase(out) or secrets.token_urlsafe(32)
+    references = References(found.others)
+    passphrase = _kept_passphrase(out) or secrets.token_urlsafe(32)
     parts = [*identity(found.admitted, references, fetched, passphrase), *volume_backends(found.admitted, references)]
     cloud = Cloud(
         next((part for part in parts if isinstance(part, Identity)), None),
         tuple(part for part in parts if isinstance(part, VolumeBackend)),
         logins(found.admitted),
+        read_deployment(current, layout, out),
     )
-    output = [*check_keyrings(cloud.volumes), *LAYOUTS[layout](cloud)]
+
+    output = [*conflicts.find(cloud), *precautions.steps(cloud, layout), *LAYOUTS[layout](cloud)]
     refused = [*_invalid(found.findings), *(item for item in (*parts, *output) if isinstance(item, Skipped))]
     warnings = [finding for finding in found.findings if finding.severity == "warning"]
-    notes = [*found.notes, *_left_out(found.admitted, cloud.logins)]
-    if refused:  # a partial export would delete the files of the refused backends
-        return ExportSummary((), (), refused, warnings, notes)
+    conflicting = [item for item in output if isinstance(item, Conflict)]
+    left_out = list(_left_out(found.admitted, cloud.logins))
+    notes = [*found.notes, *left_out, *sorted(cloud.current.unchecked)]
+
+    # A partial export would delete the files of the refused backends.
+    if refused or any(conflict.reason not in accepted for conflict in conflicting):
+        return ExportSummary((), (), refused, warnings, notes, conflicting)
     if not parts and not cloud.logins:
         fix = "Include a CinderBackend, or one Keystone or ExternalKeystone and the backends whose keystoneRef names it"
-        raise InputError(", ".join(paths), "has nothing to export", fix)
+        raise InputError(", ".join(paths), "has nothing to export", ". ".join(map(str, left_out)) or fix)
+
     if cloud.identity and cloud.identity.fallback_used:
         instruction = "Keep it here. The next export reuses it, so that OIDC sessions stay valid."
         output.append(File(_PASSPHRASE_FILE, f"{passphrase}\n".encode(), instruction, secret=True))
@@ -76,7 +98,7 @@ def export_files(paths: Sequence[str], out: Path, layout: str, document: Sequenc
     edited = replace_files(out, {path: file.content for path, file in files.items()}, _RECORD)
     notes += [Note(str(path), "is no longer exported, but was edited and is kept") for path in edited]
     steps = [item for item in output if isinstance(item, Step)]
-    return ExportSummary([files[path] for path in sorted(files)], steps, (), warnings, notes)
+    return ExportSummary([files[path] for path in sorted(files)], steps, (), warnings, notes, conflicting, written=True)
 
 
 def _kept_passphrase(out: Path) -> str | None:
@@ -99,12 +121,13 @@ def _invalid(findings: Iterable[Finding]) -> Iterator[Skipped]:
             yield Skipped(finding.kind, Key(finding.namespace, finding.name), finding.message)
 
 
-def _left_out(objects: Iterable[JsonObject], exported: Logins | None) -> Iterator[Note]:
+def _left_out(objects: Sequence[JsonObject], exported: Logins | None) -> Iterator[Note]:
+    why = "is left out, because spec.keystoneRef.kind is not ExternalKeystone and its Keystone is missing or not the only one"
+    fix = "for Horizon's settings, export that Keystone and its backends to their own folder"
+    if external := next((obj["metadata"]["name"] for obj in objects if obj["kind"] == EXTERNAL.kind), None):
+        fix = f"to attach it to {external}, set spec.keystoneRef to {{kind: ExternalKeystone, name: {external}}}"
+
     included = exported.backends if exported else ()
     for obj in objects:
         if obj["kind"] == IDENTITY_BACKEND.kind and not is_external(obj) and namespaced_key(obj) not in included:
-            why = (
-                "is left out, because spec.keystoneRef.kind is not ExternalKeystone and its Keystone is missing or not the"
-                " only one; for Horizon's settings, export that Keystone and its backends to their own folder"
-            )
-            yield Note(f"{obj['kind']} {namespaced_key(obj)}", why)
+            yield Note(f"{obj['kind']} {namespaced_key(obj)}", f"{why}; {fix}")

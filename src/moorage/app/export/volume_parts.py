@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from moorage.cinder.ceph import CONFIG_DIR as CEPH_DIR
@@ -40,15 +40,32 @@ def field_of(option: str) -> str:
     return typed.get(option, f"spec.extraOptions[{option}]")
 
 
-def check_keyrings(backends: tuple[VolumeBackend, ...]) -> Iterator[Step]:
-    """A keyring's name is fixed by its cluster and user, so it may be that of a working backend."""
-    for name in sorted({item.storage.keyring_name for item in backends if isinstance(item.storage, CephFiles)}):
-        yield Step(f"If the cloud already has {name} with another key, set spec.rbd.clusterName and export again.")
+def pools(backends: Sequence[VolumeBackend]) -> list[CephFiles]:
+    return [backend.storage for backend in backends if isinstance(backend.storage, CephFiles)]
+
+
+def secret_uuid(files: CephFiles, secret: str, cluster: str, user: str) -> str:
+    """Return a Jinja expression for `rbd_secret_uuid`, given the names of the tool's variables.
+
+    The tool's libvirt secret holds one user's key. For any other user the value is empty, so Cinder uses the FSID.
+    """
+    theirs = f"[{cluster} | default('ceph'), {user} | default('cinder')]"
+    ours = [files.rbd.cluster_name, files.rbd.user]
+    return f"{{{{ {secret} | default('') if {theirs} == {ours!r} else '' }}}}"
+
+
+def hypervisor_steps(backends: Sequence[VolumeBackend]) -> Iterator[Step]:
+    for backend in backends:
+        if isinstance(files := backend.storage, CephFiles):
+            yield Step(
+                f"Unless the compute nodes have a libvirt secret for {backend.name}, run `virsh secret-define` and"
+                f" `virsh secret-set-value` on each, with the key of client.{files.rbd.user} and the UUID"
+                f" {files.rbd.secret_uuid or 'that `ceph fsid` prints'}."
+            )
 
 
 def volume_steps(backends: tuple[VolumeBackend, ...]) -> Iterator[Step]:
     """The steps outside cinder-volume."""
-    if pools := ", ".join(backend.name for backend in backends if isinstance(backend.storage, CephFiles)):
-        yield Step(f"Give the compute nodes the Ceph key, as a libvirt secret, of: {pools}.")
+    yield from hypervisor_steps(backends)
     if names := ", ".join(backend.name for backend in backends):
         yield Step(f"Create a volume type for each volume_backend_name: {names}.")

@@ -182,12 +182,12 @@ def _auth_methods(keystone: Keystone, facts: FederationConfig, running: str) -> 
     """
     federated = ["openid", *sorted(_STOCK_METHODS & set(facts.remote_ids))]
     ec2 = ["ec2credential"] if (keystone.major_version or 0) >= _EC2_METHOD_SINCE else []
-    if read_ini(running).get("auth", {}).get("methods", "").startswith(",".join([*_METHODS, "openid"])):
-        return [*_METHODS, *federated, *ec2]
-    return [*_METHODS, *ec2, *federated]
+    if read_ini(running).get("auth", {}).get("methods", "").startswith(",".join([*DEFAULT_METHODS, "openid"])):
+        return [*DEFAULT_METHODS, *federated, *ec2]
+    return [*DEFAULT_METHODS, *ec2, *federated]
 
 
-_METHODS: Final = ("external", "password", "token", "oauth1", "mapped", "application_credential")
+DEFAULT_METHODS: Final = ("external", "password", "token", "oauth1", "mapped", "application_credential")
 _EC2_METHOD_SINCE: Final = 30
 """This release refuses EC2 and S3 credentials without the method `ec2credential`. Earlier ones do not have it."""
 _STOCK_METHODS: Final = frozenset({"saml2", "x509"})

@@ -1,0 +1,165 @@
+"""Find the conflicts that any layout can have with a deployment. Messages name options, but never a secret's value."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterator, Mapping
+from typing import Final
+
+from moorage.cinder.export import CephFiles, VolumeBackend
+from moorage.keystone.export import Identity, Logins
+from moorage.keystone.external.web_server import WebServer
+from moorage.render.ini import encode
+
+from . import identity_parts, volume_parts
+from .current.deployment import Deployment
+from .current.values import Value
+from .model import Cloud, Conflict
+from .reasons import Reason
+
+_KEY: Final = re.compile(r"(?m)^[ \t]*key[ \t]*=[ \t]*(\S+)")
+
+
+def find(cloud: Cloud) -> Iterator[Conflict]:
+    current = cloud.current
+    if cloud.identity:
+        yield from _replaced_domains(cloud.identity, current)
+        yield from _ignored_domain_files(cloud.identity, current)
+    if cloud.identity and cloud.identity.federation and cloud.logins:
+        yield from _replaced_oidc(cloud.identity, current)
+        yield from _replaced_login_paths(cloud.logins, current)
+        yield from _replaced_settings(cloud.identity.federation, current)
+    for backend in cloud.volumes:
+        yield from _other_backends(backend, current)
+        yield from _storage(backend, current)
+
+
+def mounts_in_use(current: Deployment, paths: Collection[str], fix: str) -> Iterator[Conflict]:
+    for mount in current.mounts:
+        if mount.path in paths:
+            yield Conflict(Reason.MOUNT_PATH_IN_USE, mount.place, f"a pod can mount {mount.path} only once; {fix}")
+
+
+def _replaced_domains(identity: Identity, current: Deployment) -> Iterator[Conflict]:
+    existing = {name.lower(): section for name, section in current.domains.items()}  # as MySQL compares names
+    for domain in identity.domains:
+        if (section := existing.get(domain.name.lower())) is None:
+            continue
+        options = domain.options if isinstance(domain.settings, bytes) else domain.settings["ldap"]
+        if changed := _changed(section.options, options) | (options.keys() - section.options.keys()):
+            yield Conflict(
+                Reason.DOMAIN_REPLACED,
+                section.place,
+                f"the export changes these options of the domain {domain.name}: {', '.join(sorted(changed))}; to keep"
+                " them, start from `moorage keystone import`",
+            )
+
+
+def _changed(current: Mapping[str, Value], exported: Mapping[str, str]) -> set[str]:
+    """Return the current options that the export removes or changes."""
+    return {name for name, value in current.items() if name not in exported or not _equal(value, exported[name])}
+
+
+def _equal(value: Value, exported: str) -> bool:
+    if isinstance(value.data, dict | list):
+        return False
+    text = str(value.data)
+    if exported.lower() in ("true", "false"):
+        return text.lower() == exported.lower()
+    return text in (exported, encode(exported))
+
+
+def _ignored_domain_files(identity: Identity, current: Deployment) -> Iterator[Conflict]:
+    from_database = current.option("identity", "domain_configurations_from_database")
+    if identity_parts.domain_files(identity) and from_database.is_true():
+        why = "Keystone reads domains from its database and would ignore the files; set spec.domainConfig to API"
+        yield Conflict(Reason.DOMAINS_IGNORED, from_database.place, why)
+
+
+def other_domain_folder(identity: Identity, current: Deployment) -> Iterator[Conflict]:
+    """For the layouts that put domain files into the default folder."""
+    folder = current.option("identity", "domain_config_dir")
+    ours = identity_parts.DOMAINS_DIR
+    if identity_parts.domain_files(identity) and folder.text(ours).rstrip("/") != ours:
+        why = f"Keystone would ignore the files in {ours}; install them in its domain_config_dir instead"
+        yield Conflict(Reason.DOMAINS_IGNORED, folder.place, why)
+
+
+def _replaced_oidc(identity: Identity, current: Deployment) -> Iterator[Conflict]:
+    for place in current.oidc if identity.has_oidc else ():
+        yield Conflict(
+            Reason.OIDC_REPLACED,
+            place,
+            "Apache has one OIDC configuration for each virtual host, so this provider's logins would fail or Apache"
+            " would not start; declare the provider as a backend, and remove these settings",
+        )
+
+
+def _replaced_login_paths(logins: Logins, current: Deployment) -> Iterator[Conflict]:
+    for source in current.apache:
+        for provider, protocol in logins.providers:
+            if f"/identity_providers/{provider}/protocols/{protocol}/" in source.text:
+                why = f"the export overrides the login paths of the provider {provider}; remove their <Location> blocks"
+                yield Conflict(Reason.LOGIN_PATH_REPLACED, source.label, why)
+
+
+def _replaced_settings(federation: WebServer, current: Deployment) -> Iterator[Conflict]:
+    page = current.option("federation", "sso_callback_template")
+    if page.is_set and page.text() != federation.settings["federation"]["sso_callback_template"]:
+        why = "the export sets [federation] sso_callback_template; to keep your page, do not install that option"
+        yield Conflict(Reason.CALLBACK_REPLACED, page.place, why)
+
+    methods = current.option("auth", "methods")
+    if "auth" in federation.settings and methods.is_set and not methods.is_unresolved():
+        before = [method.strip() for method in methods.text().split(",")]
+        if federation.settings["auth"]["methods"].split(",")[: len(before)] != before:
+            yield Conflict(
+                Reason.AUTH_METHODS_CHANGED,
+                methods.place,
+                "the export removes or reorders [auth] methods, which changes the meaning of existing tokens; set"
+                f" spec.authMethods to [{', '.join(before)}]",
+            )
+
+
+def _other_backends(backend: VolumeBackend, current: Deployment) -> Iterator[Conflict]:
+    enabled = current.option("DEFAULT", "enabled_backends")
+    rename = "rename the CinderBackend, unless it is meant to replace that backend"
+    section = current.backends.get(backend.name)
+    if section and section.options:
+        exported = volume_parts.container_options(backend) | volume_parts.NAS_INSECURE
+        theirs = {name: value for name, value in section.options.items() if not _is_generated(name, value)}
+        if changed := ", ".join(sorted(_changed(theirs, exported))):
+            why = f"the backend {backend.name} exists with other values of {changed}; {rename}"
+            yield Conflict(Reason.BACKEND_REPLACED, section.place, why)
+    elif section or backend.name in enabled.text().replace(" ", "").split(","):
+        yield Conflict(Reason.BACKEND_REPLACED, (section or enabled).place, f"{backend.name} exists; {rename}")
+
+    label = backend.options["volume_backend_name"]
+    for name, other in current.backends.items():
+        if name != backend.name and other.options.get("volume_backend_name", Value()).text() == label:
+            why = f"{name} has the volume_backend_name {label}, so its volume types would use both backends; {rename}"
+            yield Conflict(Reason.BACKEND_NAME_SHARED, other.place, why)
+
+
+def _is_generated(name: str, value: Value) -> bool:
+    """Whether an earlier export added this option for its layout."""
+    marker = {"nfs_shares_config": "/moorage-", "rbd_secret_uuid": " else '' }}"}.get(name)
+    return marker is not None and isinstance(value.data, str) and marker in value.data
+
+
+def _storage(backend: VolumeBackend, current: Deployment) -> Iterator[Conflict]:
+    files = backend.storage
+    if not isinstance(files, CephFiles):
+        if (cluster := current.option("DEFAULT", "cluster")).text():
+            why = f"a clustered cinder-volume does not start the NFS backend {backend.name}; use a host outside it"
+            yield Conflict(Reason.NFS_IN_CLUSTER, cluster.place, why)
+        return
+
+    for keyring in current.keyrings:
+        if keyring.path.name == files.keyring_name and _KEY.findall(keyring.text) != _KEY.findall(files.keyring):
+            yield Conflict(
+                Reason.KEYRING_REPLACED,
+                keyring.label,
+                f"{backend.name} replaces {files.keyring_name}, which {'has' if keyring.text else 'may have'} another"
+                " key; set spec.rbd.clusterName to a new name",
+            )

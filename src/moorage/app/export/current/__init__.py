@@ -1,0 +1,1 @@
+"""Read the configuration that a deployment has before an export is installed."""

@@ -1,0 +1,82 @@
+"""The settings of a deployment that an export could replace, in one form for all tools."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from pathlib import PurePath
+from typing import NamedTuple
+
+from moorage.runtime.manifests import Note
+
+from .values import Value
+
+
+class Source(NamedTuple):
+    """A file, or an entry of a Secret or ConfigMap. `label` names it in messages."""
+
+    label: str
+    path: PurePath
+    text: str
+
+
+class Section(NamedTuple):
+    """The options of a domain or volume backend. They are empty if only its name is known."""
+
+    place: str
+    options: Mapping[str, Value]
+
+
+class Mount(NamedTuple):
+    place: str
+    path: str
+
+
+@dataclass(slots=True, repr=False)
+class Deployment:
+    """It is empty without `--current`."""
+
+    sources: list[Source] = field(default_factory=list)
+    sections: dict[str, dict[str, Value]] = field(default_factory=dict)
+    """Keystone's and Cinder's options. The ones that matter here have different names."""
+    variables: dict[str, Value] = field(default_factory=dict)
+    """Ansible's variables, or the fields of RHOSO's Keystone template."""
+    domains: dict[str, Section] = field(default_factory=dict)
+    backends: dict[str, Section] = field(default_factory=dict)
+    """By lowercase name, as oslo.config finds a section."""
+    keyrings: list[Source] = field(default_factory=list)
+    """The text is empty if the tool generates the file."""
+    apache: list[Source] = field(default_factory=list)
+    oidc: list[str] = field(default_factory=list)
+    """The places that configure mod_auth_openidc."""
+    mounts: list[Mount] = field(default_factory=list)
+    unchecked: set[Note] = field(default_factory=set)
+
+    def option(self, section: str, name: str) -> Value:
+        return self.sections.get(section, {}).get(name, Value())
+
+    def variable(self, name: str) -> Value:
+        return self.variables.get(name, Value())
+
+    def file(self, pattern: str) -> Source | None:
+        """Return the first file whose path ends with the glob pattern."""
+        return next((source for source in self.sources if source.path.match(pattern)), None)
+
+    def rbd_backends(self) -> list[Section]:
+        drivers = ((section, section.options.get("volume_driver", Value())) for section in self.backends.values())
+        return [section for section, driver in drivers if driver.text().endswith("RBDDriver")]
+
+    def add_options(self, section: str, place: str, options: Mapping[str, Value]) -> None:
+        merged = self.sections.setdefault(section, {})
+        merged.update(options)
+        if "volume_driver" in options:
+            self.backends[section.lower()] = Section(place, merged)
+
+    def add_default(self, section: str, name: str, text: str, place: str) -> None:
+        self.sections.setdefault(section, {}).setdefault(name, Value(text, place, unchecked=self.unchecked))
+
+    def add_backend_name(self, name: str, place: str) -> None:
+        self.backends.setdefault(name.lower(), Section(place, {}))
+
+    def add_generated_keyring(self, name: str, place: str) -> None:
+        self.keyrings.append(Source(place, PurePath(name), ""))

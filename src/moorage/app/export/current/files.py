@@ -1,0 +1,141 @@
+"""Find and parse a deployment's files. Errors never quote them, because they contain passwords."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path, PurePath
+from typing import Final, NoReturn
+
+from moorage.core import yamltext
+from moorage.core.errors import InputError
+from moorage.keystone.backend.render_inputs import HOST_DIRECTORY
+from moorage.keystone.importing import conf_file
+from moorage.runtime.manifests import Note, text_of
+
+from .deployment import Deployment, Section, Source
+from .values import Value
+
+MAX_CHARACTERS: Final = 1024 * 1024
+DOMAIN_FILE: Final = re.compile(r"keystone\.(.+)\.conf")
+CONF_SUFFIXES: Final = (".conf", ".keyring")
+_SERVICE_FILES: Final = (
+    "global.conf",
+    "keystone.conf",
+    "keystone.conf.d/*",
+    "cinder.conf",
+    "cinder.conf.d/*",
+    "cinder-volume.conf",
+    "backends.conf",
+)
+_UNUSED_FOLDER: Final = re.compile(rf"\..*|.*-available|{PurePath(HOST_DIRECTORY).name}")
+_KOLLA_INPUT: Final = re.compile(r"config|globals\.d|inventor.*|.*_vars")
+"""On a host that also runs services, the other folders of /etc/kolla hold generated files that only root can read."""
+_APACHE: Final = re.compile(r"(?im)^[ \t]*(<(VirtualHost|Location|IfModule)|(OIDC|Include|WSGI)[a-z]*[ \t]+[^\s=:])")
+_OIDC: Final = re.compile(r"(?im)^[ \t]*OIDC[a-z]+[ \t]")
+_COMMENT: Final = re.compile(r"(?m)^[ \t]*#.*")
+_JINJA_LINE: Final = re.compile(r"(?m)^[ \t]*\{[{%#].*")
+_ANSIBLE_TAG: Final = re.compile(r"(?<=\s)!(unsafe|vault)(?=\s)")
+_FIX: Final = "Correct it, or leave the file out of --current"
+
+
+def find(folder: Path, yaml_patterns: Sequence[str], out: Path) -> Iterator[Path]:
+    """Yield the configuration files below a folder, those in subfolders last, because they override the others."""
+    visited = {os.path.realpath(out)} - {os.path.realpath(folder)}
+    for parent, subfolders, names in os.walk(folder, onerror=_unreadable, followlinks=True):
+        if os.path.realpath(parent) in visited:
+            subfolders.clear()
+            continue
+        visited.add(os.path.realpath(parent))
+
+        used = sorted(name for name in subfolders if not _UNUSED_FOLDER.fullmatch(name))
+        subfolders[:] = filter(_KOLLA_INPUT.fullmatch, used) if "globals.yml" in names and "config" in used else used
+        for path in (Path(parent, name) for name in sorted(names)):
+            if path.suffix in CONF_SUFFIXES or any(map(path.absolute().match, yaml_patterns)):
+                yield path
+
+
+def _unreadable(error: OSError) -> NoReturn:
+    raise InputError(str(error.filename), f"cannot be read: {error.strerror}", "Give --current a readable copy")
+
+
+def read(path: Path) -> Source:
+    text = text_of(str(path))
+    if len(text) > MAX_CHARACTERS:
+        raise InputError(str(path), f"has more than {MAX_CHARACTERS} characters", "Leave it out of --current")
+    return Source(str(path), path.absolute(), text)
+
+
+def yaml_documents(deployment: Deployment, source: Source, *, ansible: bool) -> list[Value]:
+    """Ansible has its own tags, and lets a later key replace an earlier one."""
+    try:
+        if ansible:
+            documents = [yamltext.load(_ANSIBLE_TAG.sub("", source.text), [])]
+        else:
+            documents = list(yamltext.load_all(source.text))
+    except yamltext.Unreadable as error:
+        place = f"{source.label}:{error.line}:{error.column}" if error.line else source.label
+        raise InputError(place, error.why, _FIX) from None
+
+    if _text_size(documents) > 4 * MAX_CHARACTERS:
+        raise InputError(source.label, "is too large once its aliases are expanded", _FIX)
+    return [Value(document, source.label, unchecked=deployment.unchecked) for document in documents]
+
+
+def _text_size(data: object) -> int:
+    if isinstance(data, dict):
+        return sum(map(len, data)) + sum(map(_text_size, data.values()))
+    if isinstance(data, list):
+        return sum(map(_text_size, data))
+    return len(data) if isinstance(data, str) else 1
+
+
+def add_conf(deployment: Deployment, source: Source, *, named: bool = False) -> None:
+    """Add a file that is not YAML. Other services' files are ignored, unless the user `named` them."""
+    if source.path.suffix == ".keyring":
+        deployment.keyrings.append(source)
+    elif domain := DOMAIN_FILE.fullmatch(source.path.name):
+        deployment.domains[domain[1]] = Section(source.label, _sections(deployment, source).get("ldap", {}))
+    elif _APACHE.search(source.text):
+        add_apache(deployment, source)
+    elif any(map(source.path.match, _SERVICE_FILES)) or (named and not monitors(source)):
+        add_ini(deployment, source)
+
+
+def add_apache(deployment: Deployment, source: Source) -> None:
+    deployment.apache.append(source._replace(text=_COMMENT.sub("", source.text)))
+    if _OIDC.search(source.text):
+        deployment.oidc.append(source.label)
+
+
+def add_ini(deployment: Deployment, source: Source) -> None:
+    for name, options in _sections(deployment, source).items():
+        deployment.add_options(name, source.label, options)
+
+
+def monitors(source: Source) -> set[str]:
+    """Return the hosts in a Ceph file's `mon_host`."""
+    line = re.search(r"(?m)^[ \t]*mon[ _]host[ \t]*=(.*)", source.text)
+    addresses = re.split(r"[\s,;]+", re.sub(r"\bv[12]:", "", line[1]).strip()) if line else []
+    return {re.sub(r":\d+(/\d+)?\]?$", "", address).strip("[]") for address in addresses}
+
+
+def _sections(deployment: Deployment, source: Source) -> dict[str, dict[str, Value]]:
+    if source.text.startswith("$ANSIBLE_VAULT"):
+        deployment.unchecked.add(Note(source.label, "is encrypted, so check it for conflicts yourself"))
+        return {}
+
+    text, statements = _JINJA_LINE.subn("", source.text)
+    if statements:
+        deployment.unchecked.add(Note(source.label, "has Jinja statements, which were ignored"))
+    try:
+        settings = conf_file.parse(source.label, text.replace("{{ '{' }}", "{"))
+    except InputError as error:
+        raise InputError(error.what, error.why, _FIX) from None
+
+    sections: dict[str, dict[str, Value]] = {}
+    for (section, name), setting in settings.items():
+        value = Value(setting.value, setting.place(source.label), unchecked=deployment.unchecked)
+        sections.setdefault(section, {})[name] = value
+    return sections

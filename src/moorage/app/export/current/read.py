@@ -1,0 +1,74 @@
+"""Build a `Deployment` from the paths of `--current`."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from moorage.core.errors import InputError
+from moorage.keystone.service.conf import DEFAULT_METHODS
+
+from . import ansible, files, kubernetes
+from .deployment import Deployment
+from .values import Value
+
+
+class _Tool(NamedTuple):
+    add: Callable[[Deployment, Sequence[Value]], None]
+    yaml_patterns: tuple[str, ...]
+    """The YAML files to read in a folder."""
+    expected: str
+
+
+def _add_plain(deployment: Deployment, documents: Sequence[Value]) -> None:
+    if documents:
+        raise InputError(documents[0].file, "is YAML, which the plain layout does not use", "Name a tool with --layout")
+    if main := deployment.file("keystone.conf"):
+        deployment.add_default("auth", "methods", ",".join(DEFAULT_METHODS), main.label)
+
+
+_ANY_YAML: Final = ("*.yaml", "*.yml", "*.json")
+_INVENTORY: Final = ("*_vars/*.y*ml", "*_vars/*/*.y*ml")
+_TOOLS: Final = {
+    "plain": _Tool(_add_plain, (), "the configuration of Keystone, Apache, Cinder or Ceph"),
+    "kolla-ansible": _Tool(ansible.add_kolla, ("globals.yml", "globals.d/*.y*ml", *_INVENTORY), "/etc/kolla"),
+    "openstack-ansible": _Tool(
+        ansible.add_openstack_ansible,
+        ("user_*.yml", "openstack_user_config.yml", "conf.d/*.yml", *_INVENTORY),
+        "/etc/openstack_deploy",
+    ),
+    "openstack-helm": _Tool(kubernetes.add_helm, _ANY_YAML, "the releases' values"),
+    "rhoso": _Tool(kubernetes.add_rhoso, _ANY_YAML, "the OpenStackControlPlane's manifest"),
+}
+
+
+def read_deployment(paths: Sequence[Path], layout: str, out: Path) -> Deployment:
+    """Read the files and folders, except the export's own folder `out`, or raise InputError."""
+    deployment = Deployment()
+    if not paths:
+        return deployment
+
+    tool = _TOOLS[layout]
+    documents: list[Value] = []
+    for path in (file for given in paths for file in _files_in(given, tool, out)):
+        source = files.read(path)
+        deployment.sources.append(source)
+        if any(map(path.match, _ANY_YAML)) or (tool.yaml_patterns and path.suffix not in files.CONF_SUFFIXES):
+            documents += files.yaml_documents(deployment, source, ansible=layout.endswith("-ansible"))
+        else:
+            files.add_conf(deployment, source, named=path in paths)
+
+    # Ansible's inventory variables have the lowest precedence.
+    documents.sort(key=lambda document: not any(map(Path(document.file).match, _INVENTORY)))
+    tool.add(deployment, documents)
+    return deployment
+
+
+def _files_in(path: Path, tool: _Tool, out: Path) -> list[Path]:
+    if not os.path.isdir(path):
+        return [path]
+    if found := list(files.find(path, tool.yaml_patterns, out)):
+        return found
+    raise InputError(str(path), "contains no configuration for this --layout", f"Give --current {tool.expected}")

@@ -1,0 +1,220 @@
+"""The Cinder part of the layout for kolla-ansible."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import PurePath
+from typing import Final
+
+from moorage.cinder.ceph import keyring_name
+from moorage.cinder.export import CephFiles, VolumeBackend
+from moorage.core.meta import JsonObject
+from moorage.render.ini import encode, render_ini
+
+from . import volume_parts
+from .current.deployment import Deployment, Source
+from .current.files import monitors
+from .current.values import Value
+from .kolla_files import CONFIG, copied, jinja_literal, merged, require_release
+from .manifests import to_yaml
+from .model import Conflict, File, Output, Step
+from .reasons import Reason
+
+_DEFAULT_CEPH_BACKEND: Final = {
+    "name": "{{ cinder_backend_ceph_name }}",
+    "enabled": True,
+    "cluster": "{{ ceph_cluster | default('ceph') }}",
+    "user": "{{ ceph_cinder_user }}",
+    "pool": "{{ ceph_cinder_pool_name }}",
+}
+_ENABLED_BACKENDS: Final = (
+    "{{ (cinder_backends + cinder_ceph_backends + moorage_cinder_backends)"
+    " | selectattr('enabled', 'equalto', true) | list }}"
+)
+_CEPH_SWITCHES: Final = (
+    "glance_backend_ceph",
+    "gnocchi_backend_storage",
+    "nova_backend",
+    "nova_backend_ceph",
+    "enable_manila_backend_cephfs_native",
+    "enable_manila_backend_cephfs_nfs",
+)
+
+
+def layout(backends: Sequence[VolumeBackend], current: Deployment) -> Output:
+    for backend in backends:
+        yield from _quoted_values(backend)
+    yield merged("cinder/cinder-volume.conf", b"\n".join(map(_section, backends)), current)
+
+    if _has_ceph(current) is None:
+        yield Step(
+            "If globals.yml does not set a list of add-to-globals.yml yet, start from kolla-ansible's default for it."
+            " Otherwise the list replaces built-in backends such as lvm-1, nfs-1 and rbd-1."
+        )
+    if not current.variables or current.variable("enable_cinder_backend_lvm").is_true():
+        yield Step(
+            "If LVM is the only backend so far, check any inventory group cinder-volume-multiple: it takes over."
+        )
+
+    pools = volume_parts.pools(backends)
+    if pools:
+        yield from _ceph_files(backends, current)
+        yield from _first_ceph_output(pools, current)
+        yield from _other_users(pools, current)
+    if len(pools) < len(backends):
+        yield Step(
+            "From kolla-ansible 23, unless enable_cinder_backend_nfs is on, set [libvirt] nfs_mount_point_base ="
+            f" /var/lib/nova-mnt in {CONFIG}/nova/nova-compute.conf. Otherwise libvirt cannot see NFS volumes."
+        )
+
+
+def variables(backends: Sequence[VolumeBackend], current: Deployment) -> JsonObject:
+    """Return the entries for globals.yml. A list that the cloud is known not to set also keeps its default."""
+    shares = []
+    pools = []
+    for backend in backends:
+        entry: JsonObject = {"name": backend.name, "enabled": True}
+        if isinstance(backend.storage, CephFiles):
+            rbd = backend.storage.rbd
+            pools.append(entry | {"cluster": rbd.cluster_name, "user": rbd.user, "pool": rbd.pool})
+        else:
+            shares.append(entry)
+
+    found: JsonObject = {}
+    if pools:
+        if _has_ceph(current) and not current.variable("cinder_ceph_backends").is_set:
+            pools.insert(0, _DEFAULT_CEPH_BACKEND)
+        found |= {"cinder_backend_ceph": True, "cinder_ceph_backends": pools}
+        if _has_ceph(current) is False:
+            found |= _first_ceph_variables(volume_parts.pools(backends)[0], current)
+    if shares:
+        found |= {"enable_shared_var_lib_nova_mnt": True, **_share_variables(shares, current)}
+    return found
+
+
+def _share_variables(shares: list[JsonObject], current: Deployment) -> JsonObject:
+    if current.variable("cinder_enabled_backends").data not in (None, _ENABLED_BACKENDS):
+        return {"cinder_enabled_backends": shares}
+    if not current.variables or current.variable("cinder_backends").is_set:
+        return {"cinder_backends": shares}
+    # The default of cinder_backends differs between releases, so it cannot be repeated here.
+    return {"moorage_cinder_backends": shares, "cinder_enabled_backends": _ENABLED_BACKENDS}
+
+
+def _section(backend: VolumeBackend) -> bytes:
+    if not isinstance(backend.storage, CephFiles):
+        options = volume_parts.container_options(backend) | volume_parts.NAS_INSECURE
+        return jinja_literal(render_ini({backend.name: options}))
+
+    section = jinja_literal(render_ini({backend.name: backend.options}))
+    if "rbd_secret_uuid" in backend.options:
+        return section
+    uuid = volume_parts.secret_uuid(backend.storage, "cinder_rbd_secret_uuid", "ceph_cluster", "ceph_cinder_user")
+    return section + f"rbd_secret_uuid = {uuid}\n".encode()
+
+
+def _quoted_values(backend: VolumeBackend) -> Output:
+    for option, value in backend.options.items():
+        if encode(value) != value.replace("$", r"\$"):
+            why = "kolla-ansible drops quotes and spaces around a value when it merges files; remove them"
+            yield backend.refusal(f"{volume_parts.field_of(option)}: {why}")
+
+
+def _ceph_files(backends: Sequence[VolumeBackend], current: Deployment) -> Output:
+    clusters: dict[str, tuple[str, str]] = {}
+    for backend in backends:
+        files = backend.storage
+        if not isinstance(files, CephFiles):
+            continue
+        owner, config = clusters.setdefault(files.rbd.cluster_name, (backend.name, files.config))
+        if config != files.config:
+            yield backend.refusal(
+                f"spec.rbd.clusterName: kolla-ansible has one file for each cluster name, and backend {owner} has other"
+                " monitors; list the same ones, or give each Ceph cluster its own name"
+            )
+        for folder in ("cinder/cinder-volume", "cinder/cinder-backup", "nova"):
+            yield copied(f"{folder}/{files.keyring_name}", files.keyring, secret=True)
+
+    for cluster, (_, config) in clusters.items():
+        yield from _cluster_file(cluster, config, current)
+
+
+def _cluster_file(cluster: str, config: str, current: Deployment) -> Output:
+    name = f"cinder/{cluster}.conf"
+    existing = current.file(name) or current.file(f"cinder/cinder-volume/{cluster}.conf")
+    if existing and existing.text != config:
+        if monitors(existing) & monitors(Source(name, PurePath(name), config)):
+            yield Step(f"Keep {existing.label}, and check that its mon_host is up to date.")
+            return
+        why = f"the cloud's cluster {cluster} has other monitors; set spec.rbd.clusterName to a new name"
+        yield Conflict(Reason.CEPH_CLUSTER_DIFFERS, existing.label, why)
+
+    instruction = (
+        f"Copy to {CONFIG}/{name}. If the cloud has a cluster named {cluster}, keep its file, and make sure that it"
+        " is the same cluster."
+    )
+    yield File(f"config/{name}", config.encode(), instruction)
+
+
+def _has_ceph(current: Deployment) -> bool | None:
+    """Whether Cinder already uses Ceph, or None if that is unknown."""
+    switch = current.variable("cinder_backend_ceph")
+    if switch.is_set:
+        return None if switch.is_unresolved() else switch.is_true()
+
+    # The switch may be in a file that was not given, such as the inventory.
+    unseen = not current.variables or not current.file("globals.yml") or current.file("cinder-volume/*.keyring")
+    return None if unseen else False
+
+
+def _other_ceph_user(current: Deployment) -> Value | None:
+    """Return a variable that may put another service on Ceph, so that `ceph_cluster` must not change."""
+    for switch in map(current.variable, _CEPH_SWITCHES):
+        if switch.is_true() or switch.is_unresolved() or switch.text() in ("rbd", "ceph"):
+            return switch
+    return None
+
+
+def _first_ceph_variables(first: CephFiles, current: Deployment) -> JsonObject:
+    """With cinder_backend_ceph, the roles need a keyring for Nova, and one for backups whatever their driver."""
+    rbd = first.rbd
+    backup = {"cluster": rbd.cluster_name, "user": rbd.user, "pool": "{{ ceph_cinder_backup_pool_name }}"}
+    shared = {} if _other_ceph_user(current) else {"ceph_cluster": rbd.cluster_name, "ceph_cinder_user": rbd.user}
+    return {"cinder_backup_ceph_backend": backup, **shared}
+
+
+def _first_ceph_output(pools: Sequence[CephFiles], current: Deployment) -> Output:
+    if _has_ceph(current):
+        return
+
+    if _has_ceph(current) is None:
+        instruction = "Merge into globals.yml only if no service of the cloud uses Ceph yet."
+        file = File(
+            "first-ceph-globals.yml", to_yaml(instruction, _first_ceph_variables(pools[0], current)), instruction
+        )
+        yield file
+        yield Step(
+            f"If the cloud has no Ceph yet, leave rbd-1 out of cinder_ceph_backends and merge {file.path}, or the cinder"
+            " and nova-cell roles fail. If only other services use Ceph, export again with --current."
+        )
+    elif other := _other_ceph_user(current):
+        cluster = current.variable("ceph_cluster").text("ceph")
+        name = keyring_name(cluster, current.variable("ceph_cinder_user").text("cinder"))
+        exported = {pool.keyring_name for pool in pools}
+        if name not in exported and not current.file(f"nova/{name}") and not current.file(f"nova/*/{name}"):
+            why = f"once Cinder uses Ceph, the nova-cell role fails without {CONFIG}/nova/{name}; add that file"
+            yield Conflict(Reason.NOVA_KEYRING_MISSING, other.place, why)
+    yield Step("With Ceph and several cinder-volume hosts, the prechecks need a cinder_coordination_backend.")
+
+
+def _other_users(pools: Sequence[CephFiles], current: Deployment) -> Output:
+    """Before 2025.1, the roles name every keyring after ceph_cinder_user and ceph_cinder_backup_user."""
+    feature = "a first Ceph backend, or one with another user than ceph_cinder_user,"
+    user = current.variable("ceph_cinder_user").text("cinder")
+    if not _has_ceph(current) or any(pool.rbd.user != user for pool in pools):
+        yield from require_release(current, "2025.1", feature)
+        yield Step(f"Check the release: {feature} needs kolla-ansible 20 (2025.1) or later.")
+    yield Step(
+        "kolla-ansible defines one libvirt secret for volumes, cinder_rbd_secret_uuid. Only a backend with the"
+        " ceph_cluster and ceph_cinder_user of globals.yml, and no spec.rbd.secretUUID, uses it. Others need their own."
+    )

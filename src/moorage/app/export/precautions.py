@@ -1,0 +1,64 @@
+"""The first steps of every export, which say what it replaces. `--current` may be incomplete, so it removes none."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from moorage.cinder.export import CephFiles, VolumeBackend
+from moorage.keystone.backend.federation.sidecar import REDIRECT_PATH
+from moorage.keystone.export import Identity
+
+from .model import Cloud, Step
+
+_OIDC_SETTINGS: Final = {
+    "plain": "Keystone's <VirtualHost>",
+    "kolla-ansible": "keystone_identity_providers",
+    "openstack-ansible": "keystone_sp",
+    "openstack-helm": "conf.wsgi_keystone",
+    "rhoso": "the Secret of httpdCustomization",
+}
+_CLUSTER_SETTING: Final = {"kolla-ansible": "cinder_cluster_name", "openstack-ansible": "cinder_active_active_cluster"}
+
+
+def steps(cloud: Cloud, layout: str) -> Iterator[Step]:
+    if (cloud.identity or cloud.volumes) and not cloud.current.sources:
+        yield Step("To check for conflicts before you install anything, export again with --current.")
+    if cloud.identity:
+        yield from _identity(cloud.identity, layout)
+    if cloud.volumes:
+        yield from _volumes(cloud.volumes, layout)
+
+
+def _identity(identity: Identity, layout: str) -> Iterator[Step]:
+    if names := ", ".join(domain.name for domain in identity.domains):
+        yield Step(f"Back up any current LDAP settings of these domains, because the export replaces them: {names}.")
+    if identity.has_oidc:
+        yield Step(
+            f"If the cloud already has OIDC providers in {_OIDC_SETTINGS[layout]}, declare them as backends and remove"
+            " their OIDC* directives and <Location> blocks first. The export replaces those settings, and Apache does"
+            " not start with OIDCProviderMetadataURL beside it."
+        )
+        yield Step(
+            "If you remove such providers, the login path /v3/auth/OS-FEDERATION/websso/openid stops working. Point"
+            " dashboards at each provider's own path, as the exported Horizon settings do, and register the redirect"
+            f" URI {identity.keystone.public_base}{REDIRECT_PATH} at each provider."
+        )
+    if identity.federation:
+        settings = identity.federation.settings
+        options = ", ".join(f"[{section}] {name}" for section in sorted(settings) for name in settings[section])
+        yield Step(f"Compare these Keystone options with the cloud's, because the export replaces them: {options}.")
+
+
+def _volumes(backends: Sequence[VolumeBackend], layout: str) -> Iterator[Step]:
+    names = ", ".join(backend.name for backend in backends)
+    yield Step(f"Check that no other Cinder backend has one of these names, because the export replaces it: {names}.")
+
+    for name in sorted({item.storage.keyring_name for item in backends if isinstance(item.storage, CephFiles)}):
+        yield Step(f"If the cloud already has {name} with another key, set spec.rbd.clusterName and export again.")
+
+    if shares := ", ".join(item.name for item in backends if not isinstance(item.storage, CephFiles)):
+        yield Step(
+            f"Enable {shares} only on a cinder-volume host without {_CLUSTER_SETTING.get(layout, '[DEFAULT] cluster')}."
+            " The NFS driver does not support active-active, and does not start in a cluster."
+        )

@@ -1,0 +1,22 @@
+"""The kinds of conflict between an export and a deployment's current configuration."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+
+
+class Reason(StrEnum):
+    AUTH_METHODS_CHANGED = "AuthMethodsChanged"
+    BACKEND_NAME_SHARED = "BackendNameShared"
+    BACKEND_REPLACED = "BackendReplaced"
+    CALLBACK_REPLACED = "CallbackReplaced"
+    CEPH_CLUSTER_DIFFERS = "CephClusterDiffers"
+    DOMAIN_REPLACED = "DomainReplaced"
+    DOMAINS_IGNORED = "DomainsIgnored"
+    KEYRING_REPLACED = "KeyringReplaced"
+    LOGIN_PATH_REPLACED = "LoginPathReplaced"
+    MOUNT_PATH_IN_USE = "MountPathInUse"
+    NFS_IN_CLUSTER = "NFSInCluster"
+    NOVA_KEYRING_MISSING = "NovaKeyringMissing"
+    OIDC_REPLACED = "OIDCReplaced"
+    SETTING_INCOMPATIBLE = "SettingIncompatible"
