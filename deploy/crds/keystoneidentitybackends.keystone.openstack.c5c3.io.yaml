@@ -82,7 +82,7 @@ spec:
                     - Manage
                     - Adopt
                     description: Manage creates the domain and repairs its drift; Adopt attaches to an existing domain and
-                      never changes it. Immutable.
+                      never changes it, except for an ownership tag with domainConfig API. Immutable.
                     x-kubernetes-validations:
                     - rule: self == oldSelf
                       message: domain.mode is immutable
@@ -818,6 +818,16 @@ spec:
                   message: an option name may have at most 256 characters, a value at most 1024
                 example:
                   page_size: '1000'
+              onDelete:
+                type: string
+                enum:
+                - Delete
+                - Release
+                - Restore
+                description: What happens to the LDAP configuration or identity provider when this resource is deleted. Delete
+                  stops its logins. Release leaves the settings in effect. Restore first returns to the settings saved at
+                  adoption. Release and Restore need an ExternalKeystone, where Release is the default for adopted settings.
+                  Otherwise the default is Delete.
             required:
             - keystoneRef
             - domain
@@ -986,6 +996,51 @@ spec:
                     - message
                     - attempts
                     - retryAt
+              adoption:
+                type: object
+                description: Present if the backend adopts settings that were already in use.
+                properties:
+                  provider:
+                    type: object
+                    description: The identity provider of an OIDC or SAML backend.
+                    properties:
+                      name:
+                        type: string
+                        description: Id of the identity provider.
+                      protocol:
+                        type: string
+                        description: Id of the declared protocol.
+                      mapping:
+                        type: string
+                        description: Id of that protocol's mapping; absent if the protocol did not exist.
+                      remoteIDAttribute:
+                        type: string
+                        description: That protocol's remote ID attribute.
+                      remoteIDs:
+                        type: array
+                        items:
+                          type: string
+                        description: All remote IDs of the provider.
+                        x-kubernetes-list-type: atomic
+                        default: []
+                      declaredRemoteID:
+                        type: string
+                        description: The issuer or entity ID that the backend declared.
+                      laterRemoteIDs:
+                        type: array
+                        items:
+                          type: string
+                        description: Remote IDs that edits of the backend have added since.
+                        x-kubernetes-list-type: atomic
+                    required:
+                    - name
+                    - protocol
+                    - declaredRemoteID
+                  original:
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                    description: The LDAP configuration without its password, or the mapping rules, in the format of Keystone's
+                      API.
               accepted:
                 type: object
                 description: The settings from which Keystone has derived user and group IDs.
@@ -1035,6 +1090,12 @@ spec:
                           description: Ids of its protocols.
                           x-kubernetes-list-type: atomic
                           default: []
+                        otherProtocols:
+                          type: array
+                          items:
+                            type: string
+                          description: Protocols that this backend never declared. They keep the provider from being deleted.
+                          x-kubernetes-list-type: atomic
                       required:
                       - name
                       - mapping

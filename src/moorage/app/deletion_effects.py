@@ -8,7 +8,7 @@ from typing import Final
 
 from moorage.app.cluster import label_of
 from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of, owners_of
-from moorage.keystone.backend.reference import is_external
+from moorage.keystone.backend.adoption.preview import deletion_effects
 from moorage.keystone.service.retention import RETAINED, corrections, retention_of
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
@@ -24,7 +24,8 @@ _BY_POLICY: Final = {
     "DelegatableService": "the client in the delegation service, and with it every grant to that client",
 }
 _ALWAYS_KEPT: Final = {
-    "ExternalKeystone": "the cloud and the files installed there; it waits for its backends, and its Secrets are deleted",
+    "ExternalKeystone": "the cloud and the files installed there; it waits for its backends, "
+    "and its Secrets are deleted unless they have files of released backends",
     "Cinder": "its database and all volumes",
     "CinderBackend": "its volumes, which cannot be managed until the backend is attached again",
     "CinderBackupBackend": "its backups, which cannot be restored until it is attached again",
@@ -55,15 +56,7 @@ def _of_spec(obj: JsonObject) -> Iterator[str]:
     elif kind == "PocketIDInstance" and value_at(obj, "spec", "external") is None:
         yield f"{verb} its encryption key, and any volume that Moorage created"
     elif kind == "KeystoneIdentityBackend":
-        if text_at(obj, "spec", "type") != "LDAP":
-            yield "deletes its identity provider, with the users who have logged in through it"
-        elif value_at(obj, "status", "domainConfig", "domainID"):
-            yield "deletes its LDAP configuration from Keystone's database, which stops its users' logins"
-        elif is_external(obj):
-            yield "keeps any LDAP configuration or domain file that the cloud has, so its users can still log in"
-        name, mode, policy = (text_at(obj, "spec", "domain", field) for field in ("name", "mode", "deletionPolicy"))
-        verb = "deletes" if policy == "Delete" and mode != "Adopt" else "keeps"
-        yield f'{verb} domain "{name}", with its projects and role assignments'
+        yield from deletion_effects(obj)
 
 
 def _of_keystone(keystone: JsonObject, data: dict[tuple[ResourceType, str], JsonObject]) -> Iterator[str]:

@@ -18,6 +18,21 @@ from . import folders
 from .snapshots import OWNED_DOMAIN, UID, serialized, snapshot
 
 CASES = folders.cases("decide")
+ADOPTION_ONLY = {
+    (type_, reason)
+    for reason, types in {
+        "Adopting": ("ConfigProjected", "FederationObjectsReady", "MappingsReady", "Ready"),
+        "ChangeHeldBack": ("DomainReady", "FederationObjectsReady", "MappingsReady"),
+        "OwnedByAnotherBackend": ("ConfigProjected", "FederationObjectsReady", "Ready"),
+        "IdentityProviderNotFound": ("FederationObjectsReady", "MappingsReady"),
+        "AdoptedProviderDisabled": ("FederationObjectsReady",),
+        "DomainRenamed": ("Ready",),
+        "ReleaseFailed": ("Ready",),
+        "RestoreRefused": ("Ready",),
+    }.items()
+    for type_ in types
+}
+"""Covered in tests/keystone/external, because they need several reconciles."""
 EXTERNAL_ONLY = {
     ("DomainReady", "DomainHasUsers"),
     ("DomainReady", "WaitingForDirectory"),
@@ -69,7 +84,7 @@ def test_every_reason_is_declared_and_covered_by_a_case() -> None:
     probe_only = {"AddressUnreachable", "TLSFailed", "BaseDNNotFound", "SearchFailed"}
     runtime_only = {"TargetClusterUnavailable"}  # set before decide runs; see tests/keystone/test_target_cluster.py
     unshown = {pair for pair in declared - reported if pair[1] not in probe_only | runtime_only}
-    assert unshown == EXTERNAL_ONLY
+    assert unshown == EXTERNAL_ONLY | ADOPTION_ONLY
     events = {event.reason for _, item in _reports() for event in item.events}  # type: ignore[attr-defined]
     assert events <= set(EVENTS)
 

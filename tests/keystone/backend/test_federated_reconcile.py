@@ -568,7 +568,8 @@ async def test_adopted_provider_is_disabled_until_the_rollout(env: Harness) -> N
         "description": "",
     }
     found.mappings["acme-mapping"] = {"id": "acme-mapping", "rules": [{"remote": [{"type": "X"}], "local": []}]}
-    found.mappings["other"] = {"id": "other", "rules": RULES}
+    rules = [{"remote": [{"type": "OIDC-preferred_username"}], "local": [{"user": {"name": "{0}"}}]}]
+    found.mappings["other"] = {"id": "other", "rules": rules}
     found.protocols["acme", "openid"] = {"id": "openid", "mapping_id": "other", "remote_id_attribute": None}
     await env.oidc(domain={"name": "corp", "mode": "Adopt"})
     await settle(env)

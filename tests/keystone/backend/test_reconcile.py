@@ -106,7 +106,7 @@ async def test_domain_drift_is_repaired_with_one_patch(env: Harness) -> None:
     assert [body for _, _, body in env.stub.writes()] == [
         {"domain": {"name": "corp", "description": "ours", "enabled": True}}
     ]
-    assert [event.reason for event in events if event.type == "Normal"] == ["DomainUpdated"]
+    assert [event.type for event in events if event.reason == "DomainUpdated"] == ["Warning"]
 
 
 async def test_ineffective_patch_fails_the_reconcile(env: Harness) -> None:

@@ -149,3 +149,17 @@ async def test_steady_reconcile_does_not_list_identity_providers(env: Harness) -
     await settle(env)
     assert conditions(await env.stored())["Ready"] == "True/AllReady"
     assert not [path for _, path, _ in env.stub.requests if path.endswith("/identity_providers")]
+
+
+async def test_adoption_that_changes_user_ids_is_held(env: Harness) -> None:
+    provider(env, "acme", env.stub.add("corp")["id"], ISSUER)
+    rules = [{"remote": [{"type": "OIDC-email"}], "local": [{"user": {"name": "{0}"}}]}]
+    env.stub.federated.mappings["old"] = {"id": "old", "rules": rules}
+    protocol(env, "acme", "openid", "old")
+    await env.oidc(domain={"name": "corp", "mode": "Adopt"})
+    await adopt(env)
+
+    await settle(env)
+
+    assert conditions(await env.stored())["FederationObjectsReady"] == "False/ChangeHeldBack"
+    assert env.stub.writes() == []

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import re
 from collections.abc import Callable
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, field
@@ -73,7 +74,7 @@ class Harness:
         declared = {"keystoneRef": REFERENCE, "domain": {"name": name}, "type": "LDAP", "ldap": ldap}
         await self.create(BACKENDS, name, metadata={"annotations": annotations or {}}, spec=merge_patch(declared, spec))
 
-    async def add_oidc(self, name="acme", **spec):
+    async def add_oidc(self, name="acme", annotations=None, **spec):
         issuer = "https://idp.example.org/realms/acme"
         endpoints = {item: f"{issuer}/{item}" for item in ("authorizationEndpoint", "tokenEndpoint", "jwksURI")}
         oidc = {"issuer": issuer, "clientID": "keystone", "clientSecretRef": {"name": "client"}, "endpoints": endpoints}
@@ -86,7 +87,7 @@ class Harness:
             "mappings": [{"remote": [{"type": "OIDC-sub"}], "local": [{"user": {"name": "{0}"}, "group": group}]}],
             "groups": [{"name": "staff", "roleAssignments": [{"role": "member", "domain": True}]}],
         }
-        await self.create(BACKENDS, name, spec=merge_patch(declared, spec))
+        await self.create(BACKENDS, name, metadata={"annotations": annotations or {}}, spec=merge_patch(declared, spec))
 
     async def edit(self, name="corp", resource=BACKENDS, annotations=None, **spec):
         patch = {"metadata": {"annotations": annotations or {}}, "spec": spec}
@@ -105,6 +106,12 @@ class Harness:
 
     async def reason(self, type_, name="corp", resource=BACKENDS):
         return (await self.condition(type_, name, resource))["reason"]
+
+    async def follow_advice(self, annotation, name="corp"):
+        """Set the annotation to the value that a condition suggests, and converge."""
+        conditions = (await self.get(name))["status"]["conditions"]
+        await self.edit(name, annotations={annotation: re.search(rf"{annotation}=([\w-]+)", repr(conditions))[1]})
+        await self.converge()
 
     async def files(self, name="cloud-domains"):
         return secret_data(await self.get(name, SECRETS))
@@ -161,7 +168,8 @@ async def stub_harness(folder):
     def probe(target):
         if target.password.reveal() != cloud.bind_password:
             return ProbeResult("False", "BindFailed", "invalid credentials", Impact.REJECTED)
-        return ProbeResult("True", "DirectoryAnswers", "bind works", user=USER)
+        ids = (USER if target.id_attribute == "uid" else "another",)
+        return ProbeResult("True", "DirectoryAnswers", "bind works", user=USER, user_ids=ids)
 
     async with StubCloud() as cloud, harness(folder, cloud.url, cloud=cloud, probe=probe) as env:
         cloud.federated.role("member")

@@ -37,6 +37,8 @@ class StubCloud(StubKeystone):
             *super().routes(),
             web.get(config, self._get_config),
             web.put(config, self._put_config),
+            web.patch(config, self._patch_config),
+            web.delete(config + "/{section}/{option}", self._delete_option),
             web.delete(config, self._delete_config),
             web.get("/v3/users", self._list_users),
             web.get("/v3/auth/OS-FEDERATION/{path:.*}", self._websso),
@@ -64,6 +66,16 @@ class StubCloud(StubKeystone):
         self.configs[request.match_info["id"]] = (await request.json())["config"]
         return web.json_response({}, status=201)
 
+    async def _patch_config(self, request):
+        for section, options in (await request.json())["config"].items():
+            self.configs[request.match_info["id"]][section].update(options)
+        return web.json_response({})
+
+    async def _delete_option(self, request):
+        path = request.match_info
+        del self.configs[path["id"]][path["section"]][path["option"]]
+        return web.Response(status=204)
+
     async def _delete_config(self, request):
         self.configs.pop(request.match_info["id"], None)
         return web.Response(status=204)
@@ -78,5 +90,5 @@ class StubCloud(StubKeystone):
             self.failed_binds += UNREACHABLE_URL not in ldap["url"]
             return error(500, "An unexpected error prevented the server from fulfilling your request.")
         else:
-            users = [{"id": hashlib.sha256(USER.encode()).hexdigest(), "name": USER}]
+            users = [{"id": hashlib.sha256(f"{domain}user{USER}".encode()).hexdigest(), "name": USER}]
         return web.json_response({"users": [u for u in users if request.query.get("name") in (None, u["name"])]})

@@ -231,6 +231,9 @@ async def test_adoption_must_keep_user_ids(env):
 
     await env.edit(ldap={"users": {"idAttribute": "cn"}})
     await env.converge()
+    assert "idAttribute" not in (await env.condition("ConfigProjected"))["message"]
+
+    await env.follow_advice(FORCE_ROLLOUT)
     assert await env.reason("Ready") == "AllReady"
     assert options(env)["url"] == "ldap://directory.test"
 
@@ -238,8 +241,9 @@ async def test_adoption_must_keep_user_ids(env):
 async def test_failed_adoption_leaves_the_configuration(env):
     env.cloud.configs[env.cloud.add("corp")["id"]] = FOREIGN
     ldap = {"url": UNREACHABLE_URL, "users": {"idAttribute": "cn"}}
-    await env.add_ldap(domain=ADOPT, annotations={ADOPT_CONFIG: "true"}, ldap=ldap)
+    await env.add_ldap(domain=ADOPT, annotations={ADOPT_CONFIG: "true"}, ldap=ldap, onDelete="Delete")
     await env.converge()
+    await env.follow_advice(FORCE_ROLLOUT)
     await env.delete()
     await env.converge()
     assert list(env.cloud.configs.values()) == [FOREIGN]

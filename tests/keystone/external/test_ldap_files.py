@@ -113,3 +113,22 @@ async def test_domain_is_deleted_after_its_file(env, published):
     env.cloud.files.clear()
     await env.converge()
     assert (await env.get(), list(env.cloud.domains)) == (None, ["default"])
+
+
+async def test_adopted_file_keeps_user_ids_and_is_released(env):
+    env.cloud.add("corp")
+    env.cloud.files["corp"] = {"url": "ldap://directory.test", "password": env.cloud.bind_password}
+    await env.add_ldap(domain={"mode": "Adopt"}, ldap={"users": {"idAttribute": "mail"}})
+    await env.converge()
+    assert await env.reason("DomainReady") == "ChangeHeldBack"
+    assert await env.files() == {}
+
+    await env.edit(ldap={"users": {"idAttribute": "uid"}})
+    await env.converge()
+    assert await env.reason("Ready") == "AllReady"
+
+    await env.delete()
+    await env.converge()
+    assert (await env.get(), list(await env.files())) == (None, [FILE])
+    assert not (await env.get("cloud-domains", SECRETS))["metadata"].get("ownerReferences")
+    assert env.cloud.writes() == []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator
 from contextlib import suppress
 from itertools import chain
@@ -16,6 +17,7 @@ from moorage.core.meta import JsonObject, ResourceType
 from moorage.keystone.types.backend import (
     ADOPT,
     KIND,
+    RECLAIM,
     ROLLOVER,
     STAGE,
     SWITCH,
@@ -41,6 +43,7 @@ from .saml import variant as saml
 
 _PAGING_FIXED: Final = 30
 """First major version of Keystone that reads every page of an LDAP search."""
+_UIDS: Final = re.compile(r"[0-9a-f-]{32,36}(,[0-9a-f-]{32,36})*")
 _LOOPBACK: Final = frozenset({"localhost", "127.0.0.1", "::1"})
 
 
@@ -109,6 +112,8 @@ def _findings(obj: JsonObject, review: Review) -> Iterator[Finding]:
     backend = KIND.parse(obj)
     return chain(
         _check_schema_rules(backend.spec),
+        _check_on_delete(backend.spec, review.parent),
+        _reclaim_warnings(backend),
         ldap.check(backend.spec),
         _check_external_ldap(backend.spec, review.parent),
         oidc.check(backend, creating=review.operation == "CREATE"),
@@ -148,6 +153,29 @@ def _check_schema_rules(spec: Spec) -> Iterator[Finding]:
         yield forbidden(f"spec.{field}", f"{field} are only supported on federation backends")
     if spec.type != "LDAP" and spec.extra_options:
         yield forbidden("spec.extraOptions", "extraOptions are only supported on type LDAP")
+
+
+def _check_on_delete(spec: Spec, keystone: JsonObject | None) -> Iterator[FieldError]:
+    if spec.on_delete in (None, "Delete"):
+        return
+
+    if not spec.keystone_ref.is_external:
+        why = "needs an ExternalKeystone, because a deployed Keystone serves only declared backends: remove the field"
+    elif spec.domain.mode == "Manage" and spec.domain.deletion_policy == "Delete":
+        why = "logins cannot outlive their domain: set spec.domain.deletionPolicy to Retain"
+    elif spec.on_delete == "Restore" and spec.ldap and keystone and text_at(keystone, "spec", "domainConfig") != "API":
+        why = "with domainConfig Files, Moorage never sees the original: use Release, and install your own file again"
+    else:
+        return
+    yield invalid("spec.onDelete", spec.on_delete, why)
+
+
+def _reclaim_warnings(backend: KeystoneIdentityBackend) -> Iterator[str]:
+    value = (backend.metadata.annotations or {}).get(RECLAIM)
+    if value is not None and not backend.spec.keystone_ref.is_external:
+        yield f"metadata.annotations[{RECLAIM}]: has no effect without an ExternalKeystone"
+    elif value is not None and not _UIDS.fullmatch(value):
+        yield f"metadata.annotations[{RECLAIM}]: has no effect: set it to the UID in the backend's Ready condition"
 
 
 def _check_external_ldap(spec: Spec, keystone: JsonObject | None) -> Iterator[FieldError]:

@@ -13,7 +13,17 @@ from .external import apply as apply_external
 from .external.state import ConfigPlan
 from .federation import apply as apply_federation
 from .observe import recheck_deletion
-from .state import BackendState, CreateDomain, DeleteDomain, DisableDomain, Failure, Lookup, Plan, UpdateDomain
+from .state import (
+    BackendState,
+    CreateDomain,
+    DeleteDomain,
+    DisableDomain,
+    Failure,
+    Lookup,
+    Plan,
+    TagDomain,
+    UpdateDomain,
+)
 
 
 async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> BackendState:
@@ -39,6 +49,8 @@ async def _perform(state: BackendState, identity: Identity, plan: Plan) -> Backe
             return await _create(state, identity, plan)
         case UpdateDomain():
             return await _update(state, identity, plan)
+        case TagDomain():
+            return await _tag(state, identity, plan)
         case DisableDomain():
             return await _disable(state, identity, plan)
         case DeleteDomain():
@@ -78,7 +90,16 @@ async def _update(state: BackendState, identity: Identity, plan: UpdateDomain) -
         message = f"PATCH /domains/{plan.id}: Keystone did not apply {', '.join(ignored)}"
         return state.after(failure=Failure(plan, message))
     event = _normal("DomainUpdated", f"repaired {', '.join(plan.changes)} of domain {changed.name!r}", changed)
+    if "enabled" in plan.changes:
+        event = Event("Warning", event.reason, f"{event.message}; {apply_federation.PAUSE_HINT}")
     return state.after(lookup=Lookup(changed, changed), events=state.events_with(event))
+
+
+async def _tag(state: BackendState, identity: Identity, plan: TagDomain) -> BackendState:
+    changed = await identity.set_domain_tags(plan.id, plan.tags)
+    if set(changed.tags) != set(plan.tags):
+        return state.after(failure=Failure(plan, f"PATCH /domains/{plan.id}: Keystone did not apply tags"))
+    return state.after(lookup=Lookup(changed, changed))
 
 
 async def _disable(state: BackendState, identity: Identity, plan: DisableDomain) -> BackendState:

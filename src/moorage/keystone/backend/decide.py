@@ -10,8 +10,12 @@ from collections.abc import Iterable
 from typing import Final
 
 from moorage.core.outcome import Done, Failed, Outcome, Stalled, Waiting
+from moorage.keystone.types.backend import RECLAIM
 from moorage.runtime.spec import Finalized
 
+from .adoption.decide import first_file_keeps_user_ids, managed_domain_is_marked
+from .adoption.owners import owner_conflict
+from .adoption.release import domain_is_unmarked
 from .decide_config import config_rules
 from .decide_deletion import deletion_rules
 from .external.decide import domain_has_no_local_users
@@ -31,7 +35,10 @@ PENDING_POLL: Final = 10.0
 
 def decide(state: BackendState) -> Plan | Outcome | Finalized:
     if state.terminating:
-        return evaluate(deletion_rules(state), state) or Done()
+        result = evaluate(deletion_rules(state), state) or Done()
+        return (domain_is_unmarked(state) or result) if isinstance(result, Finalized) else result
+    if conflict := owner_conflict(state):
+        return Waiting("OwnedByAnotherBackend", conflict, after=OBJECT_POLL)
     if state.desired_objects is None:
         return _domain(state) or evaluate(config_rules(state), state) or _schedule_probe(state)
     return evaluate(DISABLE_RULES, state) or _domain(state) or _federated(state)
@@ -153,7 +160,10 @@ def domain_is_owned(state: BackendState) -> RuleResult:
         return None
     foreign = state.lookup.named
     if foreign is not None and (state.found is None or foreign.id != state.found.id):
-        message = f"domain {state.domain_name!r} (id {foreign.id}) was not created by this backend; attach to it with mode Adopt"
+        fix = "rename it" if state.found else "delete this backend, and create it again with mode Adopt"
+        if state.is_external and state.found is None:
+            fix += f". If an earlier backend created the domain, annotate this one with {RECLAIM}={foreign.id}"
+        message = f"domain {state.domain_name!r} (id {foreign.id}) was not created by this backend; {fix}"
         return Waiting("DomainAlreadyExists", message, after=OBJECT_POLL)
     if state.lost and not state.backend.status.domain_lost:
         # Record the loss first. The domain returns with the same ID, so after a crash nothing else would show that the
@@ -187,9 +197,19 @@ def domain_is_current(state: BackendState) -> RuleResult:
 
 
 DOMAIN_RULES: Final[tuple[Rule, ...]] = (
-    keystone_exists, keystone_is_not_terminating, keystone_api_is_ready, admin_password_exists, last_step_worked,
-    lookup_worked, adopted_domain_exists, domain_is_owned, domain_is_current, domain_has_no_local_users,
-)  # fmt: skip
+    keystone_exists,
+    keystone_is_not_terminating,
+    keystone_api_is_ready,
+    admin_password_exists,
+    last_step_worked,
+    lookup_worked,
+    adopted_domain_exists,
+    domain_is_owned,
+    domain_is_current,
+    domain_has_no_local_users,
+    first_file_keeps_user_ids,
+    managed_domain_is_marked,
+)
 
 
 # --- Disabling logins

@@ -10,6 +10,7 @@ from moorage.core.outcome import Outcome, Waiting
 from moorage.keystone.types.backend import CHANGE_HELD_BACK, FEDERATION_OBJECTS_READY, FORCE_ROLLOUT
 from moorage.runtime.rules import Unknown
 
+from .adoption.decide import SAVING
 from .external import decide as external
 from .render import Fault
 from .rule import POLL, Rule, RuleResult, evaluate
@@ -152,7 +153,7 @@ _DIRECTORY_RULES: Final[tuple[Rule, ...]] = (
 def directory_is_in_effect(state: BackendState) -> RuleResult:
     """A held edit does not stop the accepted settings from being written, but it is reported first."""
     result = evaluate(_DIRECTORY_RULES, state)
-    continues = result is external.ANNOUNCEMENT or not isinstance(result, Outcome | None)
+    continues = result in (external.ANNOUNCEMENT, SAVING) or not isinstance(result, Outcome | None)
     return result if continues else evaluate(_HOLD_RULES, state) or result
 
 

@@ -9,10 +9,13 @@ from moorage.core.outcome import Failed, Waiting
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, READY
 from moorage.runtime.spec import Event, Finalized
 
+from .adoption.decide import adoption_is_recorded
+from .adoption.policy import is_released
+from .adoption.release import RELEASE_RULES, other_owner_keeps_everything
 from .external.decide_deletion import file_is_uninstalled, leftover_files, stored_config_is_deleted
 from .federation.decide import teardown
 from .federation.desired import applied_of
-from .federation.ownership import owned_providers
+from .federation.ownership import is_shared, owned_providers
 from .federation.state import DisableProvider
 from .render import VARIANTS
 from .rule import POLL, Rule, RuleResult
@@ -20,7 +23,10 @@ from .state import DEFAULT_DOMAIN_ID, BackendState, DeleteDomain, DisableDomain,
 
 
 def deletion_rules(state: BackendState) -> Sequence[Rule]:
-    return DELETION_RULES if state.desired_objects is None else FEDERATED_RULES
+    first = (nothing_to_finalize, keystone_is_gone, other_owner_keeps_everything, adoption_is_recorded)
+    if is_released(state.backend):
+        return (*first, *RELEASE_RULES)
+    return (*first, *(DELETION_RULES if state.desired_objects is None else FEDERATED_RULES))
 
 
 def nothing_to_finalize(state: BackendState) -> RuleResult:
@@ -148,7 +154,7 @@ def domain_is_removed(state: BackendState) -> RuleResult:
 
 
 DELETION_RULES: Final[tuple[Rule, ...]] = (
-    nothing_to_finalize, keystone_is_gone, configuration_is_gone, stored_config_is_deleted, domain_is_retained, domain_has_successor,
+    configuration_is_gone, stored_config_is_deleted, domain_is_retained, domain_has_successor,
     admin_password_is_gone, deletion_step_worked, api_is_ready_for_deletion, deletion_lookup_worked, no_create_is_pending, domain_is_gone,
     file_is_uninstalled, domain_is_removed,
 )  # fmt: skip
@@ -156,7 +162,7 @@ DELETION_RULES: Final[tuple[Rule, ...]] = (
 
 def providers_are_disabled(state: BackendState) -> RuleResult:
     """Disable logins before the sidecar stops protecting their paths."""
-    enabled = next((item for item in owned_providers(state) if item.enabled), None)
+    enabled = next((item for item in owned_providers(state) if item.enabled and not is_shared(state, item.id)), None)
     return DisableProvider(enabled.id, "the backend is being deleted") if enabled else None
 
 
@@ -165,6 +171,17 @@ def objects_are_gone(state: BackendState) -> RuleResult:
     names = [item.name for item in applied_of(state.backend).identity_providers]
     names += [item.id for item in owned_providers(state)]
     return next((plan for name in dict.fromkeys(names) if (plan := teardown(state, name))), None)
+
+
+def domain_has_other_logins(state: BackendState) -> RuleResult:
+    """Keystone would delete a retained provider with its domain."""
+    if state.objects is None or not state.objects.released:
+        return None
+    message = (
+        f"domain {state.domain_name!r} is retained in spite of deletionPolicy Delete: identity provider"
+        f" {', '.join(state.objects.released)} has protocols that this backend did not declare"
+    )
+    return Finalized(state.events_with(Event("Warning", "DomainRetained", message)))
 
 
 def nothing_was_applied(state: BackendState) -> bool:
@@ -189,11 +206,11 @@ def _unless_locked_out(rule: Rule) -> Rule:
 
 
 FEDERATED_RULES: Final[tuple[Rule, ...]] = (
-    nothing_to_finalize, keystone_is_gone, deletion_step_worked,
+    deletion_step_worked,
     _unless_locked_out(_unless_nothing_was_applied(api_is_ready_for_deletion)),
     _unless_locked_out(_unless_nothing_was_applied(deletion_lookup_worked)),
     providers_are_disabled, configuration_is_gone, admin_password_is_gone, objects_are_gone,
-    domain_is_retained, domain_has_successor, no_create_is_pending, domain_is_gone, domain_is_removed,
+    domain_is_retained, domain_has_other_logins, domain_has_successor, no_create_is_pending, domain_is_gone, domain_is_removed,
 )  # fmt: skip
 """Deletion of a federated backend. No provider is disabled while Keystone cannot be queried."""
 

@@ -24,7 +24,7 @@ from .edits import id_sources, identity_edits, renames
 from .federation.sidecar import federated, provider_name
 from .ldap.options import unreadable
 
-_NEVER_HELD: Final = ("keystone_ref", "domain", "type")
+_NEVER_HELD: Final = ("keystone_ref", "domain", "type", "on_delete")
 
 
 class Gated(NamedTuple):

@@ -24,7 +24,8 @@ from moorage.runtime.context import ReconcileContext
 from moorage.runtime.parsing import text_at
 from moorage.runtime.rules import Unknown
 
-from . import identity_gate, metrics
+from . import identity_gate, markers, metrics
+from .adoption.owners import is_reclaimed
 from .caches import caches_of
 from .external import observe as external
 from .federation import metadata as documents
@@ -38,7 +39,7 @@ from .observe_pods import old_pods_remain
 from .reference import EXTERNAL_KEYSTONES, keystone_key
 from .render import VARIANTS, project
 from .render_inputs import Data, RenderInputs
-from .state import BackendState, KeystoneFacts, Lookup, own_ids
+from .state import DEFAULT_DOMAIN_ID, BackendState, KeystoneFacts, Lookup, own_ids
 
 USABLE: Final = ("KeystoneAPIReady", "BootstrapReady")
 """The conditions that show whether a Keystone can be queried."""
@@ -231,7 +232,7 @@ def _should_query(state: BackendState) -> bool:
         or state.deletes_domain
         or state.edited_during_deletion
         or state.desired_objects is not None
-        or keystone.domain_config == "API"
+        or state.is_external
     )
 
 
@@ -241,6 +242,9 @@ async def _domains(state: BackendState, identity: Identity) -> Lookup:
     A new LDAP backend skips the lookup: it tries to create the domain and handles a conflict. A new federated backend
     looks it up by name.
     """
+    if state.is_external:
+        return await _external_domains(state, identity)
+
     ids = own_ids(state.backend)
     if state.adopts:
         return Lookup(None, await identity.domain_named(state.domain_name))
@@ -249,8 +253,29 @@ async def _domains(state: BackendState, identity: Identity) -> Lookup:
             return Lookup(None, None)
         named = await identity.domain_named(state.domain_name)
         return Lookup(named if named is not None and named.id in ids else None, named)
+    return await _managed_domains(state, identity)
+
+
+async def _external_domains(state: BackendState, identity: Identity) -> Lookup:
+    """An adopted domain is followed through a rename, unless Keystone finds its file by its name."""
+    recorded = state.backend.status.domain_id
+    if state.adopts:
+        follows_id = state.stores_config or state.desired_objects is not None
+        found = await identity.domain(recorded) if recorded and follows_id else None
+        return Lookup(None, found or await identity.domain_named(state.domain_name))
+
+    lookup = await _managed_domains(state, identity)
+    if lookup.own is not None:
+        return lookup
+
+    named = await identity.domain_named(state.domain_name) if state.terminating else lookup.named
+    is_ours = markers.is_marked_by(named, state.backend) or is_reclaimed(state, named)
+    return Lookup(named, named) if named and is_ours and named.id != DEFAULT_DOMAIN_ID else lookup
+
+
+async def _managed_domains(state: BackendState, identity: Identity) -> Lookup:
     own = None
-    for id in ids:
+    for id in own_ids(state.backend):
         own = own or await identity.domain(id)
     if state.terminating or (own is not None and own.name == state.domain_name):
         return Lookup(own, own)

@@ -27,6 +27,9 @@ from moorage.runtime.clusters.placement import ABANDONED, UNAVAILABLE
 from moorage.runtime.spec import Event, Report
 
 from . import advisories, identity_gate
+from .adoption.decide import adoption_after
+from .adoption.owners import declared_provider, owner_conflict
+from .adoption.policy import is_released
 from .decide import DOMAIN_RULES
 from .decide_config import config_rules, has_no_conflicts
 from .decide_deletion import logins_are_disabled
@@ -34,8 +37,8 @@ from .external import record as config_record
 from .external.decide import ANNOUNCEMENT
 from .federation.applied import applied_after, released_groups
 from .federation.decide import OBJECT_RULES
-from .federation.decide_mappings import MAPPING_RULES
-from .federation.ownership import ownership_conflict
+from .federation.decide_mappings import MAPPING_RULES, nothing_is_foreign
+from .markers import is_marked_by
 from .render import Fault
 from .rule import Rule, RuleResult, evaluate
 from .state import BackendState
@@ -57,19 +60,22 @@ REASONS: Final = {
     DOMAIN_READY: (
         "DomainProvisioned", "DomainAdopted", "KeystoneNotFound", "WaitingForKeystoneAPI", "AdminSecretUnavailable",
         "DomainNotFound", "DomainAlreadyExists", "IdentityAPIError", "DefaultDomainRefused", "DomainHasUsers", "WaitingForDirectory",
+        CHANGE_HELD_BACK,
     ),
     FEDERATION_OBJECTS_READY: (
         "FederationObjectsProvisioned", "NoMappingRules", "IdentityAPIError", "WaitingForConfigProjection", "WaitingForMappings",
         "ForeignFederationObject", "RemoteIDTaken", "DomainNotReady", "IdentityProviderDisabled",
-        "AdminSecretUnavailable", "RefusedByKeystone",
+        "AdminSecretUnavailable", "RefusedByKeystone", "Adopting", CHANGE_HELD_BACK, "AdoptedProviderDisabled",
+        "IdentityProviderNotFound", "OwnedByAnotherBackend",
     ),
     MAPPINGS_READY: (
         "MappingsApplied", "NoMappingRules", "RoleOrProjectNotFound", "IdentityAPIError", "ApplyingMappings", "ForeignFederationObject",
-        "DomainNotReady", "RefusedByKeystone",
+        "DomainNotReady", "RefusedByKeystone", "Adopting", CHANGE_HELD_BACK, "IdentityProviderNotFound",
     ),
     CONFIG_PROJECTED: (
         "ConfigProjected", "WaitingForProjection", "WaitingForRollout", CHANGE_HELD_BACK, "ConfigurationIgnored", "KeystoneCannotUseDirectory",
         "ForeignConfiguration", "WaitingForWebServer", "WaitingForKeystoneAPI", "IdentityAPIError", "RefusedByKeystone",
+        "Adopting", "OwnedByAnotherBackend",
     ),
     DIRECTORY_REACHABLE: (
         "DirectoryAnswers", "AddressUnreachable", "TLSFailed", "BindFailed", "BaseDNNotFound", "SearchFailed",
@@ -77,7 +83,7 @@ REASONS: Final = {
     ),
     READY: (
         "AllReady", "NotAllReady", "DomainDisabled", "Deleting", "DomainDeleteFailed", "FederationTeardownFailed",
-        UNAVAILABLE,
+        "DomainRenamed", "OwnedByAnotherBackend", "Adopting", "ReleaseFailed", "RestoreRefused", UNAVAILABLE,
     ),
 }  # fmt: skip
 """All reasons by condition type, for the generated reference."""
@@ -90,6 +96,8 @@ EVENTS: Final = (
     "RolesGranted", "RoleRevoked", "FederationObjectsDeleted", "FederationTeardownFailed", "NoMappingRules", "RoleOrProjectNotFound",
     "ForeignFederationObject", "RemoteIDTaken", "MappingCaution", "RefusedByKeystone", "TooManySteps", "IdentityBackendSkipped",
     "MappingRetained", "DomainLeftDisabled", "DirectoryProbeFailed", CHANGE_HELD_BACK, "KeystoneVulnerable",
+    "OwnedByAnotherBackend", "AdoptedProviderDisabled", "IdentityProviderNotFound", "IdentityProviderReleased",
+    "Released", "ReleaseFailed",
     "DomainConfigWritten", "DomainConfigDeleted", "DomainFileRetained", UNAVAILABLE, ABANDONED,
 )  # fmt: skip
 """All event reasons, for the generated reference."""
@@ -99,6 +107,8 @@ _WARNING_REASONS: Final = frozenset(
         "RoleOrProjectNotFound",
         "ForeignFederationObject",
         "RemoteIDTaken",
+        "AdoptedProviderDisabled",
+        "IdentityProviderNotFound",
         "RefusedByKeystone",
         "IdentityAPIError",
     }
@@ -109,19 +119,41 @@ _WARNING_REASONS: Final = frozenset(
 def report(state: BackendState, outcome: Outcome) -> Report:
     if state.terminating:
         return _deletion_report(state, outcome)
+    if conflict := owner_conflict(state):
+        return _conflict_report(state, conflict)
+
     domain = _domain(state)
     federated = _federated(state, domain)
     config = _config(state)
     required = (domain, *federated, config)
-    ready = _disabled(state, domain) or conditions.aggregate(required, _causes_first(required))
+    ready = _disabled(state, domain) or _renamed(state) or conditions.aggregate(required, _causes_first(required))
     if ready.is_true and state.directory is not None and state.directory.status == "False":
         ready = replace(ready, message=f"configured, but the directory probe fails: {state.directory.message}")
 
     cause = f"{outcome.reason}: {outcome.message}" if isinstance(outcome, Waiting | Failed) else ""
     found = conditions.for_generation((*required, ready, *_directory(state)), state.backend.metadata.generation, cause)
     status = {**_status(state, domain), **_details(state), **_applied(state), **_rejection(state)}
-    status |= _accepted(state, found) | _domain_config(state, outcome)
+    status |= _accepted(state, found) | _domain_config(state, outcome) | _adoption(state)
     return Report(found, status, _events(state, outcome, found))
+
+
+def _conflict_report(state: BackendState, message: str) -> Report:
+    """Forget the objects, so that they stay foreign when their new owner releases them.
+
+    A True DomainReady is kept, because published files would otherwise be withdrawn.
+    """
+    reason = "OwnedByAnotherBackend"
+    found = {item.type: item for item in state.stored_conditions}
+    if state.found is None:
+        found[DOMAIN_READY] = conditions.false(DOMAIN_READY, "DomainAlreadyExists", message)
+    for type_ in (CONFIG_PROJECTED if state.desired_objects is None else FEDERATION_OBJECTS_READY, READY):
+        found[type_] = conditions.false(type_, reason, message)
+    return Report(tuple(found.values()), {"applied": None, "domainConfig": None}, (Event("Warning", reason, message),))
+
+
+def _adoption(state: BackendState) -> JsonObject:
+    record = adoption_after(state)
+    return {"adoption": record.model_dump(mode="json", by_alias=True, exclude_none=True)} if record else {}
 
 
 def _accepted(state: BackendState, found: Sequence[Condition]) -> JsonObject:
@@ -135,7 +167,8 @@ def _accepted(state: BackendState, found: Sequence[Condition]) -> JsonObject:
         )
     else:
         enabled = any(item.type == FEDERATION_OBJECTS_READY and item.is_true for item in found)
-        in_effect = enabled or state.backend.status.accepted is not None
+        adopted = bool(state.backend.status.adoption) and is_marked_by(declared_provider(state), state.backend)
+        in_effect = enabled or adopted or state.backend.status.accepted is not None
     if not in_effect and not state.held_edit:
         return {}
 
@@ -190,6 +223,18 @@ def _disabled(state: BackendState, domain: Condition) -> Condition | None:
         return None
     fix = f"openstack domain set --enable {state.domain_name}"
     return conditions.false(READY, "DomainDisabled", f"{domain.message}. To allow logins: {fix}")
+
+
+def _renamed(state: BackendState) -> Condition | None:
+    """Logins continue, except those that name the domain."""
+    found = state.found
+    if not (state.adopts and state.is_external) or found is None or found.name.lower() == state.domain_name.lower():
+        return None
+    message = (
+        f"domain {state.domain_name!r} (id {found.id}) was renamed to {found.name!r}, so rules and logins with the old"
+        " name fail. Rename it back, or release this backend and declare one with the new name"
+    )
+    return conditions.false(READY, "DomainRenamed", message)
 
 
 def _config(state: BackendState) -> Condition:
@@ -329,7 +374,7 @@ def _applied(state: BackendState) -> JsonObject:
         return {}
     settled = evaluate(DOMAIN_RULES, state) is None
     creating = (
-        settled and bool(state.desired_objects.rules) and not ownership_conflict(state) and not state.objects.taken_by
+        settled and bool(state.desired_objects.rules) and not nothing_is_foreign(state) and not state.objects.taken_by
     )
     record = applied_after(state, creating=creating)
     kept = record.model_dump(by_alias=True, exclude_none=True)
@@ -401,12 +446,12 @@ def _deletion_report(state: BackendState, outcome: Outcome) -> Report:
             events.append(Event("Warning", outcome.reason, outcome.message))
     else:
         ready = conditions.false(READY, "Deleting", "deletion is under way")
-    return Report((*kept, ready), _applied(state) | _domain_config(state, outcome), tuple(events))
+    return Report((*kept, ready), _applied(state) | _domain_config(state, outcome) | _adoption(state), tuple(events))
 
 
 def _deletion_conditions(state: BackendState) -> Sequence[Condition]:
     """Report a disabled provider immediately, because the Keystone controller waits for it before changing pods."""
-    if state.desired_objects is None or not logins_are_disabled(state):
+    if state.desired_objects is None or is_released(state.backend) or not logins_are_disabled(state):
         return state.stored_conditions
     closed = conditions.false(FEDERATION_OBJECTS_READY, "IdentityProviderDisabled", "nobody can log in any more")
     if state.admin_fault:

@@ -115,6 +115,8 @@ class ProbeResult:
     retry_at: datetime | None = None
     user: str = field(default="", compare=False, repr=False)
     silent: tuple[str, ...] = ()
+    user_ids: tuple[str, ...] = field(default=(), compare=False, repr=False)
+    """The values from which Keystone may derive the ID of `user`."""
 
     @property
     def may_hang(self) -> bool:
@@ -166,6 +168,14 @@ class UpdateDomain:
 
 
 @dataclass(frozen=True, slots=True)
+class TagDomain:
+    """Replace the domain's tags, to set or remove the marker."""
+
+    id: str
+    tags: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class DisableDomain:
     """Precedes deletion, because Keystone refuses to delete an enabled domain."""
 
@@ -177,7 +187,7 @@ class DeleteDomain:
     id: str
 
 
-DomainPlan: TypeAlias = CreateDomain | UpdateDomain | DisableDomain | DeleteDomain
+DomainPlan: TypeAlias = CreateDomain | UpdateDomain | TagDomain | DisableDomain | DeleteDomain
 Plan: TypeAlias = DomainPlan | ObjectPlan | ConfigPlan
 
 
@@ -224,6 +234,7 @@ class BackendState(Snapshot):
         external: an LDAP backend's configuration in its ExternalKeystone, if that was queried.
         other_kind_exists: the referenced Keystone is missing, and an ExternalKeystone has its name.
         web_server_fault: why an ExternalKeystone cannot serve a federated backend's logins.
+        awaits_file_release: the ExternalKeystone has yet to record that this released backend's files stay.
     """
 
     backend: KeystoneIdentityBackend
@@ -249,6 +260,19 @@ class BackendState(Snapshot):
     external: DirectoryState | None = None
     other_kind_exists: bool = False
     web_server_fault: str = ""
+    awaits_file_release: bool = False
+
+    @property
+    def stores_config(self) -> bool:
+        """Whether this is an LDAP backend whose settings go to Keystone's database."""
+        return self.backend.spec.type == "LDAP" and self.keystone is not None and self.keystone.domain_config == "API"
+
+    @property
+    def awaits_first_file(self) -> bool:
+        """Whether this LDAP backend has published no file yet for a domain that it did not create."""
+        if self.stores_config or self.terminating or self.backend.status.domain_id:
+            return False
+        return self.domain_id != domain_id_of(self.backend.metadata.uid)
 
     @property
     def is_external(self) -> bool:

@@ -16,6 +16,7 @@ from pydantic import ValidationError
 from moorage.core.meta import JsonObject, Key
 from moorage.core.pause import is_paused
 from moorage.core.secret_data import secret_data
+from moorage.keystone.backend.adoption import released_files
 from moorage.keystone.backend.federation.served import revisions, served_by
 from moorage.keystone.backend.federation.sidecar import PASSPHRASE_SUFFIX
 from moorage.keystone.backend.ldap import rollout_gate
@@ -36,6 +37,7 @@ from moorage.runtime.spec import Index
 
 from . import manifests, metrics, web_server
 from .api_check import check_api
+from .released import released_backends
 from .state import ExternalState
 
 BY_KEYSTONE: Final = "external-backend-by-keystone"
@@ -94,8 +96,14 @@ async def _domains_secret(
     checked = await asyncio.gather(*(_with_hold(ctx, *pair) for pair in zip(backends, candidates, strict=True)))
     kept, held = keep_served(ctx, checked, lambda items: project_all(items).excluded)
     domains = project_all(kept)
-    files = {**_files_to_keep(published, backends, stored), **domains.files}
-    return [Ensure(SECRETS, manifests.secret(keystone, DOMAINS_SUFFIX, files))], (*domains.excluded, *held)
+
+    specs = released_files.recorded(live) | released_files.pending(live, (item.backend for item in backends))
+    released = {name: specs[name] for name in specs.keys() & published.keys() - domains.files.keys()}
+    files = {name: published[name] for name in released} | _files_to_keep(published, backends, stored)
+    secret = released_files.with_record(
+        manifests.secret(keystone, DOMAINS_SUFFIX, {**files, **domains.files}), live, released
+    )
+    return [Ensure(SECRETS, secret)], (*domains.excluded, *held)
 
 
 async def _with_hold(ctx: ReconcileContext, item: AttachedBackend, candidate: object) -> AttachedBackend:
@@ -120,6 +128,8 @@ def _federation_secrets(
 ) -> tuple[Sequence[Ensure | Create], tuple[ExcludedBackend, ...]]:
     """Once created, the Secret stays, because the cloud's Apache includes one of its files."""
     live, passphrase = _secret(ctx, keystone, FEDERATION_SUFFIX), _secret(ctx, keystone, PASSPHRASE_SUFFIX)
+    released = released_backends(ctx, keystone, live, backends)
+    backends = [*(item for item in backends if item.name not in released), *released.values()]
     types = {item.backend.spec.type for item in backends if not item.terminating}
     if live is None and types <= {"LDAP"}:
         return (), ()
@@ -130,7 +140,7 @@ def _federation_secrets(
     render = partial(web_server.render, keystone, passphrase=manifests.passphrase_of(keystone, passphrase))
     backends, held = keep_served(ctx, backends, lambda items: render(items).excluded)
     found = render(backends)
-    excluded = (*found.excluded, *held)
+    excluded = tuple(item for item in (*found.excluded, *held) if item.name not in released)
 
     unknown = {obj["metadata"]["name"] for obj in stored} - {item.name for item in backends}
     unknown |= {item.name for item in found.excluded if not item.fault or item.reason == "MetadataUnavailable"}
@@ -139,4 +149,5 @@ def _federation_secrets(
 
     secret = manifests.federation_secret(keystone, found)
     secret["metadata"]["annotations"] |= revisions(item.backend for item in backends if item.name in found.attached)
-    return [Ensure(SECRETS, secret)], excluded
+    specs = {name: item.backend.spec for name, item in released.items() if name in found.attached}
+    return [Ensure(SECRETS, released_files.with_record(secret, live, specs))], excluded

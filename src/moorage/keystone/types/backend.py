@@ -22,7 +22,9 @@ MAPPINGS_READY: Final = "MappingsReady"
 ADOPT: Final = "moorage.internal/adopt-federation-objects"
 """Set this annotation to "true" to take over an existing identity provider, mapping or protocol."""
 ADOPT_CONFIG: Final = "moorage.internal/adopt-domain-config"
-"""Set this annotation to "true" to replace the LDAP configuration in an ExternalKeystone's database."""
+"""Set this annotation to "true" to take over the LDAP configuration in an ExternalKeystone's database."""
+RECLAIM: Final = "moorage.internal/reclaim-from"
+"""Set this annotation to the UID of a lost backend to take over its objects in an ExternalKeystone."""
 ROLLOVER: Final = "moorage.internal/saml-sp-rollover"
 """Annotation of a SAML backend. `stage` publishes the next key pair, `switch` activates it, and removal discards it."""
 FORCE_ROLLOUT: Final = edits.FORCE_ROLLOUT
@@ -30,6 +32,8 @@ FORCE_ROLLOUT: Final = edits.FORCE_ROLLOUT
 CHANGE_HELD_BACK: Final = edits.CHANGE_HELD_BACK
 STAGE: Final = "stage"
 SWITCH: Final = "switch"
+
+OnDelete = Literal["Delete", "Release", "Restore"]
 
 
 class Option(NamedTuple):
@@ -83,8 +87,8 @@ class Domain(Model):
     )
     mode: Literal["Manage", "Adopt"] = field(
         "Manage",
-        doc="Manage creates the domain and repairs its drift; Adopt attaches to an existing domain and never changes it."
-        " Immutable.",
+        doc="Manage creates the domain and repairs its drift; Adopt attaches to an existing domain and never changes it,"
+        " except for an ownership tag with domainConfig API. Immutable.",
         rules=(Rule("self == oldSelf", "domain.mode is immutable"),),
     )
     deletion_policy: Literal["Retain", "Delete"] = field(
@@ -236,6 +240,13 @@ class Spec(Model):
             ),
         ),
     )
+    on_delete: OnDelete | None = field(
+        None,
+        doc="What happens to the LDAP configuration or identity provider when this resource is deleted. Delete stops its"
+        " logins. Release leaves the settings in effect. Restore first returns to the settings saved at adoption."
+        " Release and Restore need an ExternalKeystone, where Release is the default for adopted settings."
+        " Otherwise the default is Delete.",
+    )
 
 
 class AppliedProvider(Model):
@@ -244,6 +255,11 @@ class AppliedProvider(Model):
     name: str = field(doc="Id of the identity provider.", max_length=64)
     mapping: str = field(doc="Id of its mapping.", max_length=128)
     protocols: tuple[str, ...] = field((), doc="Ids of its protocols.", list_type="atomic")
+    other_protocols: tuple[str, ...] | None = field(
+        None,
+        doc="Protocols that this backend never declared. They keep the provider from being deleted.",
+        list_type="atomic",
+    )
 
 
 class AppliedGrant(Model):
@@ -345,6 +361,31 @@ class Accepted(Model):
     )
 
 
+class AdoptedProvider(Model):
+    """An identity provider as it was when it was adopted."""
+
+    name: str = field(doc="Id of the identity provider.")
+    protocol: str = field(doc="Id of the declared protocol.")
+    mapping: str | None = field(None, doc="Id of that protocol's mapping; absent if the protocol did not exist.")
+    remote_id_attribute: str | None = field(None, alias="remoteIDAttribute", doc="That protocol's remote ID attribute.")
+    remote_ids: tuple[str, ...] = field(
+        (), alias="remoteIDs", doc="All remote IDs of the provider.", list_type="atomic"
+    )
+    declared_remote_id: str = field(alias="declaredRemoteID", doc="The issuer or entity ID that the backend declared.")
+    later_remote_ids: tuple[str, ...] | None = field(
+        None, alias="laterRemoteIDs", doc="Remote IDs that edits of the backend have added since.", list_type="atomic"
+    )
+
+
+class Adoption(Model):
+    """Settings that an ExternalKeystone had before this backend."""
+
+    provider: AdoptedProvider | None = field(None, doc="The identity provider of an OIDC or SAML backend.")
+    original: dict[str, Any] | None = field(
+        None, doc="The LDAP configuration without its password, or the mapping rules, in the format of Keystone's API."
+    )
+
+
 class Status(Model):
     """Observed state of the backend."""
 
@@ -367,6 +408,7 @@ class Status(Model):
         doc="Why the declared LDAP settings do not work. Preserves a hold and its backoff across operator restarts.",
     )
     domain_config: DomainConfigStatus | None = field(None, doc="State of an LDAP backend of an ExternalKeystone.")
+    adoption: Adoption | None = field(None, doc="Present if the backend adopts settings that were already in use.")
     accepted: Accepted | None = field(None, doc="The settings from which Keystone has derived user and group IDs.")
     saml_sp_metadata_secret_name: str | None = field(
         None, alias="samlSPMetadataSecretName", doc="Secret with the service provider's SAML metadata."

@@ -46,6 +46,13 @@ class Directory:
     async def replace_config(self, domain: str, config: JsonObject) -> None:
         await self._caller.call("PUT", _config_path(domain), body={"config": config})
 
+    async def update_config(self, domain: str, config: JsonObject) -> None:
+        """Set these options, and keep the others."""
+        await self._caller.call("PATCH", _config_path(domain), body={"config": config})
+
+    async def delete_option(self, domain: str, section: str, name: str) -> None:
+        await self._caller.call("DELETE", f"{_config_path(domain)}/{quoted(section)}/{quoted(name)}")
+
     async def delete_config(self, domain: str) -> None:
         """Raises NotFound if there is none."""
         await self._caller.call("DELETE", _config_path(domain))

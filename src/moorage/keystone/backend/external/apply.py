@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 
+from moorage.core.meta import JsonObject
 from moorage.keystone.backend.state import BackendState
 from moorage.openstack.identity.client import Identity, NotFound
 from moorage.runtime.spec import Event
@@ -15,6 +16,7 @@ from .state import (
     DeleteConfig,
     DeleteTrialDomain,
     DirectoryState,
+    RestoreConfig,
     TryConfig,
     WriteConfig,
 )
@@ -38,6 +40,10 @@ async def perform(state: BackendState, identity: Identity, plan: ConfigPlan) -> 
             written = await _write(state, identity, directory)
             event = Event("Normal", "DomainConfigWritten", f"stored the LDAP configuration of domain {domain}")
             return state.after(external=written, events=state.events_with(event))
+        case RestoreConfig(domain, original):
+            await _restore(identity, directory, original)
+            event = Event("Normal", "DomainConfigWritten", f"restored the LDAP configuration of domain {domain}")
+            return state.after(external=replace(directory, stored=original), events=state.events_with(event))
         case DeleteConfig(domain):
             with suppress(NotFound):
                 await identity.directory.delete_config(domain)
@@ -51,3 +57,11 @@ async def _write(state: BackendState, identity: Identity, directory: DirectorySt
     user = directory.trial.detail if directory.trial else state.directory.user if state.directory else ""
     lookup = None if record.may_hang(state) else await find_user(identity, directory.domain, user, may_list=not user)
     return replace(directory, stored=directory.desired.visible, written=True, lookup=lookup)
+
+
+async def _restore(identity: Identity, directory: DirectoryState, original: JsonObject) -> None:
+    """Replacing the whole configuration would drop the password."""
+    await identity.directory.update_config(directory.domain, original)
+    for section, options in (directory.stored or {}).items():
+        for name in sorted(options.keys() - original.get(section, {}).keys()):
+            await identity.directory.delete_option(directory.domain, section, name)

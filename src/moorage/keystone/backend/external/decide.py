@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.outcome import Outcome, Waiting
+from moorage.keystone.backend.adoption.decide import config_is_adoptable
+from moorage.keystone.backend.adoption.owners import domain_marking, owns_config
 from moorage.keystone.backend.ldap.target import adds_any
 from moorage.keystone.backend.rule import OBJECT_POLL, POLL, Rule, RuleResult, failed
 from moorage.keystone.backend.state import BackendState, Impact, Lookup, ProbeResult
 from moorage.keystone.types.backend import (
-    ADOPT_CONFIG,
     CHANGE_HELD_BACK,
     CONFIG_PROJECTED,
     DOMAIN_READY,
@@ -23,7 +24,6 @@ from .state import IGNORED, REFUSED, UNUSABLE, ConfigPlan, DeleteTrialDomain, Di
 
 ANNOUNCEMENT: Final = Waiting("WaitingForProjection", "the settings are about to be sent to Keystone", after=0.0)
 """Ends a reconcile, so that the status records the intent before anything is written."""
-_ID_OPTIONS: Final = {"user_id_attribute": "users", "group_id_attribute": "groups"}
 _GROUP_SEARCH: Final = ("url", "group_tree_dn", "group_filter", "group_objectclass", "query_scope")
 """Finding no groups is a loss only if one of these has changed."""
 _PROBE_NOW: Final = "To check again at once, change the annotation moorage.internal/probe-at"
@@ -47,7 +47,12 @@ def _first_lookup_is_postponed(state: BackendState) -> bool:
     """An adopted domain may have local users, or an installed file that names a silent server."""
     ready = state.stored(DOMAIN_READY)
     from_files = state.keystone is not None and state.keystone.domain_config == "Files"
-    return from_files and state.adopts and record.may_hang(state) and not (ready and ready.is_true)
+    return (
+        from_files
+        and (state.adopts or state.awaits_first_file)
+        and record.may_hang(state)
+        and not (ready and ready.is_true)
+    )
 
 
 def _not_asked(state: BackendState, reason: str) -> Waiting:
@@ -89,24 +94,10 @@ def trial_domain_is_deleted(state: BackendState) -> RuleResult:
     return DeleteTrialDomain(state.external.trial_domain) if state.external and state.external.trial_domain else None
 
 
-def config_is_owned(state: BackendState) -> RuleResult:
-    """Replace another tool's configuration only on request, and never with one that changes IDs."""
-    directory = state.external
-    if directory is None or directory.desired is None or directory.stored is None:
-        return None
-    if not state.adopts or (record.recorded(state).domain_id == directory.domain and record.recorded(state).revision):
-        return None
-    foreign = f"domain {state.domain_name!r} has a configuration that this backend did not write"
-    if not record.owns_config(state, directory):
-        fix = f'to replace it, and to delete it with this backend, annotate this backend with {ADOPT_CONFIG}="true"'
-        return Waiting("ForeignConfiguration", f"{foreign}; {fix}", after=OBJECT_POLL)
-    theirs, ours = directory.stored.get("ldap") or {}, directory.desired.visible["ldap"]
-    for option, block in _ID_OPTIONS.items():
-        attribute = str(theirs.get(option) or "cn")
-        if attribute.lower() != ours.get(option, "cn").lower():
-            fix = f"set spec.ldap.{block}.idAttribute to {attribute!r}, or all {block} get new IDs and lose their roles"
-            return Waiting("ForeignConfiguration", f"{foreign}; {fix}", after=OBJECT_POLL)
-    return None
+def owned_config_is_marked(state: BackendState) -> RuleResult:
+    """Release 0.3.0 set no marker, and anyone can remove one."""
+    has_config = state.stores_config and state.external is not None and state.external.stored is not None
+    return domain_marking(state) if has_config and owns_config(state) else None
 
 
 def config_is_written(state: BackendState) -> RuleResult:
@@ -119,7 +110,7 @@ def config_is_written(state: BackendState) -> RuleResult:
         return objection
     if not record.recorded(state).writing or record.recorded(state).domain_id != directory.domain:
         return ANNOUNCEMENT
-    return WriteConfig(directory.domain) if forced or directory.trial else TryConfig()
+    return (domain_marking(state) or WriteConfig(directory.domain)) if forced or directory.trial else TryConfig()
 
 
 def _objection(state: BackendState, directory: DirectoryState) -> Outcome | None:
@@ -267,7 +258,8 @@ def web_server_is_configured(state: BackendState) -> RuleResult:
 CLEANUP_RULES: Final[tuple[Rule, ...]] = (config_step_worked, trial_domain_is_deleted)
 DELIVERY_RULES: Final[tuple[Rule, ...]] = (
     keystone_was_queried,
-    config_is_owned,
+    config_is_adoptable,
+    owned_config_is_marked,
     config_is_written,
     file_is_published,
     file_is_not_overridden,

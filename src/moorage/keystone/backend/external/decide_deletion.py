@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.outcome import Failed, Waiting
+from moorage.keystone.backend.adoption.owners import owns_config
 from moorage.keystone.backend.rule import OBJECT_POLL, POLL, RuleResult
 from moorage.keystone.backend.state import BackendState, Lookup
 from moorage.keystone.types.backend import FINALIZER
@@ -23,7 +24,8 @@ def stored_config_is_deleted(state: BackendState) -> RuleResult:
     """
     if state.keystone is None or state.keystone.domain_config != "API":
         return None
-    if not record.recorded(state).domain_id and (not state.deletes_domain or state.successors):
+    deletes = owns_config(state) or (state.deletes_domain and not state.successors)
+    if not record.recorded(state).domain_id and not deletes:
         return None
     if state.failure is not None and isinstance(state.failure.plan, ConfigPlan):
         return Failed("DomainDeleteFailed", f"{state.failure.message}. {_FORCE}")
@@ -37,7 +39,7 @@ def stored_config_is_deleted(state: BackendState) -> RuleResult:
         return Waiting("Deleting", f"waiting to delete the LDAP configuration: {why}. {_FORCE}", after=POLL)
     if directory.trial_domain:
         return DeleteTrialDomain(directory.trial_domain)
-    return DeleteConfig(directory.domain) if directory.stored else None
+    return DeleteConfig(directory.domain) if directory.stored and deletes else None
 
 
 def file_is_uninstalled(state: BackendState) -> RuleResult:

@@ -8,6 +8,8 @@ from functools import partial
 from moorage.core.digest import json_digest
 from moorage.core.meta import Key
 from moorage.keystone.backend import metrics
+from moorage.keystone.backend.adoption import merge, released_files
+from moorage.keystone.backend.adoption.decide import adoption_after
 from moorage.keystone.backend.caches import caches_of
 from moorage.keystone.backend.ldap import rollout_gate
 from moorage.keystone.backend.ldap.api_config import api_config, without_password
@@ -17,7 +19,7 @@ from moorage.keystone.backend.render import Projected
 from moorage.keystone.backend.render_inputs import Document, Fault, RenderInputs
 from moorage.keystone.backend.state import BackendState, KeystoneFacts, Lookup
 from moorage.keystone.types.backend import DOMAIN_READY
-from moorage.keystone.types.external import API_READY, ExternalKeystone
+from moorage.keystone.types.external import API_READY, DOMAINS_SUFFIX, FEDERATION_SUFFIX, ExternalKeystone
 from moorage.kube.resources import SECRETS
 from moorage.openstack.identity.client import Identity, IdentityError
 from moorage.runtime.context import ReconcileContext
@@ -47,7 +49,18 @@ def with_keystone(ctx: ReconcileContext, state: BackendState, keystone: External
         skip_message=next((item.message for item in skipped), ""),
         domain_config=keystone.spec.domain_config,
     )
-    return state.after(keystone=facts, identity=None if isinstance(identity, Fault) else identity)
+    return state.after(
+        keystone=facts,
+        identity=None if isinstance(identity, Fault) else identity,
+        awaits_file_release=state.terminating and _awaits_file_release(ctx, state, keystone),
+    )
+
+
+def _awaits_file_release(ctx: ReconcileContext, state: BackendState, keystone: ExternalKeystone) -> bool:
+    if state.backend.spec.ldap and keystone.spec.domain_config == "API":
+        return False
+    name = keystone.metadata.name + (DOMAINS_SUFFIX if state.backend.spec.ldap else FEDERATION_SUFFIX)
+    return bool(released_files.pending(ctx.cache.get(SECRETS, Key(keystone.metadata.namespace, name)), [state.backend]))
 
 
 def _api_fault(keystone: ExternalKeystone) -> str:
@@ -88,8 +101,6 @@ async def with_directory(ctx: ReconcileContext, state: BackendState, declared: D
     if state.identity is None or not isinstance(state.lookup, Lookup):
         return state
     domain = state.found.id if state.found else ""
-    if state.terminating:  # an adopted domain may have been renamed
-        domain = record.recorded(state).domain_id or domain
     probe_at = (state.backend.metadata.annotations or {}).get(PROBE_AT, "")
     probed = state.directory.reason if state.directory else ""
     sent = declared.desired.revision if declared.desired else ""
@@ -101,6 +112,19 @@ async def with_directory(ctx: ReconcileContext, state: BackendState, declared: D
     return state.after(external=directory)
 
 
+def _merged(state: BackendState, directory: DirectoryState) -> DirectoryState:
+    """Add to the desired configuration what it keeps of the cloud's own."""
+    if directory.desired is None:
+        return directory
+
+    adoption = adoption_after(state.after(external=directory))
+    stored = directory.stored or (adoption.original if adoption else None) or {}
+    config = merge.with_other_sections(directory.desired.config, stored)
+    if adoption and stored:
+        config = merge.with_adopted_options(config, stored, adoption.original or stored, state.backend.spec)
+    return replace(directory, desired=replace(directory.desired, config=config, visible=without_password(config)))
+
+
 async def _read(
     ctx: ReconcileContext, state: BackendState, identity: Identity, directory: DirectoryState
 ) -> DirectoryState:
@@ -110,7 +134,7 @@ async def _read(
     if not directory.domain or state.keystone is None:
         return directory
     if state.keystone.domain_config == "API" or state.adopts:
-        directory = replace(directory, stored=await identity.directory.config(directory.domain))
+        directory = _merged(state, replace(directory, stored=await identity.directory.config(directory.domain)))
     if not _should_query(state, directory):
         return directory
     known, key = caches_of(ctx).directory_users, state.backend.key
@@ -120,6 +144,9 @@ async def _read(
     lookup = await find_user(identity, directory.domain, probed or known.get(key, ""), may_list=may_list)
     if lookup.found and not probed:
         known[key] = lookup.detail
+    if lookup.found and probed and state.awaits_first_file:
+        users = await identity.directory.users(directory.domain, probed)
+        directory = replace(directory, user_ids=tuple(user.id for user in users))
     return replace(directory, lookup=lookup)
 
 

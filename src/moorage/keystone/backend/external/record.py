@@ -6,7 +6,7 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
 from moorage.core.timestamps import format_timestamp
-from moorage.keystone.types.backend import ADOPT_CONFIG, DomainConfigStatus, LookupFailure
+from moorage.keystone.types.backend import DomainConfigStatus, LookupFailure
 
 from .state import IGNORED, DirectoryState, UserLookup
 
@@ -19,12 +19,6 @@ BACKOFF: Final = tuple(timedelta(minutes=minutes) for minutes in (5, 35, 60))
 
 def recorded(state: BackendState) -> DomainConfigStatus:
     return state.backend.status.domain_config or DomainConfigStatus()
-
-
-def owns_config(state: BackendState, directory: DirectoryState) -> bool:
-    """Whether the stored configuration may be replaced."""
-    adopted = (state.backend.metadata.annotations or {}).get(ADOPT_CONFIG) == "true"
-    return not state.adopts or recorded(state).domain_id == directory.domain or adopted
 
 
 def is_current(state: BackendState, directory: DirectoryState) -> bool:

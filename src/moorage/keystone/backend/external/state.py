@@ -54,6 +54,7 @@ class DirectoryState:
         lookup: None if Keystone was not asked for a user of the backend's domain.
         trial: the result in the temporary domain, if the settings were tried in this reconcile.
         written: whether this reconcile stored `desired`.
+        user_ids: Keystone's IDs for the probe's user, if a first file is about to replace an installed one.
     """
 
     now: datetime
@@ -66,6 +67,7 @@ class DirectoryState:
     lookup: UserLookup | None = None
     trial: UserLookup | None = None
     written: bool = False
+    user_ids: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,4 +90,12 @@ class DeleteConfig:
     domain: str
 
 
-ConfigPlan: TypeAlias = TryConfig | DeleteTrialDomain | WriteConfig | DeleteConfig
+@dataclass(frozen=True, slots=True)
+class RestoreConfig:
+    """Return to these options, and keep the stored password."""
+
+    domain: str
+    original: JsonObject
+
+
+ConfigPlan: TypeAlias = RestoreConfig | TryConfig | DeleteTrialDomain | WriteConfig | DeleteConfig

@@ -8,6 +8,8 @@ from typing import Final
 
 from moorage.core.digest import json_digest
 from moorage.core.meta import JsonObject
+from moorage.keystone.backend.ldap.external import TIMEOUT_OPTIONS
+from moorage.keystone.backend.ldap.stored import effective_options
 from moorage.keystone.backend.ldap.target import split_urls
 from moorage.keystone.backend.state import BackendState, domain_id_of
 from moorage.openstack.identity.client import Identity
@@ -49,6 +51,12 @@ def _isolated(desired: DesiredConfig) -> JsonObject:
     also turn off its timeout.
     """
     ldap = desired.config["ldap"]
+    effective = effective_options(desired.config)
+    if effective["use_pool"] != "true" or not effective["pool_connection_timeout"].strip("0").isdecimal():
+        ldap = ldap | TIMEOUT_OPTIONS  # an adopted configuration may have none
+
     dn = f"cn=moorage-trial-{json_digest(desired.visible)[:16]}"
-    url = ",".join(f"{_AFTER_PORT.sub('', address)}/{dn}" for address in split_urls(ldap["url"]))
+    url = ",".join(
+        f"{_AFTER_PORT.sub('', address)}/{dn}" for address in split_urls(ldap.get("url") or effective["url"])
+    )
     return {**desired.config, "ldap": {**ldap, **_POOL_OPTIONS, "url": url}}

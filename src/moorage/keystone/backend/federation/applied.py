@@ -13,6 +13,7 @@ from moorage.keystone.types.backend import Applied, AppliedGrant, AppliedGroup, 
 from moorage.openstack.identity.access import Grant, Scope
 
 from .desired import Assignment, DesiredObjects, applied_of, recorded_group
+from .ownership import other_protocols
 
 if TYPE_CHECKING:
     from moorage.keystone.backend.state import BackendState
@@ -38,7 +39,12 @@ def applied_after(state: BackendState, *, creating: bool) -> Applied:
     record = _with_desired(state, state.desired_objects, objects) if creating else stored
     desired = state.desired_objects
     providers = [
-        item.model_copy(update={"protocols": _remaining_protocols(item, objects)})
+        item.model_copy(
+            update={
+                "protocols": _remaining_protocols(item, objects),
+                "other_protocols": other_protocols(state, item.name) or None,
+            }
+        )
         for item in record.identity_providers
         if item.name == desired.provider or _exists(item, objects)
     ]

@@ -7,10 +7,12 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
+from moorage.keystone.backend import markers
 from moorage.keystone.backend.state import BackendState, Failure
 from moorage.keystone.mapping.rules import SCHEMA_2, needs_schema_2
+from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.openstack.identity.client import Conflict, Identity, IdentityError, NotFound
 from moorage.openstack.identity.federation import IdentityProvider
 from moorage.runtime.spec import Event
@@ -29,6 +31,7 @@ from .state import (
     FederationObjects,
     GrantRoles,
     ObjectPlan,
+    ReleaseProvider,
     RetainMapping,
     RevokeRoles,
     UpdateMapping,
@@ -37,6 +40,8 @@ from .state import (
 )
 
 Item = TypeVar("Item")
+
+PAUSE_HINT: Final = "to keep it disabled, run `moorage pause` on this backend first"
 
 
 async def perform(state: BackendState, identity: Identity, plan: ObjectPlan) -> BackendState:
@@ -53,6 +58,8 @@ async def perform(state: BackendState, identity: Identity, plan: ObjectPlan) -> 
         case RetainMapping(id, user):
             event = Event("Warning", "MappingRetained", f"mapping {id} stays in Keystone: {user} uses it")
             return _updated(state, _objects(state).without_mapping(id), event)
+        case ReleaseProvider(id):
+            return await _release(state, identity, id)
         case CreateGroups():
             return await _groups(state, identity, plan)
         case GrantRoles():
@@ -77,7 +84,22 @@ async def _provider(
         return await _resolve_conflict(state, identity, plan, id)
     if ignored := _ignored(plan, result):
         return state.after(failure=Failure(plan, f"identity provider {id}: Keystone did not apply {ignored}"))
-    return _updated(state, _objects(state).with_provider(result), _provider_event(plan, result))
+
+    event = _provider_event(plan, result)
+    before = state.stored(FEDERATION_OBJECTS_READY)
+    if isinstance(plan, EnableProvider) and before is not None and before.is_true:
+        event = Event("Warning", event.reason, f"{event.message} again; {PAUSE_HINT}")
+    return _updated(state, _objects(state).with_provider(result), event)
+
+
+async def _release(state: BackendState, identity: Identity, id: str) -> BackendState:
+    objects = _objects(state)
+    provider = objects.providers[id]
+    if markers.owner_of(provider):
+        await identity.federation.update_provider(id, {"description": markers.unmarked_description(provider)})
+
+    event = _normal("IdentityProviderReleased", f"identity provider {id} stays in Keystone, and is no longer managed")
+    return _updated(state, objects.without_provider(id).after(released=(*objects.released, id)), event)
 
 
 async def _write_provider(

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from moorage.core.outcome import Waiting
+from moorage.keystone.backend.adoption.decide import description_of
 from moorage.keystone.backend.decide_config import is_projected
 from moorage.keystone.backend.rule import OBJECT_POLL, Rule, RuleResult, evaluate, failed
 from moorage.keystone.backend.state import BackendState, DomainPlan
@@ -19,7 +20,7 @@ from .applied import covers
 from .decide_mappings import MAPPING_RULES, nothing_is_foreign, rules_are_declared
 from .desired import (
     DesiredObjects,
-    adopts_objects,
+    adoption_of,
     applied_of,
     mapping_of,
     marker,
@@ -30,13 +31,17 @@ from .desired import (
 )
 from .ownership import (
     desired_and_observed,
+    is_declared,
     is_enabled,
     is_owned,
+    is_shared,
     is_up_to_date,
+    other_protocols,
     owned_providers,
     owns_mapping,
     protocol_of,
     renamed_providers,
+    uses_original,
 )
 from .sidecar import is_registrable
 from .state import (
@@ -48,6 +53,7 @@ from .state import (
     DisableProvider,
     EnableProvider,
     MappingPlan,
+    ReleaseProvider,
     RetainMapping,
     UpdateProtocol,
     UpdateProvider,
@@ -113,12 +119,23 @@ def provider_is_current(state: BackendState) -> RuleResult:
         return None
     desired, provider = pair[0], pair[1].providers[pair[0].provider]
     changes: dict[str, Any] = {}
-    if provider.description != marker(state.backend):
-        changes["description"] = marker(state.backend)
-    target = _target_ids(state, desired, provider.remote_ids)
+    if provider.description != description_of(state):
+        changes["description"] = description_of(state)
+    target = (_adopted_ids if adoption_of(state.backend) else _target_ids)(state, desired, provider.remote_ids)
     if set(target) != set(provider.remote_ids):
         changes["remote_ids"] = target
     return UpdateProvider(provider.id, changes, ", ".join(changes)) if changes else None
+
+
+def _adopted_ids(state: BackendState, desired: DesiredObjects, present: tuple[str, ...]) -> list[str]:
+    """Replace only remote IDs that the backend declared. A provider without any may serve any issuer, and gets none."""
+    adopted = adoption_of(state.backend)
+    if adopted is None or not (present or adopted.remote_ids):
+        return []
+
+    declared = {adopted.declared_remote_id, *(adopted.later_remote_ids or ())}
+    others = [item for item in present if item not in declared]
+    return list(dict.fromkeys([*others, *_target_ids(state, desired, present)]))
 
 
 def _target_ids(state: BackendState, desired: DesiredObjects, present: tuple[str, ...]) -> list[str]:
@@ -140,9 +157,38 @@ def protocol_uses_our_mapping(state: BackendState) -> RuleResult:
         return None
     desired, objects = pair
     found = objects.protocol(desired.provider, desired.protocol)
-    if found is None or found.mapping_id == desired.mapping or desired.mapping not in objects.mappings:
+    mapping = protocol_of(state, desired).mapping_id
+    if found is None or found.mapping_id == mapping:
         return None
-    return UpdateProtocol(desired.provider, Protocol(found.id, desired.mapping, found.remote_id_attribute))
+    if not uses_original(state) and not same_rules(objects.mappings.get(mapping, ()), desired.rules):
+        return None
+    return UpdateProtocol(desired.provider, Protocol(found.id, mapping, found.remote_id_attribute))
+
+
+def unused_mapping_is_deleted(state: BackendState) -> RuleResult:
+    """Delete the mapping that an edit needed, once the adopted protocol is back on its original one."""
+    if (pair := desired_and_observed(state)) is None or adoption_of(state.backend) is None:
+        return None
+
+    desired, objects = pair
+    provider = objects.providers.get(desired.provider)
+    if provider is None or not is_owned(state, provider) or not (state.terminating or uses_original(state)):
+        return None
+
+    used = {item.mapping_id for item in objects.protocols[provider.id]} | objects.users.keys()
+    return DeleteMapping(desired.mapping) if desired.mapping in objects.mappings.keys() - used else None
+
+
+def adopted_provider_is_enabled(state: BackendState) -> RuleResult:
+    """Someone may have disabled it in an emergency, so it is only reported."""
+    adopted = adoption_of(state.backend)
+    if adopted is None or state.objects is None or is_enabled(state):
+        return None
+    message = (
+        f"identity provider {adopted.name} is disabled, and Moorage never enables an adopted one."
+        f" To allow logins: openstack identity provider set --enable {adopted.name}"
+    )
+    return Waiting("AdoptedProviderDisabled", message, after=OBJECT_POLL)
 
 
 def enabling_is_safe(state: BackendState) -> RuleResult:
@@ -162,7 +208,11 @@ def earlier_providers_are_disabled(state: BackendState) -> RuleResult:
         return None
     for provider in renamed_providers(state):
         none = (placeholder(state.backend, provider.id),)
-        if provider.enabled or provider.remote_ids != none:
+        if is_shared(state, provider.id) and state.desired_objects is not None:
+            others = [item for item in provider.remote_ids if item != state.desired_objects.remote_id]
+            if len(others) < len(provider.remote_ids):
+                return UpdateProvider(provider.id, {"remote_ids": others or list(none)}, "remote_ids")
+        elif provider.enabled or provider.remote_ids != none:
             return DisableProvider(provider.id, "identityProviderName changed", none)
     return None
 
@@ -173,9 +223,10 @@ def protocol_exists(state: BackendState) -> RuleResult:
         return None
     desired, objects = pair
     found = objects.protocol(desired.provider, desired.protocol)
+    protocol = protocol_of(state, desired)
     if found is None:
-        return CreateProtocol(desired.provider, protocol_of(desired))
-    return UpdateProtocol(desired.provider, protocol_of(desired)) if found != protocol_of(desired) else None
+        return CreateProtocol(desired.provider, protocol)
+    return UpdateProtocol(desired.provider, protocol) if found != protocol else None
 
 
 def provider_is_enabled(state: BackendState) -> RuleResult:
@@ -189,11 +240,8 @@ def earlier_objects_are_deleted(state: BackendState) -> RuleResult:
     if (pair := desired_and_observed(state)) is None or not is_projected(state):
         return None
     desired = pair[0]
-    record = recorded_provider(state.backend, desired.provider)
     for item in pair[1].protocols.get(desired.provider, ()):
-        result = item.mapping_id == desired.mapping and not adopts_objects(state.backend)
-        ours = result or (record is not None and item.id in record.protocols)
-        if ours and item.id != desired.protocol:
+        if item.id != desired.protocol and is_declared(state, desired.provider, item):
             return DeleteProtocol(desired.provider, item.id)
     return next((plan for provider in _earlier_names(state) if (plan := teardown(state, provider))), None)
 
@@ -207,27 +255,45 @@ def _earlier_names(state: BackendState) -> Iterator[str]:
 
 def teardown(
     state: BackendState, provider: str
-) -> DeleteProtocol | DeleteMapping | RetainMapping | DeleteProvider | None:
+) -> DeleteProtocol | DeleteMapping | RetainMapping | DeleteProvider | ReleaseProvider | None:
     """Return the next deletion for a disabled provider: its protocols, its mapping, then the provider itself.
 
-    A mapping that a foreign protocol uses is retained, because its users would otherwise be locked out.
+    A mapping or provider that a foreign protocol uses is retained, because its users would otherwise be locked out.
     """
     objects, record = state.objects, recorded_provider(state.backend, provider)
     if objects is None:
         return None
     found = objects.providers.get(provider)
     ours = found is not None and is_owned(state, found)
-    if ours and objects.protocols.get(provider):
-        return DeleteProtocol(provider, objects.protocols[provider][0].id)
-    mapping = record.mapping if record else mapping_of(provider)
+    declared = [item for item in objects.protocols.get(provider, ()) if is_declared(state, provider, item)]
+    if ours and declared:
+        return DeleteProtocol(provider, declared[0].id)
+
+    desired = state.desired_objects
+    unrecorded = desired.mapping if desired and desired.provider == provider else mapping_of(provider)
+    mapping = record.mapping if record else unrecorded
     if mapping in objects.mappings and owns_mapping(state, provider, mapping):
         user = objects.users.get(mapping)
         return RetainMapping(mapping, user) if user else DeleteMapping(mapping)
-    return DeleteProvider(provider) if ours else None
+    if not ours:
+        return None
+    return ReleaseProvider(provider) if other_protocols(state, provider) else DeleteProvider(provider)
 
 
 OBJECT_RULES: Final[tuple[Rule, ...]] = (
-    objects_step_worked, rules_are_declared, remote_id_is_free, nothing_is_foreign, intents_are_recorded, provider_exists,
-    provider_is_current, protocol_uses_our_mapping, enabling_is_safe, earlier_providers_are_disabled, protocol_exists, provider_is_enabled,
+    objects_step_worked,
+    rules_are_declared,
+    remote_id_is_free,
+    nothing_is_foreign,
+    intents_are_recorded,
+    provider_exists,
+    provider_is_current,
+    protocol_uses_our_mapping,
+    unused_mapping_is_deleted,
+    adopted_provider_is_enabled,
+    enabling_is_safe,
+    earlier_providers_are_disabled,
+    protocol_exists,
+    provider_is_enabled,
     earlier_objects_are_deleted,
-)  # fmt: skip
+)

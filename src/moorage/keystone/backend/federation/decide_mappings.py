@@ -6,12 +6,13 @@ from typing import Final
 
 from moorage.core.listing import join_limited
 from moorage.core.outcome import Stalled, Waiting
+from moorage.keystone.backend.adoption.decide import provider_is_adopted
 from moorage.keystone.backend.rule import OBJECT_POLL, Rule, RuleResult, failed
 from moorage.keystone.backend.state import BackendState
 
 from .applied import covers, revocable
 from .desired import same_rules, why_no_rules
-from .ownership import desired_and_observed, ownership_conflict
+from .ownership import desired_and_observed, ownership_conflict, uses_original
 from .state import CreateGroups, CreateMapping, GrantRoles, MappingPlan, RevokeRoles, UpdateMapping, ids
 
 
@@ -26,7 +27,10 @@ def rules_are_declared(state: BackendState) -> RuleResult:
 
 
 def nothing_is_foreign(state: BackendState) -> RuleResult:
-    """Report objects that this backend does not own instead of taking them over."""
+    """Report objects that this backend does not own, unless it may take them over."""
+    if step := provider_is_adopted(state):
+        return step
+
     message = ownership_conflict(state)
     return Waiting("ForeignFederationObject", message, after=OBJECT_POLL) if message else None
 
@@ -61,7 +65,7 @@ def provider_was_created(state: BackendState) -> RuleResult:
 
 def mapping_is_current(state: BackendState) -> RuleResult:
     """Create the mapping or update it in place. An edit never deletes it."""
-    if (pair := desired_and_observed(state)) is None:
+    if (pair := desired_and_observed(state)) is None or uses_original(state):
         return None
     desired, objects = pair
     found = objects.mappings.get(desired.mapping)

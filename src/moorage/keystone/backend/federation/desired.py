@@ -8,8 +8,16 @@ from hashlib import sha256
 from typing import Any, Final
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.backend import markers
 from moorage.keystone.mapping.rules import keystone_rules
-from moorage.keystone.types.backend import ADOPT, Applied, AppliedGroup, AppliedProvider, KeystoneIdentityBackend, Spec
+from moorage.keystone.types.backend import (
+    AdoptedProvider,
+    Applied,
+    AppliedGroup,
+    AppliedProvider,
+    KeystoneIdentityBackend,
+    Spec,
+)
 from moorage.keystone.types.federation import FederationGroup
 
 from . import native_claims
@@ -50,6 +58,8 @@ class DesiredObjects:
     groups: tuple[FederationGroup, ...] = ()
     assignments: tuple[Assignment, ...] = field(default=(), repr=False)
     client_id: str = ""
+    declared_rules: tuple[JsonObject, ...] = field(default=(), repr=False)
+    """The rules without the conditions that Moorage adds."""
 
 
 def desired_objects_of(backend: KeystoneIdentityBackend) -> DesiredObjects | None:
@@ -58,13 +68,16 @@ def desired_objects_of(backend: KeystoneIdentityBackend) -> DesiredObjects | Non
     if block is None or backend.spec.type not in ("OIDC", "SAML"):
         return None
     groups = backend.spec.groups or ()
+    adopted = adoption_of(backend)
+    attribute = adopted.remote_id_attribute if adopted and adopted.protocol == block.protocol_id else None
     return DesiredObjects(
         provider=provider,
-        mapping=mapping_of(provider),
+        mapping=mapping_of(f"{provider}-moorage" if adopted else provider),
         protocol=block.protocol_id,
         remote_id=block.remote_id,
-        attribute=native_claims.remote_id_key(backend.spec),
-        rules=tuple(rules_of(backend.spec)),
+        attribute=native_claims.remote_id_key(backend.spec) if attribute is None else attribute,
+        rules=tuple(rules_of(backend.spec, adopted)),
+        declared_rules=tuple(keystone_rules(backend.spec.mappings)),
         client_id=backend.spec.oidc.client_id if backend.spec.oidc else "",
         groups=groups,
         assignments=tuple(
@@ -75,7 +88,7 @@ def desired_objects_of(backend: KeystoneIdentityBackend) -> DesiredObjects | Non
     )
 
 
-def rules_of(spec: Spec) -> list[JsonObject]:
+def rules_of(spec: Spec, adopted: AdoptedProvider | None = None) -> list[JsonObject]:
     """Build the mapping. If Keystone cannot register the remote ID, every rule requires it instead.
 
     On an ExternalKeystone every rule requires it, so that none matches without a login at this provider, whatever
@@ -89,9 +102,14 @@ def rules_of(spec: Spec) -> list[JsonObject]:
         return []
     if block is None or (is_registrable(block.remote_id) and not external):
         return rules
-    # Keystone splits every claim at semicolons before it compares.
+
     key = native_claims.remote_id_key(spec)
-    required: list[JsonObject] = [{"type": key, "any_one_of": [part]} for part in block.remote_id.split(";")]
+    if adopted and spec.saml and adopted.remote_id_attribute not in (None, key) and is_registrable(block.remote_id):
+        return rules  # the cloud's Apache may not set that variable
+
+    # Keystone splits every claim at semicolons before it compares.
+    others = other_remote_ids(adopted)
+    required: list[JsonObject] = [{"type": key, "any_one_of": [part, *others]} for part in block.remote_id.split(";")]
     required += native_claims.proof_of_login(spec) if external else []
     return [{**rule, "remote": [*rule["remote"], *required]} for rule in rules]
 
@@ -140,19 +158,24 @@ def _normalize(value: Any) -> Any:
 
 
 def marker(backend: KeystoneIdentityBackend) -> str:
-    """Return the provider description. The UID in it proves ownership even if the status is lost."""
-    meta = backend.metadata
-    return f"KeystoneIdentityBackend {meta.namespace}/{meta.name} (uid {meta.uid}), kept by Moorage"
+    """Return a created provider's description. The UID in it proves ownership even if the status is lost."""
+    origin = markers.CREATED if backend.spec.keystone_ref.is_external else markers.KEPT
+    return markers.marked_description(None, backend, origin)
+
+
+def adoption_of(backend: KeystoneIdentityBackend) -> AdoptedProvider | None:
+    """Return the record of the declared provider, if that is adopted from an ExternalKeystone."""
+    adopted = backend.status.adoption.provider if backend.status.adoption else None
+    return adopted if adopted and adopted.name == provider_name(backend) else None
+
+
+def other_remote_ids(adopted: AdoptedProvider | None) -> list[str]:
+    return [item for item in adopted.remote_ids if item != adopted.declared_remote_id] if adopted else []
 
 
 def placeholder(backend: KeystoneIdentityBackend, provider: str) -> str:
     """Return a remote ID that no provider asserts, for use during a rename."""
     return f"moorage:none:{sha256(f'{backend.metadata.uid}/{provider}'.encode()).hexdigest()[:32]}"
-
-
-def adopts_objects(backend: KeystoneIdentityBackend) -> bool:
-    """Whether the backend is annotated to take over objects that it did not create."""
-    return (backend.metadata.annotations or {}).get(ADOPT) == "true"
 
 
 def applied_of(backend: KeystoneIdentityBackend) -> Applied:

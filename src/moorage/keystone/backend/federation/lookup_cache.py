@@ -11,6 +11,7 @@ from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final, TypeAlias
 
 from moorage.core.meta import Key
+from moorage.keystone.backend.markers import is_marked_by
 from moorage.keystone.backend.state import BackendState, Lookup
 from moorage.openstack.identity.access import Grant, Scope
 
@@ -39,7 +40,14 @@ def fingerprint_of(state: BackendState) -> Fingerprint:
     meta = state.backend.metadata
     notes = tuple(f"{name}={value}" for name, value in sorted((meta.annotations or {}).items()))
     settings = "previous" if state.fallback else "declared"
-    return (meta.uid, str(meta.generation), settings, state.identity.url if state.identity else "", *notes)
+    origin = "adopted" if state.backend.status.adoption else "created"
+    return (meta.uid, str(meta.generation), settings, origin, state.identity.url if state.identity else "", *notes)
+
+
+def _has_unmarked_provider(state: BackendState) -> bool:
+    """An adoption must see the current marker and settings."""
+    providers = state.objects.providers.values() if state.objects else ()
+    return not all(is_marked_by(provider, state.backend) for provider in providers)
 
 
 @dataclass
@@ -57,6 +65,7 @@ class ObjectCache:
     def keep(self, state: BackendState, now: datetime) -> None:
         """Cache a complete lookup, unless the backend is waiting for a change in Keystone."""
         waiting = state.found is None and (state.adopts or (isinstance(state.lookup, Lookup) and state.lookup.named))
+        waiting = waiting or _has_unmarked_provider(state)
         if isinstance(state.lookup, Lookup) and state.objects and not waiting and not state.terminating:
             self._entries[state.backend.key] = (fingerprint_of(state), now, state.lookup, state.objects)
 

@@ -12,13 +12,15 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 
 from moorage.core.meta import JsonObject
+from moorage.keystone.backend import markers
+from moorage.keystone.backend.adoption.policy import may_adopt
 from moorage.keystone.backend.state import BackendState
 from moorage.keystone.types.backend import FEDERATION_OBJECTS_READY
 from moorage.openstack.identity.access import Grant
 from moorage.openstack.identity.client import Identity, IdentityError
-from moorage.openstack.identity.federation import IdentityProvider, Protocol
+from moorage.openstack.identity.federation import IdentityProvider, MappingRules, Protocol
 
-from .desired import Assignment, DesiredObjects, adopts_objects, applied_of, recorded_group, same_rules
+from .desired import Assignment, DesiredObjects, adoption_of, applied_of, recorded_group, recorded_provider, same_rules
 from .lookup_cache import COMMON_ROLE_THRESHOLD, AssignmentQueries, NameCache, plan_queries
 from .ownership import foreign_users, owned_providers
 from .state import FederationObjects
@@ -36,6 +38,7 @@ async def observe_objects(
     )
     protocols = await _protocols(providers, identity)
     found = FederationObjects(providers, protocols, mappings)
+    found = found.after(original=await _original(state, desired, found, identity))
     found = found.after(users=await _users(state.after(objects=found), desired, mappings, identity))
     if state.terminating:
         return found
@@ -67,6 +70,24 @@ async def _mappings(state: BackendState, desired: DesiredObjects, identity: Iden
     return {item.id: list(item.rules) for item in found if item}
 
 
+async def _original(
+    state: BackendState, desired: DesiredObjects, found: FederationObjects, identity: Identity
+) -> MappingRules | None:
+    provider = found.providers.get(desired.provider)
+    if markers.is_marked_by(provider, state.backend) or recorded_provider(state.backend, desired.provider):
+        adopted = adoption_of(state.backend)
+        id = adopted.mapping if adopted else None
+    else:
+        protocol = found.protocol(desired.provider, desired.protocol)
+        id = protocol.mapping_id if protocol else None
+
+    if id is None:
+        return None
+    if id in found.mappings:
+        return MappingRules(id, found.mappings[id])
+    return await identity.federation.mapping(id)
+
+
 async def _protocols(providers: Iterable[str], identity: Identity) -> Mapping[str, tuple[Protocol, ...]]:
     names = list(providers)
     found = await asyncio.gather(*(identity.federation.protocols(name) for name in names))
@@ -90,11 +111,11 @@ async def _users(
 
 def _will_change(state: BackendState, desired: DesiredObjects, id: str, rules: list[JsonObject]) -> bool:
     """Whether the mapping is about to be deleted, or overwritten by adoption."""
-    if id != desired.mapping:
+    if id != desired.mapping or (state.terminating and state.is_external):
         return True
     if state.terminating:  # irrelevant until logins are disabled and the files are unmounted
         return not state.mount.carries and not any(item.enabled for item in owned_providers(state))
-    return adopts_objects(state.backend) and not same_rules(rules, desired.rules)
+    return bool(may_adopt(state.backend) or adoption_of(state.backend)) and not same_rules(rules, desired.rules)
 
 
 async def _groups(state: BackendState, desired: DesiredObjects, identity: Identity) -> Mapping[str, str]:

@@ -8,11 +8,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
+from moorage.keystone.backend.adoption.changes import mapping_changes, why_held
+from moorage.keystone.backend.adoption.policy import may_adopt
+from moorage.keystone.backend.effects import are_equivalent
+from moorage.keystone.backend.markers import owner_of
 from moorage.keystone.backend.state import BackendState
 from moorage.keystone.types.backend import ADOPT
 from moorage.openstack.identity.federation import IdentityProvider, Protocol
 
-from .desired import DesiredObjects, adopts_objects, recorded_provider
+from .desired import DesiredObjects, adoption_of, mapping_of, recorded_provider
 from .sidecar import is_registrable
 from .state import FederationObjects
 
@@ -30,16 +34,22 @@ def is_owned(state: BackendState, provider: IdentityProvider) -> bool:
     """Whether the provider has the backend's marker, or is in its domain and recorded or adopted."""
     if f"uid {state.backend.metadata.uid}" in provider.description:
         return True
-    if provider.domain_id != state.domain_id:
+    if provider.domain_id != state.domain_id or (state.is_external and owner_of(provider)):
         return False
     return recorded_provider(state.backend, provider.id) is not None or _adopts(state)
 
 
 def _adopts(state: BackendState) -> bool:
-    """Adoption is suspended while a foreign protocol uses the mapping."""
+    """On a deployed Keystone the annotation is enough, so that a provider without its sidecar is disabled at once.
+
+    Adoption is suspended while a foreign protocol uses the mapping, or user IDs would change.
+    """
+    if state.is_external or why_held(state, mapping_changes(state)):
+        return False
+
     desired, objects = state.desired_objects, state.objects
     contested = desired is not None and objects is not None and desired.mapping in objects.users
-    return adopts_objects(state.backend) and not contested
+    return may_adopt(state.backend) and not contested
 
 
 def owned_providers(state: BackendState) -> Iterator[IdentityProvider]:
@@ -54,7 +64,7 @@ def owns_mapping(state: BackendState, provider: str, id: str) -> bool:
     if beside is not None:
         return is_owned(state, beside)
     record = recorded_provider(state.backend, provider)
-    return (record is not None and record.mapping == id) or adopts_objects(state.backend)
+    return (record is not None and record.mapping == id) or (may_adopt(state.backend) and not state.terminating)
 
 
 def ownership_conflict(state: BackendState) -> str:
@@ -79,31 +89,65 @@ def ownership_conflict(state: BackendState) -> str:
         return f"mapping {desired.mapping} was not created by this backend{ADOPTION}"
     protocol = objects.protocol(desired.provider, desired.protocol)
     if protocol is not None and not _owns_protocol(state, desired, protocol):
-        return (
-            f"protocol {protocol.id} of identity provider {desired.provider} was not created by this backend{ADOPTION}"
-        )
+        fix = "; release this backend, and adopt it with a new one" if adoption_of(state.backend) else ADOPTION
+        return f"protocol {protocol.id} of identity provider {desired.provider} was not created by this backend{fix}"
     return ""
 
 
 def _owns_protocol(state: BackendState, desired: DesiredObjects, protocol: Protocol) -> bool:
     record = recorded_provider(state.backend, desired.provider)
     known = record is not None and protocol.id in record.protocols
-    return protocol.mapping_id == desired.mapping or known or adopts_objects(state.backend)
+    adopted = adoption_of(state.backend)
+    if adopted is not None:  # the annotation does not extend an adoption to the provider's other protocols
+        return protocol.mapping_id == desired.mapping or known or protocol.id == adopted.protocol
+    return protocol.mapping_id == desired.mapping or known or may_adopt(state.backend)
+
+
+def is_declared(state: BackendState, provider: str, protocol: Protocol) -> bool:
+    """Whether the backend declares or once declared this protocol of a provider that it owns."""
+    record = recorded_provider(state.backend, provider)
+    desired = state.desired_objects
+    if record is not None and protocol.id in record.protocols:
+        return True
+    if desired is not None and protocol.id == desired.protocol and _owns_protocol(state, desired, protocol):
+        return True
+
+    # A protocol is recorded only after its creation, and may have been renamed since.
+    unrecorded = not (record and record.protocols) and not may_adopt(state.backend) and not adoption_of(state.backend)
+    return unrecorded and protocol.mapping_id == mapping_of(provider)
+
+
+def other_protocols(state: BackendState, provider: str) -> tuple[str, ...]:
+    found = state.objects.protocols.get(provider, ()) if state.objects else ()
+    return tuple(sorted(item.id for item in found if not is_declared(state, provider, item)))
+
+
+def is_shared(state: BackendState, provider: str) -> bool:
+    """Whether the cloud's own web server may serve other logins through the provider, so that it must stay enabled."""
+    return state.is_external and bool(other_protocols(state, provider))
+
+
+def uses_original(state: BackendState) -> bool:
+    """Whether an adopted protocol keeps its mapping, because the backend declares the same rules for the same issuer."""
+    adopted = adoption_of(state.backend)
+    if adopted is None or (pair := desired_and_observed(state)) is None:
+        return False
+
+    desired, objects = pair
+    same_login = (adopted.protocol, adopted.declared_remote_id) == (desired.protocol, desired.remote_id)
+    if objects.original is None or not same_login:
+        return False
+    return any(are_equivalent(objects.original.rules, rules) for rules in (desired.declared_rules, desired.rules))
 
 
 def foreign_users(state: BackendState, mapping: str, protocols: Mapping[str, Iterable[Protocol]]) -> str:
-    """Describe a foreign protocol that uses the mapping, or return "".
-
-    During adoption, unrecorded protocols of the backend's own provider also count as foreign, although they are deleted
-    with the provider.
-    """
-    desired, adopts = state.desired_objects, adopts_objects(state.backend)
+    """Describe a foreign protocol that uses the mapping, or return ""."""
+    desired = state.desired_objects
     for provider, found in protocols.items():
         record = recorded_provider(state.backend, provider)
         ours = record is not None or (desired is not None and provider == desired.provider)
-        known = {*(record.protocols if record else ()), *([desired.protocol] if desired else [])}
         for item in found:
-            if item.mapping_id == mapping and not (ours and (item.id in known or not adopts or state.terminating)):
+            if item.mapping_id == mapping and not (ours and is_declared(state, provider, item)):
                 return f"protocol {item.id} of identity provider {provider}"
     return ""
 
@@ -121,12 +165,18 @@ def is_up_to_date(state: BackendState) -> bool:
         return False
     desired, objects = pair
     present = objects.providers[desired.provider].remote_ids
-    has_id = desired.remote_id in present or not (present or is_registrable(desired.remote_id))
-    return has_id and objects.protocol(desired.provider, desired.protocol) == protocol_of(desired)
+    has_id = desired.remote_id in present or (
+        not present and (bool(adoption_of(state.backend)) or not is_registrable(desired.remote_id))
+    )
+    return has_id and objects.protocol(desired.provider, desired.protocol) == protocol_of(state, desired)
 
 
-def protocol_of(desired: DesiredObjects) -> Protocol:
-    return Protocol(desired.protocol, desired.mapping, desired.attribute)
+def protocol_of(state: BackendState, desired: DesiredObjects) -> Protocol:
+    """An adopted protocol keeps whatever remote ID attribute the cloud's owner gives it."""
+    objects = state.objects or FederationObjects()
+    found = objects.protocol(desired.provider, desired.protocol) if adoption_of(state.backend) else None
+    mapping = objects.original.id if objects.original and uses_original(state) else desired.mapping
+    return Protocol(desired.protocol, mapping, found.remote_id_attribute if found else desired.attribute)
 
 
 def renamed_providers(state: BackendState) -> Iterator[IdentityProvider]:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from moorage.core.meta import JsonObject
+from moorage.openstack.identity.federation import MappingRules
 
 from .desired import Assignment
 
@@ -28,6 +29,8 @@ class FederationObjects:
         revoked: recorded grants that are known to be gone.
         taken_by: the foreign provider that has the desired remote ID, if any.
         users: for each mapping about to be changed or deleted, a foreign protocol that uses it.
+        original: the mapping of a protocol that is about to be adopted, or the one that it had at its adoption.
+        released: the providers that this reconcile left in Keystone without a marker.
     """
 
     providers: Mapping[str, IdentityProvider] = field(default_factory=dict)
@@ -40,6 +43,8 @@ class FederationObjects:
     revoked: frozenset[Grant] = frozenset()
     taken_by: str = ""
     users: Mapping[str, str] = field(default_factory=dict)
+    original: MappingRules | None = None
+    released: tuple[str, ...] = ()
 
     def after(self, **changes: Any) -> FederationObjects:
         return replace(self, **changes)
@@ -60,7 +65,8 @@ class FederationObjects:
         return self.after(protocols={**self.protocols, provider: left})
 
     def with_mapping(self, id: str, rules: Sequence[JsonObject]) -> FederationObjects:
-        return self.after(mappings={**self.mappings, id: rules})
+        original = MappingRules(id, rules) if self.original and self.original.id == id else self.original
+        return self.after(mappings={**self.mappings, id: rules}, original=original)
 
     def without_mapping(self, id: str) -> FederationObjects:
         return self.after(mappings=_without(self.mappings, id))
@@ -116,6 +122,13 @@ class EnableProvider:
 
 @dataclass(frozen=True, slots=True)
 class DeleteProvider:
+    id: str
+
+
+@dataclass(frozen=True, slots=True)
+class ReleaseProvider:
+    """Remove the marker, and stop tracking the provider."""
+
     id: str
 
 
@@ -190,6 +203,7 @@ ObjectPlan: TypeAlias = (
     | DisableProvider
     | EnableProvider
     | DeleteProvider
+    | ReleaseProvider
     | DeleteMapping
     | RetainMapping
     | CreateProtocol

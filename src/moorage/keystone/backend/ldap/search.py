@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
+from uuid import UUID
 
 from ldap3 import DEREF_ALWAYS, DEREF_BASE, DEREF_NEVER, DEREF_SEARCH, LEVEL, SUBTREE, Connection
 from ldap3.core import results
@@ -15,6 +17,7 @@ from moorage.keystone.backend.state import Impact, ProbeResult
 from .target import Target, Tree
 
 SAMPLE: Final = 10
+_GUID_BYTES: Final = 16
 DEFINITE_RESULTS: Final = frozenset(
     {
         results.RESULT_PROTOCOL_ERROR,
@@ -63,7 +66,28 @@ def _sample(connection: Connection, target: Target, url: str) -> ProbeResult:
     message = f"bind works and {_amount(len(users), 'user')} found below {target.base}"
     if not users:
         return ProbeResult("True", "DirectoryAnswers", message + _hint("users"), Impact.NO_USERS)
-    return replace(_sample_groups(connection, target, url, message), user=users[0].decode(errors="replace"))
+
+    ids = _first_user_ids(connection, target)  # the next search replaces the response
+    return replace(
+        _sample_groups(connection, target, url, message), user=users[0].decode(errors="replace"), user_ids=ids
+    )
+
+
+def _first_user_ids(connection: Connection, target: Target) -> tuple[str, ...]:
+    """Like Keystone, read a binary ID as a GUID, and take the ID from the DN if the attribute has several values."""
+    entries = (item for item in connection.response or () if item["type"] == "searchResEntry")
+    entry = next(item for item in entries if _name_of(item["raw_attributes"], target.name_attribute))
+    values = entry["raw_attributes"].get(target.id_attribute) or ()
+    if len(values) > 1:
+        return (entry["dn"].partition("=")[2].partition(",")[0],)
+    try:
+        return tuple(value.decode() for value in values)
+    except UnicodeDecodeError:
+        return tuple(str(UUID(bytes_le=value)) for value in values if len(value) == _GUID_BYTES)
+
+
+def _name_of(attributes: Mapping[str, list[bytes]], name: str) -> bytes:
+    return (attributes.get(name) or [b""])[0].strip()
 
 
 def _sample_groups(connection: Connection, target: Target, url: str, message: str) -> ProbeResult:
@@ -118,7 +142,9 @@ def _names(connection: Connection, target: Target, tree: Tree, query: str) -> li
             query,
             SUBTREE if target.subtree else LEVEL,
             _DEREFERENCE.get(target.aliases, DEREF_NEVER),
-            attributes=[tree.name_attribute],
+            attributes=sorted({tree.name_attribute, target.id_attribute})
+            if tree.kind == "users"
+            else [tree.name_attribute],
             size_limit=SAMPLE,
         )
     except LDAPInvalidFilterError:
@@ -127,7 +153,7 @@ def _names(connection: Connection, target: Target, tree: Tree, query: str) -> li
     if connection.result["result"] not in (results.RESULT_SUCCESS, results.RESULT_SIZE_LIMIT_EXCEEDED):
         return _failure(connection, target, tree)
     entries = [item["raw_attributes"] for item in connection.response or () if item["type"] == "searchResEntry"]
-    return [(entry.get(tree.name_attribute) or [b""])[0].strip() for entry in entries]
+    return [_name_of(entry, tree.name_attribute) for entry in entries]
 
 
 def _failure(connection: Connection, target: Target, tree: Tree) -> ProbeResult:

@@ -46,6 +46,7 @@ class Target:
     addresses: tuple[tuple[str, str], ...] = ()
     probe_at: str = ""
     name_attribute: str = "sn"
+    id_attribute: str = "cn"
     groups: Tree | None = None
     aliases: str = "default"
     chase_referrals: bool = False
@@ -76,6 +77,7 @@ def target_of(ldap: Ldap, extra: dict[str, str], credentials: BindCredentials, c
         subtree=extra.get("query_scope") == "sub",
         ca_secret=ldap.tls.ca_bundle_secret_ref.name if ldap.tls else "",
         name_attribute=users.name_attribute,
+        id_attribute=ldap.users.id_attribute or "cn",
         groups=_tree("groups", ldap.groups, "groupOfNames", "ou") if ldap.groups else None,
         aliases=extra.get("alias_dereferencing", "default"),
         chase_referrals=extra.get("chase_referrals", "").lower() in TRUE_WORDS,

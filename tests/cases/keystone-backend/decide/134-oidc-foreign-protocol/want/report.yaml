@@ -29,6 +29,8 @@ status:
     - name: acme
       mapping: acme-mapping
       protocols: []
+      otherProtocols:
+      - openid
     groups: []
 events:
 - 'Warning ForeignFederationObject: protocol openid of identity provider acme was not created by this backend; to take it over, annotate this backend with

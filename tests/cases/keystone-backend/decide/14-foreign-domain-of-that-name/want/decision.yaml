@@ -1,5 +1,5 @@
 Waiting:
   reason: DomainAlreadyExists
-  message: domain 'corp' (id 4ae7b0) was not created by this backend; attach to it with mode Adopt
+  message: domain 'corp' (id 4ae7b0) was not created by this backend; delete this backend, and create it again with mode Adopt
   after: 30.0
   keep: false

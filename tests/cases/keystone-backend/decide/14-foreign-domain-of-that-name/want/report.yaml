@@ -2,7 +2,7 @@ conditions:
 - type: DomainReady
   status: 'False'
   reason: DomainAlreadyExists
-  message: domain 'corp' (id 4ae7b0) was not created by this backend; attach to it with mode Adopt
+  message: domain 'corp' (id 4ae7b0) was not created by this backend; delete this backend, and create it again with mode Adopt
 - type: ConfigProjected
   status: 'False'
   reason: WaitingForProjection
@@ -10,7 +10,8 @@ conditions:
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'DomainReady: DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; attach to it with mode Adopt'
+  message: 'DomainReady: DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; delete this backend, and create it again with
+    mode Adopt'
 status: {}
 events:
-- 'Warning DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; attach to it with mode Adopt'
+- 'Warning DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; delete this backend, and create it again with mode Adopt'

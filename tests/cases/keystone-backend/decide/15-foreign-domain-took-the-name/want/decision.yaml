@@ -1,5 +1,5 @@
 Waiting:
   reason: DomainAlreadyExists
-  message: domain 'corp' (id 4ae7b0) was not created by this backend; attach to it with mode Adopt
+  message: domain 'corp' (id 4ae7b0) was not created by this backend; rename it
   after: 30.0
   keep: false

@@ -2,7 +2,7 @@ conditions:
 - type: DomainReady
   status: 'False'
   reason: DomainAlreadyExists
-  message: domain 'corp' (id 4ae7b0) was not created by this backend; attach to it with mode Adopt
+  message: domain 'corp' (id 4ae7b0) was not created by this backend; rename it
 - type: ConfigProjected
   status: 'False'
   reason: WaitingForRollout
@@ -10,7 +10,7 @@ conditions:
 - type: Ready
   status: 'False'
   reason: NotAllReady
-  message: 'DomainReady: DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; attach to it with mode Adopt'
+  message: 'DomainReady: DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; rename it'
 status:
   domainLost: true
   accepted:
@@ -25,4 +25,4 @@ status:
         readOnly: true
     idSources: []
 events:
-- 'Warning DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; attach to it with mode Adopt'
+- 'Warning DomainAlreadyExists: domain ''corp'' (id 4ae7b0) was not created by this backend; rename it'

@@ -1,0 +1,1 @@
+"""Take over objects that a cloud already has, and hand them back."""

@@ -1,0 +1,34 @@
+"""Read what a backend's manifest and status say about taking objects over and handing them back."""
+
+from __future__ import annotations
+
+from moorage.keystone.types.backend import ADOPT, ADOPT_CONFIG, RECLAIM, KeystoneIdentityBackend, OnDelete
+
+
+def may_adopt(backend: KeystoneIdentityBackend) -> bool:
+    """Whether the backend is annotated to take over objects that no backend owns."""
+    return (backend.metadata.annotations or {}).get(ADOPT_CONFIG if backend.spec.type == "LDAP" else ADOPT) == "true"
+
+
+def reclaims(backend: KeystoneIdentityBackend, uid: str) -> bool:
+    """The annotation names one previous owner, so a copy of it takes nothing from the next one.
+
+    Dashes are ignored, because a created domain's ID is its backend's UID without them.
+    """
+    named = (backend.metadata.annotations or {}).get(RECLAIM, "")
+    active = backend.spec.keystone_ref.is_external and not backend.metadata.deletion_timestamp
+    return active and uid.replace("-", "") in named.replace("-", "").split(",")
+
+
+def on_delete(backend: KeystoneIdentityBackend) -> OnDelete:
+    spec = backend.spec
+    if not spec.keystone_ref.is_external:
+        return "Delete"
+
+    deletes_domain = spec.domain.mode == "Manage" and spec.domain.deletion_policy == "Delete"
+    return spec.on_delete or ("Release" if backend.status.adoption and not deletes_domain else "Delete")
+
+
+def is_released(backend: KeystoneIdentityBackend) -> bool:
+    """Whether the backend is being deleted, and its logins are to keep working."""
+    return bool(backend.metadata.deletion_timestamp) and on_delete(backend) != "Delete"
