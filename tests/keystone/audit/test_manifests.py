@@ -58,9 +58,20 @@ def test_unsuitable_objects_are_skipped(fake, run, tmp_path):
     fake.add_domain("two words", **LDAP)
     fake.add_provider("off", rule("OIDC-sub"), enabled=False)
     fake.add_provider("default", rule("OIDC-sub"), domain_id="default")
-    fake.add_provider("many", rule("OIDC-sub"), remote_ids=["https://a.example.org", "https://b.example.org"])
-    assert run("--out", "out").stderr.count(": skipped: ") == 5
+    assert run("--out", "out").stderr.count(": skipped: ") == 4
     assert specs(tmp_path / "out").keys() == {"keystone"}
+
+
+def test_provider_with_two_protocols_declares_the_oidc_one(fake, run, tmp_path):
+    remote_ids = ["https://a.example.org", "https://b.example.org"]
+    fake.add_provider("acme", rule("OIDC-sub"), remote_ids=remote_ids)
+    fake.objects["/OS-FEDERATION/identity_providers/acme/protocols/mapped"] = {"id": "mapped", "mapping_id": "acme"}
+
+    assert "protocol mapped" in run("--out", "out").stderr
+
+    oidc = specs(tmp_path / "out")["acme"]["oidc"]
+    assert oidc["protocolID"] == "openid"
+    assert oidc["issuer"] not in remote_ids
 
 
 def test_conflicting_backends_leave_a_valid_folder(fake, run, tmp_path):

@@ -72,15 +72,19 @@ def _refuse_file(name: str) -> str:
 def _provider(snapshot: Snapshot, provider: JsonObject, label: str, result: Imported) -> None:
     protocols, issuers = [*snapshot.protocols[provider["id"]].items.values()], provider.get("remote_ids") or []
     if not provider.get("enabled"):
-        raise InputError(label, "it is disabled, and a backend would enable it")
-    if len(protocols) != 1 or len(issuers) > 1:
-        why = f"it has {len(protocols)} protocols and {len(issuers)} remote IDs, and a backend has one of each"
-        raise InputError(label, why)
-    (protocol,) = protocols
+        raise InputError(label, "it is disabled")
+    if not protocols:
+        raise InputError(label, "it has no protocol")
+
+    protocol, *others = sorted(protocols, key=lambda item: (_TYPES.get(item["id"]) != "oidc", item["id"]))
+    result.notes += [f"protocol {item['id']} stays as it is, because a backend manages one" for item in others]
+    if len(issuers) > 1:
+        result.notes.append(f"declare the remote ID of protocol {protocol['id']}, one of {', '.join(sorted(issuers))}")
+
     mapping = snapshot.mappings.items.get(protocol["mapping_id"])
     if mapping is None or fault(mapping["rules"], schema_2=True):
         raise InputError(label, f"its mapping {protocol['mapping_id']} is missing or has an unknown format")
-    facts = federation.Provider(_TYPES.get(protocol["id"]), issuers[0] if issuers else None)
+    facts = federation.Provider(_TYPES.get(protocol["id"]), issuers[0] if len(issuers) == 1 else None)
     federation.convert(
         label, mapping["rules"], facts, result, schema_2=mapping.get("schema_version") not in (None, "1.0")
     )
