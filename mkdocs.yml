@@ -25,6 +25,7 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/extra-options.md
   - Existing clouds:
       - guides/audit.md
+      - guides/preview.md
       - guides/existing-cloud.md
       - guides/existing-federation.md
       - guides/export.md

@@ -20,6 +20,7 @@ SECTIONS = {
             "requests": ["writes to the API server", "Keystone requests in a steady"],
             "federation": ["with Keystone"],
             "audit": ["peak RSS"],
+            "keystone_plan": ["CPU"],
         },
     ),
     "Cinder": (

@@ -47,6 +47,7 @@ class StubKeystone:
     lifetime: timedelta = timedelta(hours=1)
     domains: dict[str, dict[str, Any]] = field(default_factory=dict)
     requests: list[tuple[str, str, Any]] = field(default_factory=list)
+    accepted: list[tuple[str, str, Any]] = field(default_factory=list)
     failures: list[Failure] = field(default_factory=list)
     tokens: set[str] = field(default_factory=set)
     after: Callable[[str], None] = lambda _request: None
@@ -122,6 +123,8 @@ class StubKeystone:
         if not public and request.headers.get("X-Auth-Token") not in self.tokens:
             return _error(401, "The request you have made requires authentication.")
         response = await handler(request)
+        if response.status != 409:
+            self.accepted.append((request.method, request.path_qs, body))
         self.after(f"{request.method} {request.path}")
         return response
 

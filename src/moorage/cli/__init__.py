@@ -1,7 +1,7 @@
 """The `moorage` command line, with one module per command.
 
-Exit codes: 0 success, 1 a failed check, 2 invalid usage or input, 3 a failure of the environment. Import nothing heavy
-here, so that `moorage --help` stays fast.
+Exit codes: 0 success, 1 a failed check, 2 invalid usage or input, 3 a failure of the environment, 4 a plan with
+changes. Import nothing heavy here, so that `moorage --help` stays fast.
 """
 
 from __future__ import annotations
@@ -45,6 +45,7 @@ COMMANDS = {
     "render": ("render", "Write the objects and files that manifests produce."),
     "export": ("export", "Write the files that attach backends to an existing cloud."),
     "diff": ("diff", "Show what applying manifests would change."),
+    "plan": ("plan", "Show what manifests would change in an existing Keystone."),
     "explain": ("explain", "Describe a kind or one of its fields."),
     "crds": ("crds", "Print the CRDs, RBAC rules and webhook configurations."),
     "migrate": ("migrate", "Prepare the switch from another operator."),

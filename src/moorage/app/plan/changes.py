@@ -1,0 +1,118 @@
+"""Describe a write to Keystone, and what it may do to users."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any, Final
+from urllib.parse import unquote
+
+from moorage.core.meta import JsonObject, Key
+from moorage.keystone.backend import effects
+from moorage.keystone.backend.effects import Effect
+from moorage.keystone.backend.external.trial import TRIAL_PREFIX
+from moorage.openstack.identity.requests import quoted
+
+from .overlay import ASSIGNMENT, Overlay, Write
+
+_NOT_SHOWN: Final = frozenset({"id", "links"})
+
+
+@dataclass(frozen=True, slots=True)
+class Change:
+    """One write.
+
+    Args:
+        fields: the old and the new value of each field that differs.
+        held: it happens only if the backend's held change is forced.
+        temporary: it belongs to a trial, which leaves nothing behind.
+    """
+
+    backend: Key
+    write: Write
+    title: str
+    fields: dict[str, tuple[Any, Any]]
+    effects: frozenset[Effect]
+    held: bool
+    temporary: bool
+
+    @property
+    def action(self) -> str:
+        if self.write.after is None:
+            return "delete"
+        return "create" if self.write.before is None else "update"
+
+
+def describe(backend: Key, write: Write, cloud: Overlay, *, held: bool) -> Change:
+    """Call this right after the write, because it looks at related objects."""
+    before = _flattened(write.before or {})
+    after = _flattened(write.after or {})
+    changed = [name for name in before | after if before.get(name) != after.get(name) and name not in _NOT_SHOWN]
+    fields = {name: (before.get(name), after.get(name)) for name in changed}
+
+    temporary = write.kind in ("domain", "config") and _name(write, cloud).startswith(TRIAL_PREFIX)
+    marks = frozenset() if temporary else _effects(write, cloud)
+    return Change(backend, write, _title(write, cloud), fields, marks, held, temporary)
+
+
+def _flattened(obj: JsonObject) -> JsonObject:
+    flat: JsonObject = {}
+    for name, value in obj.items():
+        if isinstance(value, dict) and name not in _NOT_SHOWN:
+            flat |= {f"{name}.{option}": item for option, item in value.items()}
+        else:
+            flat[name] = value
+    return flat
+
+
+def _name(write: Write, cloud: Overlay) -> str:
+    if write.kind == "config":
+        domain_id = write.path.split("/")[2]
+        return cloud.names.get(domain_id, domain_id)
+
+    obj = write.before or write.after or {}
+    return str(obj.get("name") or unquote(write.path.rpartition("/")[2]))
+
+
+def _title(write: Write, cloud: Overlay) -> str:
+    if match := ASSIGNMENT.fullmatch(write.path):
+        role, group, target = (cloud.names.get(id, id) for id in match.group("role", "group", "id"))
+        return f"role {role} of group {group} on {match['scope']} {target}"
+
+    name = _name(write, cloud)
+    if write.kind == "config":
+        return f"LDAP configuration of domain {name}"
+    if write.kind == "protocol":
+        return f"protocol {name} of identity provider {unquote(write.path.split('/')[-3])}"
+    return f"{write.kind.replace('_', ' ')} {name}"
+
+
+def _effects(write: Write, cloud: Overlay) -> frozenset[Effect]:
+    before = write.before
+    after = write.after
+
+    if write.kind == "config":
+        return effects.of_config(before, after)
+    if write.kind == "protocol":
+        return effects.of_rules(_rules_of(before, cloud), _rules_of(after, cloud))
+    if write.kind == "mapping":  # no protocol uses one that is being created or deleted
+        return effects.of_rules(before["rules"], after["rules"]) if before and after else frozenset()
+
+    if after is None:
+        return effects.of_access(widens=False, cuts=True)
+    if before is None:  # a new domain or group is empty, and a new provider is disabled
+        return effects.of_access(widens=write.kind == "role_assignment", cuts=False)
+    return effects.of_access(widens=_admits_more(before, after), cuts=_admits_more(after, before))
+
+
+def _admits_more(old: JsonObject, new: JsonObject) -> bool:
+    """Compare two domains or providers. A provider without remote IDs accepts any issuer."""
+    old_issuers = set(old.get("remote_ids") or ())
+    new_issuers = set(new.get("remote_ids") or ())
+    more_issuers = old_issuers and (not new_issuers or new_issuers - old_issuers)
+
+    return bool(new.get("enabled") and (not old.get("enabled") or more_issuers or old.get("name") != new.get("name")))
+
+
+def _rules_of(protocol: JsonObject | None, cloud: Overlay) -> list[JsonObject] | None:
+    mapping = cloud.find(f"/OS-FEDERATION/mappings/{quoted(protocol['mapping_id'])}") if protocol else None
+    return mapping["rules"] if mapping else None

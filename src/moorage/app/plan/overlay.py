@@ -1,0 +1,246 @@
+"""A Keystone as it would be after some writes: reads go to the real one, and writes stay in memory.
+
+Its only way to the cloud is a function that sends a GET, so a plan cannot change anything.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import re
+import ssl
+import uuid
+from collections import defaultdict
+from collections.abc import Callable, Mapping
+from typing import Final, NamedTuple, Self
+from urllib.parse import parse_qsl
+
+from moorage.core import json as wire
+from moorage.core.meta import JsonObject
+from moorage.http.client import Call
+from moorage.http.endpoint import Response
+from moorage.openstack.identity.errors import Conflict, IdentityError, NotFound
+
+Query = Mapping[str, str]
+Read = Callable[[str, Query], JsonObject]
+"""Sends a GET to the real Keystone, or raises IdentityError."""
+
+ASSIGNMENT: Final = re.compile(r"/(?P<scope>domain|project)s/(?P<id>[^/]+)/groups/(?P<group>[^/]+)/roles/(?P<role>.+)")
+_TOKEN: Final = {"token": {"expires_at": "9999-01-01T00:00:00Z", "roles": [{"name": "admin"}]}}
+_DIRECTORY_USER_ID: Final = "0" * 64
+
+
+class Write(NamedTuple):
+    """A request that was not sent. `before` and `after` are the object without its secrets, or None if it is absent."""
+
+    method: str
+    path: str
+    kind: str
+    before: JsonObject | None
+    after: JsonObject | None
+
+
+class Overlay:
+    """Stands in for the controllers' HTTP client."""
+
+    host = "keystone"
+    port = 0
+
+    def __init__(self, read: Read) -> None:
+        self.on_write: Callable[[Write], None] = lambda _write: None
+        self.names: dict[str, str] = {}
+        """The name of every object seen so far, by ID."""
+        self.new_ids: set[str] = set()
+        """The domains and groups that do not exist in the cloud."""
+
+        self._read = read
+        self._lock = asyncio.Lock()
+        self._responses: dict[tuple[object, ...], JsonObject | IdentityError] = {}
+        self._written: dict[str, dict[str, JsonObject | None]] = defaultdict(dict)
+        self._assignments: dict[str, JsonObject | None] = {}
+
+    @property
+    def failures(self) -> list[IdentityError]:
+        errors = (item for item in self._responses.values() if isinstance(item, IdentityError))
+        return [error for error in errors if not isinstance(error, NotFound)]
+
+    def server(self, _url: str, _tls: ssl.SSLContext | None = None) -> Self:
+        return self
+
+    async def close(self) -> None:
+        """There is no connection to close."""
+
+    async def send(self, call: Call, _timeout: float) -> Response:
+        path, _, query = call.target.partition("?")
+        if path == "/auth/tokens":
+            return Response(201, {"x-subject-token": "planned"}, wire.dumps(_TOKEN))
+        if "X-Auth-Token" not in dict(call.headers):  # a check of the web server
+            return Response(404, {}, b"")
+
+        async with self._lock:
+            if call.method == "GET":
+                body = await asyncio.to_thread(self._get, path, dict(parse_qsl(query)))
+            else:
+                body = await asyncio.to_thread(self._write, call.method, path, wire.loads(call.body or b"{}"))
+        return Response(200, {}, wire.dumps(body))
+
+    # --- reads
+
+    def find(self, path: str) -> JsonObject | None:
+        collection, _, id = path.rpartition("/")
+        if id in self._written[collection]:
+            return self._written[collection][id]
+        if _kind_of(path) == "protocol":  # only the list has the remote ID attribute
+            return next((item for item in self._list(collection, {})["protocols"] if item["id"] == id), None)
+
+        return self._real(path, {}).get(_kind_of(path))
+
+    def _get(self, path: str, query: Query) -> JsonObject:
+        if path == "/users":
+            return self._users(query)
+        if path == "/role_assignments":
+            return self._role_assignments(query)
+        if _is_collection(path):
+            return self._list(path, query)
+
+        found = self.find(path)
+        if found is None:
+            raise NotFound(f"GET {path}", "it does not exist", 404)
+        return {_kind_of(path): found}
+
+    def _real(self, path: str, query: Query) -> JsonObject:
+        """Read once, so that all rounds see one state of the cloud. The response for a missing object is empty."""
+        if not self.new_ids.isdisjoint((*path.split("/"), *query.values())):
+            return {}
+
+        key = (path, *query.items())
+        if key not in self._responses:
+            try:
+                body = self._read(path, query)
+            except IdentityError as error:
+                self._responses[key] = error
+            else:
+                self._responses[key] = body
+                self._note_names(body)
+
+        response = self._responses[key]
+        if isinstance(response, NotFound):
+            return {}
+        if isinstance(response, IdentityError):
+            raise response
+        return response
+
+    def _note_names(self, body: JsonObject) -> None:
+        for value in body.values():
+            for item in value if isinstance(value, list) else [value]:
+                if isinstance(item, dict) and "id" in item and "name" in item:
+                    self.names[item["id"]] = item["name"]
+
+    def _list(self, path: str, query: Query) -> JsonObject:
+        name = path.rpartition("/")[2]
+        page = self._real(path, query)
+        written = self._written[path]
+        items = [item for item in page.get(name, ()) if item["id"] not in written]
+
+        if "marker" not in query:
+            # A case-insensitive database also finds other spellings of a name.
+            names = {query.get("name"), *(item.get("name") for item in page.get(name, ()))}
+            for item in filter(None, written.values()):
+                has_name = "name" not in query or item["name"] in names
+                if has_name and query.get("domain_id") in (None, item.get("domain_id")):
+                    items.append(item)
+
+        return page | {name: items}
+
+    def _users(self, query: Query) -> JsonObject:
+        """Only a write could show whether Keystone finds users with new settings, so assume that it does."""
+        if self._written[f"/domains/{query.get('domain_id')}"].get("config"):
+            return {"users": [{"id": _DIRECTORY_USER_ID, "name": query.get("name", "anyone")}]}
+        return self._real("/users", query)
+
+    def _role_assignments(self, query: Query) -> JsonObject:
+        """This may add assignments outside the query, which the controller ignores."""
+        page = self._real("/role_assignments", query)
+        items = [item for item in page.get("role_assignments", ()) if _assignment_path(item) not in self._assignments]
+
+        for item in filter(None, self._assignments.values()):
+            if query.get("group.id") in (None, item["group"]["id"]):
+                items.append(item)
+
+        return page | {"role_assignments": items}
+
+    # --- writes
+
+    def _write(self, method: str, path: str, body: JsonObject) -> JsonObject:
+        if match := ASSIGNMENT.fullmatch(path):
+            self._assign(method, match)
+            return {}
+
+        fields: JsonObject = next(iter(body.values()), {})
+        target = f"{path}/{self._new_id(path, fields)}" if method == "POST" else path
+        collection, _, id = target.rpartition("/")
+        kind = _kind_of(target)
+
+        before = self.find(target)
+        if before is None and method in ("PATCH", "DELETE"):
+            raise NotFound(f"{method} {path}", "it does not exist", 404)
+
+        if method == "DELETE":
+            after = None
+        elif kind == "config":
+            after = {group: _without(options, "password") for group, options in fields.items()}
+        else:
+            after = (before or {"id": id}) | _without(fields, "explicit_domain_id")
+            self._check_remote_ids(collection, id, fields)
+
+        self._written[collection][id] = after
+        self._note_names({kind: after})
+        self.on_write(Write(method, path, kind, before, after))
+        return {kind: after}
+
+    def _new_id(self, collection: str, fields: JsonObject) -> str:
+        """The controller relies on a conflict to learn that a domain or group exists."""
+        id = fields.get("explicit_domain_id")
+        query: Query = {name: fields[name] for name in ("domain_id", "name") if name in fields}
+        if self._list(collection, query)[collection.lstrip("/")] or (id and self.find(f"{collection}/{id}")):
+            raise Conflict(f"POST {collection}", "it already exists", 409)
+
+        id = str(id or uuid.uuid4().hex)
+        self.new_ids.add(id)
+        return id
+
+    def _check_remote_ids(self, collection: str, id: str, fields: JsonObject) -> None:
+        wanted = set(fields.get("remote_ids") or ())
+        for other in self._list(collection, {})["identity_providers"] if wanted else ():
+            if other["id"] != id and not wanted.isdisjoint(other.get("remote_ids") or ()):
+                raise Conflict(f"{collection}/{id}", "the remote ID is taken", 409)
+
+    def _assign(self, method: str, match: re.Match[str]) -> None:
+        scope = {match["scope"]: {"id": match["id"]}}
+        item = {"group": {"id": match["group"]}, "role": {"id": match["role"]}, "scope": scope}
+        granted = method == "PUT"
+
+        self._assignments[match[0]] = item if granted else None
+        self.on_write(Write(method, match[0], "role_assignment", None if granted else {}, {} if granted else None))
+
+
+def _is_collection(path: str) -> bool:
+    """Collections and IDs alternate in a path. A domain's configuration is a single object."""
+    segments = path.removeprefix("/OS-FEDERATION").split("/")[1:]
+    return len(segments) % 2 == 1 and segments[-1] != "config"
+
+
+def _kind_of(path: str) -> str:
+    """The key under which Keystone's bodies hold the object at this path."""
+    if re.fullmatch(r"/domains/[^/]+/config", path):
+        return "config"
+    return path.split("/")[-2].removesuffix("s")
+
+
+def _assignment_path(item: JsonObject) -> str:
+    scope = "domain" if "domain" in item["scope"] else "project"
+    scope_id = item["scope"].get(scope, {}).get("id")
+    return f"/{scope}s/{scope_id}/groups/{item.get('group', {}).get('id')}/roles/{item['role']['id']}"
+
+
+def _without(fields: JsonObject, hidden: str) -> JsonObject:
+    return {name: value for name, value in fields.items() if name != hidden}

@@ -1,0 +1,177 @@
+"""The result of a plan, as text and as JSON."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from itertools import groupby
+from typing import Any, Final, NamedTuple
+
+from moorage.app.diff import unified
+from moorage.app.status import state_of, unmet_probes
+from moorage.core.edits import FORCE_ROLLOUT
+from moorage.core.listing import join_limited
+from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.pending_edits import without_notice
+from moorage.core.printable import printable
+from moorage.keystone.audit.snapshot import Gap
+from moorage.keystone.backend.external.state import IGNORED
+from moorage.keystone.types.external import KIND as EXTERNAL
+from moorage.openstack.identity.errors import IdentityError
+
+from .changes import Change
+from .resources import Resources
+
+_SIGNS: Final = {"create": "+", "update": "~", "delete": "-"}
+_REVISION: Final = re.compile(rf"(?<={re.escape(FORCE_ROLLOUT)}=)[\w-]+")
+"""A simulated revision may differ from the real one."""
+_NAMES_SHOWN: Final = 5
+_REASONS: Final = {
+    "files": "the files on the Keystone hosts. The plan assumes that you install or remove them; `moorage diff` and"
+    " `moorage export` show them",
+    "trial": "whether Keystone can use the new LDAP settings. If their trial fails, they are not stored",
+    "status": "what Moorage has recorded: role assignments to revoke, renames, holds, pauses, saved originals and a"
+    " changed bind password. Add --kubeconfig",
+    "other-keystone": "they belong to another Keystone",
+}
+
+
+class Obstacle(NamedTuple):
+    """Why a backend would not become Ready, or its deletion would not finish."""
+
+    backend: Key
+    reason: str
+    message: str
+
+
+@dataclass(frozen=True, slots=True)
+class Report:
+    url: str
+    changes: Sequence[Change]
+    obstacles: Sequence[Obstacle]
+    gaps: Sequence[Gap]
+
+    @property
+    def has_failed_reads(self) -> bool:
+        return any(gap.id == "failed" for gap in self.gaps)
+
+    def to_wire(self) -> JsonObject:
+        return {
+            "url": self.url,
+            "changes": [_change_to_wire(change) for change in self.changes],
+            "blocked": [item._asdict() | {"backend": str(item.backend)} for item in self.obstacles],
+            "notSeen": [gap._asdict() for gap in self.gaps],
+        }
+
+    def to_text(self) -> str:
+        return "\n".join(map(printable, self._lines()))
+
+    def _lines(self) -> Iterator[str]:
+        for (backend, held), changes in groupby(self.changes, lambda change: (change.backend, change.held)):
+            yield f"KeystoneIdentityBackend {backend}" + (", only after `moorage force-rollout`" if held else "")
+            for change in changes:
+                yield from _change_lines(change)
+            yield ""
+
+        blocked = [f"  {item.backend}: {item.reason}: {item.message}" for item in self.obstacles]
+        not_seen = [f"  {gap.object}: {gap.reason}" for gap in self.gaps]
+        for heading, lines in (("BLOCKED", blocked), ("NOT SEEN", not_seen)):
+            if lines:
+                yield from (heading, *lines, "")
+
+        yield f"{self.url}: {self._summary()}"
+
+    def _summary(self) -> str:
+        lasting = [change for change in self.changes if not change.temporary]
+        actions = Counter("held back" if change.held else f"to {change.action}" for change in lasting)
+        marks = sorted({effect for change in lasting for effect in change.effects})
+
+        parts = [", ".join(f"{count} {action}" for action, count in actions.items()) or "no changes through its API"]
+        if marks:
+            parts.append(", ".join(marks))
+        if self.obstacles:
+            parts.append(f"{len(self.obstacles)} blocked")
+        if self.has_failed_reads:
+            parts.append("the plan is incomplete")
+        return "; ".join(parts)
+
+
+def build_report(
+    url: str,
+    resources: Resources,
+    changes: Sequence[Change],
+    backends: Sequence[JsonObject],
+    recognized: set[Key],
+    failures: Sequence[IdentityError],
+) -> Report:
+    """`backends` are the declared ones with their simulated status. `recognized` ones are known only by a marker."""
+    keystone = EXTERNAL.parse(resources.keystone)
+    uses_files = keystone.spec.domain_config == "Files"
+
+    gaps = [Gap("failed", error.what, error.why) for error in failures]
+    if keystone.api_url != url:
+        gaps.append(Gap("address", "spec.authURL", f"whether {keystone.api_url} is the cloud that was read"))
+
+    with_files = {key_of(obj) for obj in resources.backends if uses_files or obj["spec"]["type"] != "LDAP"}
+    affected = {
+        "files": with_files & resources.declared,
+        "trial": {change.backend for change in changes if change.temporary},
+        "status": recognized,
+        "other-keystone": set(resources.elsewhere),
+    }
+    gaps += [Gap(id, join_limited(sorted(keys), _NAMES_SHOWN), _REASONS[id]) for id, keys in affected.items() if keys]
+
+    obstacles = []
+    for obj in backends:
+        state = state_of(obj)
+        if state.reason == "Deleting" or not (state.ready or (uses_files and state.reason == IGNORED)):
+            message = _REVISION.sub("REVISION", without_notice(state.message))
+            obstacles.append(Obstacle(key_of(obj), state.reason, message))
+        else:
+            gaps += [Gap("directory", str(key_of(obj)), probe.message) for probe in unmet_probes(state)]
+
+    return Report(url, sorted(changes, key=lambda change: change.backend), obstacles, gaps)
+
+
+def _change_to_wire(change: Change) -> JsonObject:
+    return {
+        "backend": str(change.backend),
+        "action": change.action,
+        "kind": change.write.kind,
+        "object": change.title,
+        "request": f"{change.write.method} {change.write.path}",
+        "fields": {name: {"before": old, "after": new} for name, (old, new) in change.fields.items()},
+        "effects": sorted(effect.name.lower().replace("_", "-") for effect in change.effects),
+        "held": change.held,
+        "temporary": change.temporary,
+    }
+
+
+def _change_lines(change: Change) -> Iterator[str]:
+    if change.temporary:
+        if (change.action, change.write.kind) == ("delete", "domain"):
+            yield "  ? try the LDAP configuration in a temporary, disabled domain"
+        return
+
+    marks = "".join(f"  [{effect.upper()}]" for effect in sorted(change.effects))
+    yield f"  {_SIGNS[change.action]} {change.action} {change.title}{marks}"
+    if change.action == "delete":
+        return
+
+    for name, (old, new) in change.fields.items():
+        if name == "rules":
+            yield from (f"      {line}" for line in unified(old, new, name)[3:])
+        elif change.action == "update":
+            yield f"      {name}: {_shown(old)} -> {_shown(new)}"
+        elif name != "domain_id":  # a new domain's ID is not known yet
+            yield f"      {name}: {_shown(new)}"
+
+    if change.write.kind == "config":
+        yield "      ldap.password: (that of the bind Secret)"
+
+
+def _shown(value: Any) -> str:
+    return "(not set)" if value is None else json.dumps(value, ensure_ascii=False)

@@ -1,0 +1,162 @@
+"""Work out the ExternalKeystone, backends and Secrets as they would be stored after an apply or a delete."""
+
+from __future__ import annotations
+
+import uuid
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from datetime import UTC, datetime
+from typing import Final
+
+from moorage.apiserver.patch import merge_patch
+from moorage.app.cluster import FIELD_MANAGER, desired_state
+from moorage.app.lint import lint_manifests
+from moorage.core.errors import InputError
+from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.secret_data import as_stored
+from moorage.core.timestamps import format_timestamp
+from moorage.core.unfilled import unfilled
+from moorage.keystone.backend.reference import is_external, keystone_key
+from moorage.keystone.types.backend import FINALIZER
+from moorage.keystone.types.backend import KIND as BACKEND
+from moorage.keystone.types.external import KIND as EXTERNAL
+from moorage.kube.client import Client
+from moorage.kube.resources import SECRETS
+from moorage.runtime.manifests import Manifest
+from moorage.runtime.reflector import version_of
+
+_TYPES: Final = {resource.kind: resource for resource in (EXTERNAL.resource, BACKEND.resource, SECRETS)}
+_STAND_IN: Final = "moorage-plan-credential"
+
+Objects = dict[tuple[str, Key], JsonObject]
+"""By kind and key."""
+
+
+@dataclass(slots=True)
+class Resources:
+    """The input of a simulation.
+
+    Args:
+        backends: all that belong to the ExternalKeystone, of which the manifests name `declared`.
+        has_status: whether Moorage's stored resources were read.
+        elsewhere: the manifests' backends of other Keystones.
+    """
+
+    keystone: JsonObject
+    backends: list[JsonObject]
+    secrets: list[JsonObject] = field(repr=False)
+    declared: set[Key]
+    has_status: bool
+    elsewhere: list[Key]
+
+
+async def load(
+    manifests: Sequence[Manifest], url: str, client: Client | None, namespace: str, *, delete: bool
+) -> Resources:
+    """Combine the manifests with the stored resources, if there is a client. `url` is that of the planned cloud."""
+    manifests = _usable(manifests, namespace)
+    objects = await _stored(client, {item.key.namespace for item in manifests}) if client else {}
+
+    if client is None or not delete:
+        admitted = _admitted(manifests, [*objects.values()])
+        for item in manifests:
+            live = objects.get((item.kind, item.key))
+            obj = await _updated(client, live, item) if client and live else _created(admitted[item.kind, item.key])
+            objects[item.kind, item.key] = obj
+
+    declared = {item.key for item in manifests if item.kind == BACKEND.kind and (item.kind, item.key) in objects}
+    for key in declared if delete else ():
+        objects[BACKEND.kind, key] = _terminating(objects[BACKEND.kind, key])
+
+    keystone = _choose_keystone(_of_kind(objects, EXTERNAL.kind), url)
+    backends = [obj for obj in _of_kind(objects, BACKEND.kind) if _belongs_to(obj, keystone)]
+    attached = set(map(key_of, backends))
+
+    keystone, credential = _with_stand_in_credential(keystone)
+    secrets = [*_of_kind(objects, SECRETS.kind), credential]
+    return Resources(keystone, backends, secrets, declared & attached, client is not None, sorted(declared - attached))
+
+
+def _usable(manifests: Iterable[Manifest], namespace: str) -> list[Manifest]:
+    """A Secret with a placeholder counts as missing, because a plan does not need the administrator's."""
+    return [
+        item._replace(object=desired_state(item.object, _TYPES[item.kind], namespace))
+        for item in manifests
+        if item.kind in _TYPES and not (item.kind == SECRETS.kind and any(unfilled(item.object)))
+    ]
+
+
+async def _stored(client: Client, namespaces: Iterable[str]) -> Objects:
+    objects: Objects = {}
+    for namespace in namespaces:
+        for kind, resource in _TYPES.items():
+            for obj in (await client.list(resource, namespace)).items:
+                objects[kind, key_of(obj)] = obj | {"apiVersion": resource.api_version, "kind": kind}
+    return objects
+
+
+def _admitted(manifests: Sequence[Manifest], stored: Sequence[JsonObject]) -> Objects:
+    result = lint_manifests(manifests, stored)
+    if error := next((finding for finding in result.findings if finding.severity == "error"), None):
+        raise InputError(f"{error.file}: {error.kind} {error.name}", error.message, "`moorage lint` lists all errors")
+
+    objects = {(obj["kind"], key_of(obj)): obj for obj in (*result.admitted, *map(as_stored, result.others))}
+    for item in manifests:
+        if (item.kind, item.key) not in objects:
+            fix = f"Give it a name, and the apiVersion {_TYPES[item.kind].api_version}"
+            raise InputError(f"{item.file}: document {item.document}", f"is not a valid {item.kind}", fix)
+    return objects
+
+
+def _created(obj: JsonObject) -> JsonObject:
+    assigned = {"uid": str(uuid.uuid4()), "generation": 1, "resourceVersion": "1", "creationTimestamp": _now()}
+    return obj | {"metadata": obj["metadata"] | assigned}
+
+
+async def _updated(client: Client, live: JsonObject, item: Manifest) -> JsonObject:
+    """Only the server knows which fields an apply would remove. Its dry run keeps the version that names a password."""
+    obj = await client.apply(_TYPES[item.kind], item.object, force=True, dry_run=True, field_manager=FIELD_MANAGER)
+
+    changed = obj.get("data") != live.get("data")
+    obj["metadata"]["resourceVersion"] = str(version_of(live) + 1 if changed else version_of(live))
+    return obj
+
+
+def _terminating(obj: JsonObject) -> JsonObject:
+    deletion = {"deletionTimestamp": _now(), "generation": obj["metadata"]["generation"] + 1, "finalizers": [FINALIZER]}
+    return obj | {"metadata": obj["metadata"] | deletion}
+
+
+def _choose_keystone(keystones: Sequence[JsonObject], url: str) -> JsonObject:
+    """A single one may name the cloud by another address, such as its internal one."""
+    if not keystones:
+        fix = "Add its manifest or --kubeconfig. For a Keystone that Moorage deploys, use `moorage diff`"
+        raise InputError("manifests", "there is no ExternalKeystone", fix)
+
+    matches = [obj for obj in keystones if EXTERNAL.parse(obj).api_url == url] or keystones
+    if len(matches) > 1:
+        names = ", ".join(str(key_of(obj)) for obj in matches)
+        raise InputError("spec.authURL", f"{url} does not single out one of {names}", "Plan one cloud at a time")
+    return matches[0]
+
+
+def _with_stand_in_credential(keystone: JsonObject) -> tuple[JsonObject, JsonObject]:
+    """The controllers log in only to the overlay, which reads the cloud with the credentials of clouds.yaml."""
+    metadata = {"name": _STAND_IN, "namespace": key_of(keystone).namespace}
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"password": _STAND_IN}}
+
+    keystone = merge_patch(keystone, {"spec": {"caBundleSecretRef": None}})
+    keystone["spec"]["adminCredential"] = {"passwordSecretRef": {"name": _STAND_IN}}
+    return keystone, _created(as_stored(secret))
+
+
+def _belongs_to(backend: JsonObject, keystone: JsonObject) -> bool:
+    return is_external(backend) and keystone_key(backend) == key_of(keystone)
+
+
+def _of_kind(objects: Objects, kind: str) -> list[JsonObject]:
+    return [obj for obj in objects.values() if obj["kind"] == kind]
+
+
+def _now() -> str:
+    return format_timestamp(datetime.now(UTC))

@@ -1,0 +1,169 @@
+"""Run the ExternalKeystone and backend controllers until they have nothing left to do, and collect their writes."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import suppress
+from dataclasses import replace
+from datetime import UTC, datetime
+from functools import partial
+from typing import Final, cast
+
+from moorage.app.triggers import held_change
+from moorage.core.addresses import Network
+from moorage.core.edits import FORCE_ROLLOUT
+from moorage.core.errors import ExternalError, RefusedError
+from moorage.core.meta import JsonObject, Key, key_of
+from moorage.core.secret import SecretText
+from moorage.http.client import Calls
+from moorage.http.sessions import Sessions
+from moorage.keystone import backend, external
+from moorage.keystone.backend.adoption.policy import reclaims
+from moorage.keystone.backend.decide_deletion import CREATE_GRACE_SECONDS
+from moorage.keystone.backend.external.state import IGNORED, UserLookup
+from moorage.keystone.backend.federation.sidecar import provider_name
+from moorage.keystone.backend.ldap.probe import PENDING
+from moorage.keystone.backend.markers import owner_of
+from moorage.keystone.backend.render_inputs import Fault
+from moorage.keystone.backend.state import BackendState
+from moorage.openstack.identity.client import Identity, IdentityError, Login, Tokens
+from moorage.runtime.context import ReconcileContext
+from moorage.runtime.reconciler import Reconciler
+
+from .changes import Change, describe
+from .overlay import Overlay, Read, Write
+from .report import Report, build_report
+from .resources import Resources
+from .store import Store
+
+_BACKENDS: Final = backend.KIND.resource
+_MAX_ROUNDS: Final = 30
+"""Rounds that change something, not counting those that wait for a probe or a fetch."""
+_MAX_HOLDS: Final = 3
+"""Forcing one held change can reveal another."""
+_PENDING_POLL: Final = 0.2
+
+
+async def simulate(resources: Resources, read: Read, url: str, allowed: tuple[Network, ...] = ()) -> Report:
+    """Directories are really probed, and provider metadata is really fetched from `allowed` or public networks."""
+    cloud = Overlay(read)
+    recognized = set() if resources.has_status else await _take_uids_from_markers(resources.backends, cloud)
+
+    async with Sessions(allowed=allowed) as http:
+        http.guarded = cast("Calls", cloud)
+        simulation = _Simulation(resources, cloud, http)
+
+        await simulation.converge(held=False)
+        backends = simulation.declared_backends()
+
+        for _ in range(_MAX_HOLDS):
+            if await simulation.force_held_changes():
+                await simulation.converge(held=True)
+
+    changes = _without_blind_rewrites(simulation.changes, recognized)
+    return build_report(url, resources, changes, backends, recognized, cloud.failures)
+
+
+async def _take_uids_from_markers(backends: list[JsonObject], cloud: Overlay) -> set[Key]:
+    """Assume that an object which is marked with a backend's name belongs to it. Return those backends."""
+    identity = Identity(cloud, Login("", "", SecretText("")), Tokens(partial(datetime.now, UTC)))
+    recognized = set()
+
+    for obj in backends:
+        parsed = backend.KIND.parse(obj)
+        with suppress(IdentityError):  # the overlay reports it
+            owner = owner_of(await identity.domain_named(parsed.spec.domain.name))
+            if parsed.spec.type != "LDAP":
+                owner = owner_of(await identity.federation.provider(provider_name(parsed))) or owner
+
+            if owner and Key(owner.namespace, owner.name) == parsed.key and not reclaims(parsed, owner.uid):
+                obj["metadata"]["uid"] = owner.uid
+                recognized.add(parsed.key)
+
+    return recognized
+
+
+def _without_blind_rewrites(changes: list[Change], recognized: set[Key]) -> list[Change]:
+    """Without its status, a backend cannot tell that Keystone has its bind password, and would send it again."""
+    unchanged = recognized - {item.backend for item in changes if item.fields and _stores_config(item)}
+    return [item for item in changes if item.backend not in unchanged or not (item.temporary or _stores_config(item))]
+
+
+def _stores_config(change: Change) -> bool:
+    return change.write.kind == "config" and not change.temporary
+
+
+class _Simulation:
+    def __init__(self, resources: Resources, cloud: Overlay, http: Sessions) -> None:
+        self.changes: list[Change] = []
+        self._resources = resources
+        self._cloud = cloud
+        self._is_pending = False
+
+        objects = (resources.keystone, *resources.backends, *resources.secrets)
+        self._store = Store((external.CONTROLLER, backend.CONTROLLER), objects)
+
+        now = datetime.now(UTC)  # a stopped clock repeats no probe, and so no failed bind
+        ctx = ReconcileContext(self._store.client, self._store.cache, http, clock=lambda: now)
+        self._reconcile_keystone = Reconciler(external.CONTROLLER, ctx)
+        self._reconcile_backend = Reconciler(replace(backend.CONTROLLER, observe=self._observe), ctx)
+
+    def declared_backends(self) -> list[JsonObject]:
+        return [obj for obj in self._store.cache.list(_BACKENDS) if key_of(obj) in self._resources.declared]
+
+    async def converge(self, *, held: bool) -> None:
+        for _ in range(_MAX_ROUNDS):
+            before = (self._store.version, len(self.changes))
+            await self._reconcile_all(held)
+
+            while self._is_pending:  # probes and fetches have their own time limits
+                await asyncio.sleep(_PENDING_POLL)
+                await self._reconcile_all(held)
+
+            if before == (self._store.version, len(self.changes)):
+                return
+
+        raise ExternalError("plan", f"the controllers did not settle in {_MAX_ROUNDS} rounds", "Report this as a bug")
+
+    async def force_held_changes(self) -> bool:
+        """Do what `moorage force-rollout` does, and return whether anything was held."""
+        before = self._store.version
+        for obj in self.declared_backends():
+            with suppress(RefusedError):
+                annotations = {FORCE_ROLLOUT: held_change(obj).revision}
+                await self._store.patch(_BACKENDS, key_of(obj), {"metadata": {"annotations": annotations}})
+
+        return self._store.version != before
+
+    async def _reconcile_all(self, held: bool) -> None:
+        self._is_pending = False
+        await self._reconcile_keystone(key_of(self._resources.keystone))
+
+        for key in map(key_of, self._store.cache.list(_BACKENDS)):
+            self._cloud.on_write = partial(self._record, key, held)
+            await self._reconcile_backend(key)
+
+        self._store.remove_finalized(_BACKENDS)
+
+    def _record(self, key: Key, held: bool, write: Write) -> None:
+        self.changes.append(describe(key, write, self._cloud, held=held))
+
+    async def _observe(self, ctx: ReconcileContext, key: Key) -> BackendState | None:
+        state = await backend.CONTROLLER.observe(ctx, key)
+        if state is None:
+            return None
+
+        fault = state.fallback.cause if state.fallback else state.desired
+        if not state.terminating and (state.directory == PENDING or (isinstance(fault, Fault) and fault.pending)):
+            self._is_pending = True
+
+        return _after_manual_steps(state)
+
+
+def _after_manual_steps(state: BackendState) -> BackendState:
+    """Assume that the cloud's owner has installed or removed the files, so that the later writes are listed too."""
+    if not state.terminating:
+        return state.after(web_server_fault="")
+
+    directory = replace(state.external, lookup=UserLookup(IGNORED)) if state.external else None
+    return state.after(external=directory, deletion_age=CREATE_GRACE_SECONDS)

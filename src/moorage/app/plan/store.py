@@ -1,0 +1,63 @@
+"""Give the controllers a cluster that exists only in their own caches."""
+
+from __future__ import annotations
+
+import uuid
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, Self, cast
+
+from moorage.apiserver.patch import merge_patch
+from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of
+from moorage.kube.client import Client
+from moorage.kube.errors import AlreadyExists, NotFound
+from moorage.runtime.context import Caches
+from moorage.runtime.reflector import Reflector, version_of
+from moorage.runtime.spec import ControllerSpec
+
+
+class Store:
+    """The part of `Client` that the controllers use. `version` grows with each write."""
+
+    def __init__(self, controllers: Sequence[ControllerSpec[Any, Any]], objects: Iterable[JsonObject]) -> None:
+        types = {watch.resource.kind: watch.resource for spec in controllers for watch in spec.watches}
+        self.client = cast("Client", self)
+        self.cache = Caches({resource: Reflector(self.client, resource) for resource in types.values()})
+
+        for spec in controllers:
+            for index in spec.indices:
+                self.cache.reflector(index.resource).add_index(index.name, index.values, declared=index.declared)
+
+        self.version = 0
+        for obj in objects:
+            self.cache.note(types[obj["kind"]], obj)
+            self.version = max(self.version, version_of(obj))
+
+    def fenced(self, _guard: Callable[[], None]) -> Self:
+        return self
+
+    async def get(self, resource: ResourceType, key: Key) -> JsonObject:
+        obj = self.cache.get(resource, key)
+        if obj is None:
+            raise NotFound(404, "NotFound", f"{resource.kind} {key} does not exist")
+        return obj
+
+    async def create(self, resource: ResourceType, obj: JsonObject) -> JsonObject:
+        if self.cache.get(resource, key_of(obj)):
+            raise AlreadyExists(409, "AlreadyExists", f"{resource.kind} {key_of(obj)} exists")
+        return await self.apply(resource, obj)
+
+    async def apply(self, resource: ResourceType, obj: JsonObject, **_options: object) -> JsonObject:
+        self.version += 1
+        metadata = {"uid": str(uuid.uuid4()), **obj["metadata"], "resourceVersion": str(self.version)}
+        stored = obj | {"metadata": metadata}
+
+        self.cache.note(resource, stored)
+        return stored
+
+    async def patch(self, resource: ResourceType, key: Key, patch: JsonObject, **_options: object) -> JsonObject:
+        return await self.apply(resource, merge_patch(await self.get(resource, key), patch))
+
+    def remove_finalized(self, resource: ResourceType) -> None:
+        for obj in self.cache.list(resource):
+            if is_terminating(obj) and not obj["metadata"].get("finalizers"):
+                self.cache.forget(resource, key_of(obj), obj["metadata"]["uid"])

@@ -1,0 +1,85 @@
+"""The `moorage plan` command."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING
+
+import click
+
+from moorage.app.cluster import Target, with_client
+from moorage.cli.manifest_input import all_paths, filename_option, optional_paths_argument, read_manifests
+from moorage.cli.options import Output, allowed_networks_option, context_option, namespace_option, output_option
+
+if TYPE_CHECKING:
+    from moorage.app.plan.report import Report
+    from moorage.kube.client import Client
+
+
+@click.command("plan")
+@optional_paths_argument
+@filename_option
+@click.option("--os-cloud", envvar="OS_CLOUD", help="Entry of clouds.yaml. Default: OS_CLOUD or the OS_* variables.")
+@click.option("--delete", is_flag=True, help="Plan the deletion of the manifests' backends.")
+@click.option("--kubeconfig", help="Also read Moorage's stored resources and Secrets from this cluster.")
+@context_option
+@namespace_option
+@allowed_networks_option
+@output_option
+def command(
+    paths: tuple[str, ...],
+    filenames: tuple[str, ...],
+    os_cloud: str | None,
+    delete: bool,
+    kubeconfig: str | None,
+    context: str | None,
+    namespace: str | None,
+    federation_metadata_allow_cidrs: str,
+    output: Output,
+) -> None:
+    """Show what manifests would change in an existing Keystone.
+
+    Marks the changes that may widen access, cut access or change user IDs. It needs a system reader or an
+    administrator, writes nothing, and uses a cluster only with --kubeconfig or --context.
+
+    Exits with status 0 if nothing would change, 4 if something would, 1 if a backend would be held back or blocked,
+    and 3 if Keystone could not be read.
+
+    Example:  moorage plan cloud --os-cloud production
+    """
+    import asyncio
+
+    from moorage.app.operator import allowed_networks
+    from moorage.app.plan.resources import load
+    from moorage.app.plan.simulation import simulate
+    from moorage.keystone.audit.api import Api
+    from moorage.openstack.clouds import open_cloud
+    from moorage.runtime import logs
+
+    logs.configure(json=False, level="warning")
+    manifests = read_manifests(all_paths(filenames, paths))
+    allowed = allowed_networks(federation_metadata_allow_cidrs)
+
+    with open_cloud(os_cloud) as region:
+        api = Api(region)
+
+        async def work(client: Client | None, where: str) -> Report:
+            resources = await load(manifests, api.url, client, where, delete=delete)
+            return await simulate(resources, api.get, api.url, allowed)
+
+        if kubeconfig or context:
+            report = with_client(Target(kubeconfig, context, namespace), work)
+        else:
+            report = asyncio.run(work(None, namespace or "default"))
+
+    # JSON is ASCII, so that a name from the cloud cannot control the terminal.
+    click.echo(json.dumps(report.to_wire(), indent=2) if output is Output.json else report.to_text())
+    raise click.exceptions.Exit(_exit_status(report))
+
+
+def _exit_status(report: Report) -> int:
+    if report.has_failed_reads:
+        return 3
+    if report.obstacles:
+        return 1
+    return 4 if report.changes else 0

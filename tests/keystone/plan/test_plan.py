@@ -1,0 +1,128 @@
+"""What `moorage plan` marks, hides and admits that it cannot see."""
+
+import asyncio
+import json
+
+import pytest
+import yaml
+from tests.cli.runner import run_moorage
+from tests.keystone.external.stub_cloud import BIND_PASSWORD
+from tests.keystone.plan import clouds
+from tests.keystone.plan.clouds import adopting, ldap, oidc, prerequisites
+
+from moorage.core.errors import InputError
+from moorage.core.pause import PAUSE, PAUSED
+
+
+def marks(plan):
+    return {(item["kind"], effect, item["held"]) for item in plan.to_wire()["changes"] for effect in item["effects"]}
+
+
+def reasons(plan):
+    return [obstacle.reason for obstacle in plan.obstacles]
+
+
+@pytest.mark.parametrize(
+    ("backend", "expected"),
+    [
+        (ldap(), set()),
+        (ldap(filter=None), {("config", "widens-access", True)}),
+        (ldap(filter="(&(ou=staff)(l=north))"), {("config", "cuts-access", True)}),
+        (oidc(roles=()), set()),
+        (oidc(), {("role_assignment", "widens-access", True)}),
+    ],
+)
+async def test_an_adoption_is_marked(env, backend, expected):
+    clouds.add_directory(env.cloud)
+    clouds.add_provider(env.cloud)
+
+    plan = await env.plan([*prerequisites(env.auth_url), adopting(backend)], cluster=False)
+
+    assert marks(plan) == expected
+
+
+@pytest.mark.parametrize("backend", [ldap(idAttribute="entryUUID"), oidc(claim="OIDC-email")])
+async def test_new_user_ids_are_marked_and_held(env, backend):
+    await env.apply([*prerequisites(env.auth_url), ldap(), oidc()])
+
+    plan = await env.plan([backend])
+
+    assert ("changes-user-ids", True) in {mark[1:] for mark in marks(plan)}
+    assert reasons(plan) == ["ChangeHeldBack"]
+
+
+@pytest.mark.parametrize("cluster", [True, False])
+@pytest.mark.parametrize("adopts", [True, False])
+async def test_applied_manifests_change_nothing_until_they_are_deleted(env, cluster, adopts):
+    backends = [ldap(), oidc(roles=())]
+    if adopts:
+        clouds.add_directory(env.cloud)
+        clouds.add_provider(env.cloud)
+        backends = map(adopting, backends)
+    manifests = [*prerequisites(env.auth_url), *backends]
+    await env.apply(manifests)
+
+    plan = await env.plan(manifests, cluster=cluster)
+    assert (plan.changes, plan.obstacles) == ([], [])
+    assert ("status" in {gap.id for gap in plan.gaps}) is not cluster
+
+    deletion = await env.plan(manifests, cluster=cluster, delete=True)
+    cut = set() if adopts else {"config", "identity_provider", "protocol"}
+    assert marks(deletion) == {(kind, "cuts-access", False) for kind in cut}
+    assert deletion.changes
+    assert not deletion.obstacles
+
+
+async def test_a_paused_backend_is_blocked(env):
+    await env.apply([*prerequisites(env.auth_url), ldap()])
+    await env.edit(annotations={PAUSE: "true"})
+
+    plan = await env.plan([ldap(filter=None)])
+
+    assert (plan.changes, reasons(plan)) == ([], [PAUSED])
+
+
+async def test_foreign_names_block_a_backend(env):
+    clouds.add_directory(env.cloud, "CORP")
+    clouds.add_provider(env.cloud, "other")
+
+    backends = [ldap(), oidc(issuer=f"{clouds.PROVIDER}/other")]
+    plan = await env.plan([*prerequisites(env.auth_url), *backends], cluster=False)
+
+    assert reasons(plan) == ["DomainAlreadyExists", "RemoteIDTaken"]
+
+
+async def test_unusable_manifests_are_refused(env):
+    with pytest.raises(InputError, match="no ExternalKeystone"):
+        await env.plan([ldap()], cluster=False)
+    with pytest.raises(InputError, match=r"spec\.ldap\.users\.treeDN"):
+        await env.plan([*prerequisites(env.auth_url), ldap(treeDN=None)], cluster=False)
+
+
+async def test_the_command_has_a_status_for_each_result_and_shows_no_secret(env, tmp_path):
+    async def plan(backend, *options):
+        given = yaml.safe_dump_all([*prerequisites(env.auth_url), backend])
+        variables = clouds.credentials(env.cloud)
+        result = await asyncio.to_thread(run_moorage, ["plan", "-", *options], tmp_path, given=given, env=variables)
+
+        for secret in (BIND_PASSWORD, "client-secret", env.cloud.password, "\x1b"):
+            assert secret not in result.stdout + result.stderr
+        return result.returncode, result.stdout
+
+    status, text = await plan(ldap())
+    assert status == 4
+    assert "+ create LDAP configuration of domain corp  [WIDENS ACCESS]" in text
+    assert (await plan(ldap(), "-o", "json"))[0] == 4
+    assert (await plan(ldap(), "--delete"))[0] == 0
+
+    clouds.add_provider(env.cloud)
+    env.cloud.federated.providers["acme"]["description"] = "\x1b[2J"
+    status, text = await plan(adopting(oidc(claim="OIDC-email")))
+    assert status == 1
+    assert "[CHANGES USER IDS]" in text
+
+    env.cloud.fail("GET /v3/OS-FEDERATION", 403, times=9)
+    status, text = await plan(adopting(oidc()), "-o", "json")
+    assert status == 3
+    assert "failed" in {gap["id"] for gap in json.loads(text)["notSeen"]}
+    assert env.cloud.writes() == []
