@@ -85,6 +85,7 @@ async def _run(backends: int, users: int, folder: Path) -> tuple[int, float]:
             if number < backends // 2:
                 add(cloud, f"backend-{number}")
                 backend = clouds.adopting(backend)
+                backend["spec"].pop("groups", None)  # new roles would hold the adoption back
             manifests.append(backend)
 
         environment = {name: value for name, value in cached_environment(folder).items() if not name.startswith("OS_")}

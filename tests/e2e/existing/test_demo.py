@@ -16,4 +16,5 @@ def test_demo_leaves_the_cloud_as_it_was():
     variables = {name: value for name, value in os.environ.items() if name != "KEEP"}
     result = subprocess.run([sys.executable, DEMO], capture_output=True, text=True, env=variables, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
-    assert "mappings are unchanged" in result.stdout
+    assert "no login failed" in result.stdout
+    assert "objects equal those before" in result.stdout
