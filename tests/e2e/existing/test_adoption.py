@@ -86,7 +86,7 @@ async def test_hold_edit_and_restore(tmp_path, in_use):
         await env.edit("acme", mappings=rules(), onDelete="Restore")
         await env.converge()
 
-        await env.edit(ldap={"users": {"filter": "(uid=u0)"}}, extraOptions={"query_scope": "sub"})
+        await env.edit(ldap={"users": {"filter": "(uid=u0)"}}, extraOptions={"auth_pool_size": "50"})
         await env.edit("acme", mappings=rules("OIDC-email", {"type": "OIDC-preferred_username", "anyOneOf": ["alice"]}))
         await env.converge()
         assert (await reasons(env), in_use.user_ids()) == ({"AllReady"}, ids)

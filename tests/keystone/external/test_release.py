@@ -6,8 +6,9 @@ from itertools import count
 
 import pytest
 from tests.crashpoints import every_crash_point
+from tests.keystone.backend.descriptors import descriptor
 from tests.keystone.external import federated
-from tests.keystone.external.harness import CLOUDS, Harness, stub_harness
+from tests.keystone.external.harness import BACKENDS, CLOUDS, Harness, stub_harness
 from tests.keystone.external.in_use import (
     FILTER,
     LOGIN_PAGE,
@@ -24,6 +25,7 @@ from tests.keystone.external.in_use import (
 from moorage.app.deletion_effects import effects
 from moorage.keystone.backend.admission import validate
 from moorage.keystone.backend.adoption.released_files import RELEASED
+from moorage.keystone.types.backend import ADOPT
 from moorage.kube.resources import SECRETS
 from moorage.schema.review import Review
 
@@ -167,6 +169,27 @@ async def test_undeclared_protocol_keeps_a_created_provider_and_domain(env):
 
     assert (list(found.protocols), list(found.mappings)) == ([("corp", "mapped")], ["corp-mapping"])
     assert found.providers["corp"]["enabled"]
+
+
+async def test_saml_protocol_is_adopted_and_released(env):
+    populate(env.cloud, "OIDC")
+    spec = federated.saml(protocolID="mapped")["spec"] | {"domain": {"name": "corp", "mode": "Adopt"}}
+    env.cloud.federated.mappings["corp-mapping"]["rules"] = spec["mappings"]
+    before = objects(env.cloud)
+    await env.secret("pair", **{name: (federated.PAIR / name).read_text() for name in ("tls.crt", "tls.key")})
+    await env.secret("metadata", **{"idp-metadata.xml": descriptor()})
+    await env.create(BACKENDS, "corp", metadata={"annotations": {ADOPT: "true"}}, spec=spec)
+    await env.converge()
+    assert await env.reason("FederationObjectsReady") == "FederationObjectsProvisioned"
+    files = await env.files("cloud-federation")
+    assert "saml-sp-metadata.xml" in files
+
+    await remove(env)
+    for name in ("pair", "metadata"):
+        await env.delete(name, SECRETS)
+    await env.converge()
+
+    assert (objects(env.cloud), await env.files("cloud-federation")) == (before, files)
 
 
 async def test_released_provider_stays_in_the_published_files(env):

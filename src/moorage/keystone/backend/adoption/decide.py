@@ -1,4 +1,4 @@
-"""Rules that take settings over: check the permission, hold harmful differences, save the original, set the marker.
+"""Rules that take settings over: check the permission, save the original, hold harmful differences, set the marker.
 
 The marker is the first write to the settings, and completes the adoption. Later changes are ordinary edits.
 """
@@ -169,7 +169,8 @@ def provider_is_adopted(state: BackendState) -> RuleResult:
         return _held(why_held(state, mapping_changes(state)))
 
     marking = UpdateProvider(provider.id, {"description": description_of(state)}, "the owner")
-    return _held(why_held(state, provider_changes(state))) or adoption_is_recorded(state) or marking
+    # The record comes first, because the desired rules name the provider's other remote IDs.
+    return adoption_is_recorded(state) or _held(why_held(state, provider_changes(state))) or marking
 
 
 def description_of(state: BackendState) -> str:
