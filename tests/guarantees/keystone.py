@@ -45,7 +45,8 @@ class InCloud(Subject):
         return await self.harness.served_files(), deepcopy((self.cloud.federated, self.cloud.configs))
 
     async def data(self):
-        return deepcopy(self.cloud.domains)
+        """The only tag is the ownership marker, which a deletion removes."""
+        return {id: domain | {"tags": []} for id, domain in deepcopy(self.cloud.domains).items()}
 
     def api_down(self):
         return self._failing(".")
