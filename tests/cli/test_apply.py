@@ -193,3 +193,20 @@ def test_delete_policy_is_applied_without_the_operator(example):
     done = example.run("delete", "-f", "-")
     assert outcomes(done)[f"namespace/{example.namespace}"] == "deleted"
     assert "deletes persistentvolumeclaim/keystone-data" in done.stderr
+
+
+def test_delete_keeps_shared_namespace(example):
+    """OpenStack-Helm and RHOSO use the namespace that the starters declare."""
+    next(item for item in example.documents if item["kind"] == "Keystone")["spec"]["deletionPolicy"] = "Delete"
+    outcomes(example.run("apply", "-"))
+    add_volume(example, owned=True)
+    namespace = f"namespace/{example.namespace}"
+    assert f"{namespace} would be deleted" in example.run("delete", "-f", "-", "--dry-run").stdout
+
+    foreign = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "nova", "namespace": example.namespace}}
+    example.call(lambda client: client.create(resources.SECRETS, foreign))
+    done = example.run("delete", "-f", "-")
+
+    assert outcomes(done)[namespace] == "kept"
+    assert "/nova" in done.stderr
+    assert example.exists()

@@ -10,10 +10,11 @@ from itertools import groupby
 from typing import Final
 
 from moorage.app.cluster import label_of
-from moorage.app.deletion_effects import effects, retained_data, settle_retention
+from moorage.app.deletion_effects import effects, other_contents, retained_data, settle_retention
 from moorage.app.status import state_of, states
 from moorage.app.waiting import until
 from moorage.core.errors import RefusedError
+from moorage.core.listing import join_limited
 from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.kube.client import Client
 from moorage.kube.errors import Conflict, NotFound
@@ -31,6 +32,7 @@ _OURS: Final = (
     ("Keystone", "ExternalKeystone", "PocketIDInstance"),
 )
 """A finalizer needs the later stages: a backend, for example, needs its Keystone, that one's database and Secrets."""
+_SHOWN: Final = 10
 _STAGES: Final = (*_OURS, (), ("Secret", "ConfigMap"), ("Namespace",), ("CustomResourceDefinition",))
 
 
@@ -92,7 +94,7 @@ class Deletion:
         return uid, consequences
 
     async def _is_kept(self, namespace: str, doomed: Sequence[Doomed]) -> bool:
-        """Keep a namespace with retained data. Raises RefusedError if it has other Moorage resources."""
+        """Keep a namespace with retained data or undeclared objects. Raises RefusedError if it has Moorage resources."""
         gone = {label_of(kind.kind, key.name) for kind, key in doomed if self.dry_run and key.namespace == namespace}
         resources = (label_of(state.kind, state.name) for state in await states(self.client, namespace))
         if others := [label for label in resources if label not in gone]:
@@ -101,8 +103,14 @@ class Deletion:
                 f"it still contains {', '.join(others)}",
                 f"Delete those first, or run `moorage delete namespace {namespace}`",
             )
-        if data := await retained_data(self.client, namespace):
-            notes = (f"it holds {', '.join(data)}", f"`moorage delete namespace {namespace}` deletes them for good")
+
+        undeclared = [label for label in await other_contents(self.client, namespace) if label not in gone]
+        data = [*dict.fromkeys((*await retained_data(self.client, namespace), *undeclared))]
+        if data:
+            notes = (
+                f"it holds {join_limited(data, _SHOWN)}",
+                f"`moorage delete namespace {namespace}` deletes them for good",
+            )
             self.report(f"namespace/{namespace}", "would be kept" if self.dry_run else "kept", notes)
         return bool(data)
 

@@ -6,13 +6,23 @@ from collections.abc import Iterator
 from itertools import product
 from typing import Final
 
-from moorage.app.cluster import label_of
+from moorage.app.cluster import label_of, moorage_kinds
 from moorage.core.meta import JsonObject, Key, ResourceType, is_terminating, key_of, owners_of
 from moorage.keystone.backend.adoption.preview import deletion_effects
 from moorage.keystone.service.retention import RETAINED, corrections, retention_of
 from moorage.kube.client import Client
 from moorage.kube.errors import Forbidden, NotFound
-from moorage.kube.resources import PVCS, SECRETS
+from moorage.kube.resources import (
+    CONFIG_MAPS,
+    CRON_JOBS,
+    DEPLOYMENTS,
+    JOBS,
+    PODS,
+    PVCS,
+    SECRETS,
+    SERVICES,
+    STATEFUL_SETS,
+)
 from moorage.pocketid.types.references import MANAGED_BY, OPERATOR
 from moorage.runtime.parsing import text_at, value_at
 
@@ -35,6 +45,8 @@ _SERVICE_CHILDREN: Final = (
     f"{MANAGED_BY}={OPERATOR},app.kubernetes.io/instance",
 )
 """Label selectors for the children of Keystones and of Pocket-ID instances."""
+_CONTENTS: Final = (DEPLOYMENTS, STATEFUL_SETS, CRON_JOBS, JOBS, PODS, PVCS, SERVICES, SECRETS, CONFIG_MAPS)
+_IN_EVERY_NAMESPACE: Final = frozenset({"configmap/kube-root-ca.crt", "configmap/openshift-service-ca.crt"})
 
 
 async def effects(client: Client, obj: JsonObject) -> list[str]:
@@ -99,3 +111,24 @@ async def retained_data(client: Client, namespace: str) -> list[str]:
         kept = (item for item in items if not owners_of(item) and not is_terminating(item))
         found += [label_of(kind.kind, item["metadata"]["name"]) for item in kept]
     return found
+
+
+async def other_contents(client: Client, namespace: str) -> list[str]:
+    """Name the objects in a namespace that do not belong to a Moorage resource, such as another tool's cloud."""
+    listed_owners = {*moorage_kinds(), *(kind.kind for kind in _CONTENTS), "ReplicaSet"}
+    found = []
+
+    for kind in _CONTENTS:
+        try:
+            items = (await client.list(kind, namespace)).items
+        except NotFound:  # one-machine mode does not serve every kind
+            continue
+        except Forbidden:
+            found.append(f"any {kind.plural}, which you may not list")
+            continue
+
+        for item in items:
+            if not is_terminating(item) and not any(owner["kind"] in listed_owners for owner in owners_of(item)):
+                found.append(label_of(kind.kind, item["metadata"]["name"]))
+
+    return [label for label in found if label not in _IN_EVERY_NAMESPACE]

@@ -27,8 +27,8 @@ def command(selection: Selection, dry_run: bool, no_wait: bool, timeout: str) ->
     """Delete resources and wait until they are gone.
 
     Name one resource, or manifests with -f. Backends and clients are deleted before the service that they belong to,
-    and Secrets and Namespaces last. With -f, a Namespace is kept if it still contains other Moorage resources, or the
-    database or keys of a deleted one.
+    and Secrets and Namespaces last. With -f, a Namespace is kept if it still contains other Moorage resources, the
+    database or keys of a deleted one, or workloads, volumes, Services, Secrets or ConfigMaps that the manifests lack.
 
     Example:  moorage delete KeystoneIdentityBackend corp -n openstack
     """
