@@ -1,5 +1,7 @@
 """`moorage export --current`: conflicts with a deployment, merging into it, and files that cannot be read."""
 
+import re
+
 import pytest
 import yaml
 from tests.export.deployments import export_into, install_in_kolla, write
@@ -124,8 +126,27 @@ CONFLICTS = {
 }
 
 
+DOMAIN_OPTIONS = {
+    "UserIDsChanged": "user_id_attribute",
+    "DomainAccessChanged": "user_tree_dn",
+    "DomainReplaced": "password",
+}
+
+
 def test_every_reason_has_a_case():
-    assert CONFLICTS.keys() == set(Reason)
+    assert CONFLICTS.keys() | DOMAIN_OPTIONS.keys() == set(Reason)
+
+
+@pytest.mark.parametrize(("reason", "option"), DOMAIN_OPTIONS.items())
+def test_accepting_a_new_password_accepts_no_dangerous_change(tmp_path, reason, option):
+    name = "keystone.planetexpress.conf"
+    [installed] = [data for path, data in export(tmp_path, LDAP, "plain").files.items() if path.endswith(name)]
+    edited = re.sub(rf"(?m)^{option} = .*", f"{option} = other", installed.decode())
+
+    result = export_into(tmp_path, LDAP, "plain", {name: edited}, "--accept=DomainReplaced")
+
+    assert [conflict["reason"] for conflict in result.report["conflicts"]] == [reason]
+    assert result.process.returncode == (0 if option == "password" else 1)
 
 
 @pytest.mark.parametrize(
@@ -137,9 +158,10 @@ def test_conflict_stops_the_export(tmp_path, reason, case):
     result = export_into(tmp_path, documents, layout, {name: content})
 
     assert result.process.returncode == 1, result.process.stderr
-    [conflict] = result.report["conflicts"]
-    assert conflict["reason"] == reason
-    assert conflict["source"].startswith(f"current/{name}")
+    conflicts = result.report["conflicts"]
+    expected = DOMAIN_OPTIONS if reason == "DomainReplaced" else [reason]  # those cases lack most options
+    assert sorted(conflict["reason"] for conflict in conflicts) == sorted(expected)
+    assert all(conflict["source"].startswith(f"current/{name}") for conflict in conflicts)
     assert not result.out.exists()
 
     printed = result.process.stdout + result.process.stderr
@@ -169,9 +191,10 @@ def test_each_reason_is_accepted_separately(tmp_path):
     assert "user_filter" in first.process.stderr
     assert not first.out.exists()
 
-    both = export_into(tmp_path, everything(), "plain", current, "--accept=OIDCReplaced", "--accept=DomainReplaced")
-    assert both.files
-    assert len(both.report["conflicts"]) == 2
+    options = [f"--accept={reason}" for reason in ("OIDCReplaced", *DOMAIN_OPTIONS)]
+    accepted = export_into(tmp_path, everything(), "plain", current, *options)
+    assert accepted.files
+    assert len(accepted.report["conflicts"]) == len(options)
 
 
 @pytest.mark.parametrize("layout", LAYOUTS)

@@ -7,6 +7,8 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Final
 
 from moorage.cinder.export import CephFiles, VolumeBackend
+from moorage.keystone.backend.effects import Effect, of_option
+from moorage.keystone.backend.ldap.stored import effective_options
 from moorage.keystone.export import Identity, Logins
 from moorage.keystone.external.web_server import WebServer
 from moorage.render.ini import encode
@@ -46,13 +48,31 @@ def _replaced_domains(identity: Identity, current: Deployment) -> Iterator[Confl
         if (section := existing.get(domain.name.lower())) is None:
             continue
         options = domain.options if isinstance(domain.settings, bytes) else domain.settings["ldap"]
-        if changed := _changed(section.options, options) | (options.keys() - section.options.keys()):
+        for reason, names in _changes_by_reason(section.options, options).items():
             yield Conflict(
-                Reason.DOMAIN_REPLACED,
+                reason,
                 section.place,
-                f"the export changes these options of the domain {domain.name}: {', '.join(sorted(changed))}; to keep"
-                " them, start from `moorage keystone import`",
+                f"the export changes these options of the domain {domain.name}: {', '.join(names)}; to keep them, start"
+                " from `moorage keystone import`",
             )
+
+
+def _changes_by_reason(current: Mapping[str, Value], exported: Mapping[str, str]) -> dict[Reason, list[str]]:
+    """Give dangerous changes their own reasons, so that accepting a new password does not accept them too."""
+    scalars = {name: value.data for name, value in current.items() if not isinstance(value.data, dict | list)}
+    before = effective_options({"ldap": scalars})
+    after = effective_options({"ldap": dict(exported)})
+    found: dict[Reason, list[str]] = {}
+
+    for name in sorted(_changed(current, exported) | (exported.keys() - current.keys())):
+        effects = of_option(name, before.get(name, ""), after.get(name, ""))
+        if Effect.CHANGES_USER_IDS in effects:
+            reason = Reason.USER_IDS_CHANGED
+        else:
+            reason = Reason.DOMAIN_ACCESS_CHANGED if effects else Reason.DOMAIN_REPLACED
+        found.setdefault(reason, []).append(f"{name} ({' or '.join(sorted(effects))})" if effects else name)
+
+    return found
 
 
 def _changed(current: Mapping[str, Value], exported: Mapping[str, str]) -> set[str]:

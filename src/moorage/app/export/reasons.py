@@ -11,6 +11,7 @@ class Reason(StrEnum):
     BACKEND_REPLACED = "BackendReplaced"
     CALLBACK_REPLACED = "CallbackReplaced"
     CEPH_CLUSTER_DIFFERS = "CephClusterDiffers"
+    DOMAIN_ACCESS_CHANGED = "DomainAccessChanged"
     DOMAIN_REPLACED = "DomainReplaced"
     DOMAINS_IGNORED = "DomainsIgnored"
     KEYRING_REPLACED = "KeyringReplaced"
@@ -20,3 +21,4 @@ class Reason(StrEnum):
     NOVA_KEYRING_MISSING = "NovaKeyringMissing"
     OIDC_REPLACED = "OIDCReplaced"
     SETTING_INCOMPATIBLE = "SettingIncompatible"
+    USER_IDS_CHANGED = "UserIDsChanged"
