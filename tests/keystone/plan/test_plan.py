@@ -105,7 +105,7 @@ async def test_the_command_has_a_status_for_each_result_and_shows_no_secret(env,
         variables = clouds.credentials(env.cloud)
         result = await asyncio.to_thread(run_moorage, ["plan", "-", *options], tmp_path, given=given, env=variables)
 
-        for secret in (BIND_PASSWORD, "client-secret", env.cloud.password, "\x1b"):
+        for secret in (BIND_PASSWORD, "cn=svc", "client-secret", env.cloud.password, "\x1b"):
             assert secret not in result.stdout + result.stderr
         return result.returncode, result.stdout
 

@@ -7,6 +7,7 @@ from typing import Any, Final
 from urllib.parse import unquote
 
 from moorage.core.meta import JsonObject, Key
+from moorage.core.urls import without_user
 from moorage.keystone.backend import effects
 from moorage.keystone.backend.effects import Effect
 from moorage.keystone.backend.external.trial import TRIAL_PREFIX
@@ -47,11 +48,20 @@ def describe(backend: Key, write: Write, cloud: Overlay, *, held: bool) -> Chang
     before = _flattened(write.before or {})
     after = _flattened(write.after or {})
     changed = [name for name in before | after if before.get(name) != after.get(name) and name not in _NOT_SHOWN]
-    fields = {name: (before.get(name), after.get(name)) for name in changed}
+    fields = {name: (_concealed(name, before.get(name)), _concealed(name, after.get(name))) for name in changed}
 
     temporary = write.kind in ("domain", "config") and _name(write, cloud).startswith(TRIAL_PREFIX)
     marks = frozenset() if temporary else _effects(write, cloud)
     return Change(backend, write, _title(write, cloud), fields, marks, held, temporary)
+
+
+def _concealed(name: str, value: Any) -> Any:
+    """The bind DN comes from a Secret, and a URL that was stored by hand may have a password."""
+    if name == "ldap.user" and value:
+        return "***"
+    if name == "ldap.url" and "@" in str(value):
+        return ",".join(map(without_user, str(value).split(",")))
+    return value
 
 
 def _flattened(obj: JsonObject) -> JsonObject:

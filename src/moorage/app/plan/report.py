@@ -26,7 +26,7 @@ from .changes import Change
 from .resources import Resources
 
 _SIGNS: Final = {"create": "+", "update": "~", "delete": "-"}
-_REVISION: Final = re.compile(rf"(?<={re.escape(FORCE_ROLLOUT)}=)[\w-]+")
+_REVISION: Final = re.compile(rf"(the annotation )?{re.escape(FORCE_ROLLOUT)}=[\w-]+")
 """A simulated revision may differ from the real one."""
 _NAMES_SHOWN: Final = 5
 _REASONS: Final = {
@@ -128,7 +128,7 @@ def build_report(
     for obj in backends:
         state = state_of(obj)
         if state.reason == "Deleting" or not (state.ready or (uses_files and state.reason == IGNORED)):
-            message = _REVISION.sub("REVISION", without_notice(state.message))
+            message = _REVISION.sub("`moorage force-rollout` after the apply", without_notice(state.message))
             obstacles.append(Obstacle(key_of(obj), state.reason, message))
         else:
             gaps += [Gap("directory", str(key_of(obj)), probe.message) for probe in unmet_probes(state)]

@@ -149,7 +149,9 @@ class Api:
         cause = found[1] if (found := _ROOT_CAUSE.search(text)) else text.rpartition("auth_url is correct.")[2]
         why = printable(redact(cause, self._secrets))
         return TransportError(
-            f"auth_url {self.url}", f"cannot log in: {why}", "Check the address in clouds.yaml or OS_AUTH_URL"
+            f"auth_url {self.url}",
+            f"cannot log in: {why}",
+            "Check the address in clouds.yaml or OS_AUTH_URL, and add /v3 if it lacks that",
         )
 
 
