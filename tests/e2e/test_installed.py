@@ -57,8 +57,12 @@ def user(tmp_path_factory):
 def test_the_wheel_has_the_examples_and_no_fakes(wheel):
     with zipfile.ZipFile(wheel) as archive:
         names = archive.namelist()
-        imports_tests = re.compile(rb"^\s*(from|import) (tests|tools|moorage_auth)\b", re.M)
-        assert [name for name in names if name.endswith(".py") and imports_tests.search(archive.read(name))] == []
+        foreign_import = re.compile(rb"^\s*(?:from|import) (tests|tools|moorage_auth)\b", re.M)
+        for name in (name for name in names if name.endswith(".py")):
+            # The Cinder image is built with a copy of moorage-auth, which imports itself.
+            allowed = {b"moorage_auth"} if name.startswith("moorage/cinder/image/moorage_auth/") else set()
+            assert set(foreign_import.findall(archive.read(name))) <= allowed, name
+
         for name in ("keystone-ldap/directory.ldif", "cinder/40-cinder.yaml", "cinder-backends/rbd.yaml"):
             assert archive.read(f"moorage/demo/examples/{name}") == (ROOT / "examples" / name).read_bytes()
     assert [name for name in names if re.search(r"fake|(^|/)(tests|tools)/", name)] == []

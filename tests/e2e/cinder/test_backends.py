@@ -2,6 +2,7 @@
 
 import asyncio
 import subprocess
+from contextlib import AsyncExitStack
 from types import SimpleNamespace
 
 import aiohttp
@@ -112,8 +113,9 @@ async def test_a_reimage_on_ceph_finishes_before_its_deleted_pod_is_replaced(dep
         labels = "cinder.openstack.c5c3.io/backend=boot,app.kubernetes.io/component=volume"
         return (await api.client.list(resources.PODS, api.namespace, labels=labels)).items
 
-    async with stand_ins(url, admin.token) as others:
+    async with stand_ins(url, admin.token) as others, AsyncExitStack() as cleanup:
         glance = await admin.create("service", type="image", name="glance")
+        cleanup.push_async_callback(admin.call, "DELETE", f"/services/{glance}")  # `volume create` would contact it
         for interface in ("public", "internal"):
             endpoint = {"interface": interface, "region_id": "RegionOne", "url": f"{others.url}/glance"}
             await admin.create("endpoint", service_id=glance, **endpoint)

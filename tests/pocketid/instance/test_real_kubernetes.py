@@ -16,7 +16,7 @@ from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.core.outcome import Done, Failed
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.kube.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, CRDS, PVCS, SECRETS, STATEFUL_SETS
+from moorage.kube.resources import CLUSTER_ROLE_BINDINGS, CLUSTER_ROLES, CONFIG_MAPS, CRDS, PVCS, SECRETS, STATEFUL_SETS
 from moorage.pocketid.instance.workload.kinds import HTTP_ROUTES
 from moorage.pocketid.types.instance import KIND
 from moorage.runtime.install import rbac
@@ -138,6 +138,7 @@ async def _large(env: Harness) -> None:
     await wait_until_served(env.client, HTTP_ROUTES)
     for name, data in USER_SECRETS.items():
         await env.set_secret(name, **data)
+    await env.client.create(CONFIG_MAPS, {"metadata": {"name": "brand", "namespace": env.namespace}})
     spec: dict[str, Any] = _everything()
     await env.create(**spec)
     assert isinstance(await env.drive(), Done)
