@@ -378,3 +378,17 @@ async def test_a_restore_lists_and_audits_the_lost_grants(nodes, node):
     assert (pending["outcome"], success["outcome"]) == ("pending", "success")
     assert cadftaxonomy.is_valid_action(success["action"])
     assert [list(grant.values()) for grant in details(success)["lost_grants"]] == [row]
+
+
+@pytest.mark.usefixtures("grant")
+async def test_a_grant_that_is_lost_a_second_time_is_listed_again(nodes, node):
+    before = await nodes.back_up()
+    lost = await create(DeletedGrant, node)
+    with_grant = await nodes.back_up()
+
+    await nodes.restore(before)
+    without_grant = await nodes.back_up()
+    assert (await nodes.restore(with_grant)).lost_grants == []
+
+    replayed = await nodes.restore(without_grant)
+    assert [grant.grant_id for grant in replayed.lost_grants] == [lost.grant["id"]]

@@ -78,6 +78,8 @@ def read_history(events: Iterable[JsonObject], backup_time: datetime, backup: Ch
             history.created_grants[target] = _creation(details(event))
         elif name == "ec2_credential.create" and not in_backup:
             history.created_credentials[target] = _creation(details(event))
+        elif name == "store.restore":  # a backup of the restored store covers these changes, but lacks the grants
+            history.created_grants |= {lost["grant_id"]: Creation(**lost) for lost in details(event)["lost_grants"]}
         else:
             _add_revocation(history, name, target, details(event))
 

@@ -36,7 +36,7 @@ class Replayed:
     """Missing parts of the log, which the operator accepted."""
     last_event: datetime | None = None
     lost_grants: list[Creation] = field(default_factory=list)
-    """Created after the backup and not revoked since."""
+    """Created after the backup or lost in an earlier restore, and not revoked since."""
     lost_credentials: list[Creation] = field(default_factory=list)
     lost_clients: list[Client] = field(default_factory=list)
     """Not created again, because another client has the same name or SPIFFE ID."""
