@@ -28,7 +28,7 @@ _DESCRIPTION: Final = re.compile(
 
 
 class Owner(NamedTuple):
-    """A backend. A tag has room for at least 138 characters of its name."""
+    """The backend that a marker names. The UID identifies it, because a domain tag may truncate a long name."""
 
     namespace: str
     name: str
