@@ -201,10 +201,6 @@ class Spec(Model):
             "self.type != 'LDAP' || !has(self.mappings)",
             "mappings are only supported on federation backends (type OIDC or SAML)",
         ),
-        Rule(
-            "self.type != 'LDAP' || !has(self.groups)",
-            "groups are only supported on federation backends (type OIDC or SAML)",
-        ),
         Rule("self.type == 'LDAP' || !has(self.extraOptions)", "extraOptions are only supported on type LDAP"),
     )
 
@@ -225,9 +221,12 @@ class Spec(Model):
         list_type="atomic",
     )
     groups: tuple[FederationGroup, ...] | None = field(
-        None, doc="Local groups in this domain that mapping rules target, federation backends only.", max_items=32,
+        None,
+        doc="Groups of this domain and their roles. For LDAP they are groups of the directory, and are never created."
+        " For OIDC and SAML they are local groups that mapping rules target, and are created if missing.",
+        max_items=32,
         list_type="atomic",
-    )  # fmt: skip
+    )
     extra_options: dict[str, str] | None = field(
         None,
         doc="Further options of the [ldap] section by their bare name. Options that a typed field renders are refused.",
