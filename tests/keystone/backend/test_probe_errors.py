@@ -89,10 +89,10 @@ def test_swapped_plain_and_tls_ports_are_reported(served: Directory) -> None:
 def test_unknown_ca_names_the_secret_or_the_field_to_set(served: Directory, start_tls: bool) -> None:
     url = served.url if start_tls else served.tls_url
     probed = target(served, urls=(url,), start_tls=start_tls, ca_secret="corp-ca", ca=Authority().pem)
-    assert error_message(probe(probed)) == (
-        "its certificate is signed by a CA that is not in Secret corp-ca, key ca.crt"
-    )
-    assert error_message(probe(replace(probed, ca=None))).endswith("provide it in spec.ldap.tls.caBundleSecretRef")
+    issuer = "(issuer: CN=Moorage test authority)"
+
+    assert error_message(probe(probed)).endswith(f"a CA that is not in Secret corp-ca, key ca.crt {issuer}")
+    assert error_message(probe(replace(probed, ca=None))).endswith(f"in spec.ldap.tls.caBundleSecretRef {issuer}")
 
 
 @pytest.mark.e2e

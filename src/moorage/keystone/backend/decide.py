@@ -85,7 +85,7 @@ def _schedule_probe(state: BackendState) -> Done:
     """Schedule the next directory probe, sooner if the last one did not succeed."""
     if state.directory is None:
         return Done()
-    if state.directory.status == "True":
+    if state.directory.responds:
         return Done(after=HEALTHY_POLL)
     return Done(after=PENDING_POLL if state.directory.reason == "ProbePending" else PROBE_POLL)
 

@@ -38,6 +38,7 @@ from .external.decide import ANNOUNCEMENT
 from .federation.applied import applied_after, released_groups
 from .federation.decide import OBJECT_RULES
 from .federation.decide_mappings import MAPPING_RULES, nothing_is_foreign
+from .ldap import result as probe_result
 from .markers import is_marked_by
 from .render import Fault
 from .rule import Rule, RuleResult, evaluate
@@ -77,10 +78,7 @@ REASONS: Final = {
         "ForeignConfiguration", "WaitingForWebServer", "WaitingForKeystoneAPI", "IdentityAPIError", "RefusedByKeystone",
         "Adopting", "OwnedByAnotherBackend",
     ),
-    DIRECTORY_REACHABLE: (
-        "DirectoryAnswers", "AddressUnreachable", "TLSFailed", "BindFailed", "BaseDNNotFound", "SearchFailed",
-        "ProbePending", "ProbeNotPossible", "ReferralReturned", "NameAttributeMissing", "EnabledFlagInverted",
-    ),
+    DIRECTORY_REACHABLE: probe_result.REASONS,
     READY: (
         "AllReady", "NotAllReady", "DomainDisabled", "Deleting", "DomainDeleteFailed", "FederationTeardownFailed",
         "DomainRenamed", "OwnedByAnotherBackend", "Adopting", "ReleaseFailed", "RestoreRefused", UNAVAILABLE,

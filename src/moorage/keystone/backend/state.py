@@ -4,14 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from datetime import datetime
-from enum import IntEnum
 from functools import cached_property
-from typing import TYPE_CHECKING, Final, Literal, TypeAlias
+from typing import TYPE_CHECKING, Final, TypeAlias
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
-from moorage.core.edits import Edit
 from moorage.core.snapshot import Snapshot
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, DirectoryRejection, KeystoneIdentityBackend
 from moorage.runtime.rules import Unknown
@@ -20,6 +17,9 @@ from moorage.runtime.spec import Event
 from .external.state import ConfigPlan, DirectoryState
 from .federation.desired import DesiredObjects, desired_objects_of
 from .federation.state import FederationObjects, ObjectPlan
+from .ldap.result import Hold as Hold
+from .ldap.result import Impact as Impact
+from .ldap.result import ProbeResult as ProbeResult
 from .render import VARIANTS, Projection
 from .render_inputs import Document, Fault
 
@@ -89,53 +89,6 @@ class ConflictingBackend:
 
     name: str
     why: str
-
-
-class Impact(IntEnum):
-    """How much a probe proved to be broken. Inconclusive failures, such as a timeout, are NONE."""
-
-    NONE = 0
-    NO_GROUPS = 1
-    NO_USERS = 2
-    REJECTED = 3
-
-
-@dataclass(frozen=True, slots=True)
-class ProbeResult:
-    """A probe result. The status is Unknown if no probe was possible yet; `retry_at` is set after a rejected bind.
-
-    `user` is the name of one user who was found. `silent` lists the URLs that accept a connection and never respond.
-    """
-
-    status: Literal["True", "False", "Unknown"]
-    reason: str
-    message: str
-    impact: Impact = Impact.NONE
-    failed_binds: int = 0
-    retry_at: datetime | None = None
-    user: str = field(default="", compare=False, repr=False)
-    silent: tuple[str, ...] = ()
-    user_ids: tuple[str, ...] = field(default=(), compare=False, repr=False)
-    """The values from which Keystone may derive the ID of `user`."""
-
-    @property
-    def may_hang(self) -> bool:
-        """Whether a request could block a Keystone worker. Keystone does not reach a standby while a server works."""
-        return self.reason == "ProbePending" or (bool(self.silent) and self.status != "True")
-
-
-@dataclass(frozen=True, slots=True)
-class Hold:
-    """An LDAP change that must not replace the mounted configuration.
-
-    Args:
-        cause: the directory's rejection, or None until the probe finishes.
-        edits: the changes of IDs, which are held whatever the probe finds.
-    """
-
-    revision: str
-    cause: ProbeResult | None = None
-    edits: tuple[Edit, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,28 +12,13 @@ from ldap3.core import results
 from ldap3.core.exceptions import LDAPInvalidFilterError
 
 from moorage.core.remote_errors import redact
-from moorage.keystone.backend.state import Impact, ProbeResult
 
+from .probe_errors import DEFINITE_RESULTS, referral
+from .result import Impact, ProbeResult
 from .target import Target, Tree
 
 SAMPLE: Final = 10
 _GUID_BYTES: Final = 16
-DEFINITE_RESULTS: Final = frozenset(
-    {
-        results.RESULT_PROTOCOL_ERROR,
-        results.RESULT_AUTH_METHOD_NOT_SUPPORTED,
-        results.RESULT_STRONGER_AUTH_REQUIRED,
-        results.RESULT_CONFIDENTIALITY_REQUIRED,
-        results.RESULT_CONSTRAINT_VIOLATION,  # 389 Directory Server reports a locked account this way
-        results.RESULT_NO_SUCH_OBJECT,
-        results.RESULT_INVALID_DN_SYNTAX,
-        results.RESULT_INAPPROPRIATE_AUTHENTICATION,
-        results.RESULT_INVALID_CREDENTIALS,
-        results.RESULT_INSUFFICIENT_ACCESS_RIGHTS,
-        results.RESULT_UNWILLING_TO_PERFORM,
-    }
-)
-"""Result codes that reject the request itself, unlike those of a busy or unavailable server."""
 _DEREFERENCE: Final = {"always": DEREF_ALWAYS, "finding": DEREF_BASE, "searching": DEREF_SEARCH}
 
 
@@ -100,17 +85,6 @@ def _sample_groups(connection: Connection, target: Target, url: str, message: st
     if not groups:
         return ProbeResult("True", "DirectoryAnswers", message + _hint("groups"), Impact.NO_GROUPS)
     return ProbeResult("True", "DirectoryAnswers", message)
-
-
-def referral(urls: list[str], target: Target, field: str) -> ProbeResult:
-    """Report a referral. It is inconclusive if Keystone is configured to follow it."""
-    hosts = [url.partition("://")[2].partition("/")[0].rpartition("@")[2] for url in urls[:3]]
-    shown = redact(", ".join(hosts), (target.password.reveal(),)) or "another server"
-    message = (
-        f"returned a referral to {shown}, which the probe never follows:"
-        f" correct {field}, or set spec.ldap.url to the server that holds the entry"
-    )
-    return ProbeResult("False", "ReferralReturned", message, Impact.NONE if target.chase_referrals else Impact.REJECTED)
 
 
 def _find(connection: Connection, target: Target, tree: Tree) -> list[bytes] | ProbeResult:

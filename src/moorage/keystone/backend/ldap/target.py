@@ -31,6 +31,8 @@ class Target:
         ca_secret: name of the Secret that `ca` comes from.
         addresses: the IP address that Keystone sees for each host name.
         probe_at: the annotation value, which triggers a probe when it changes.
+        password_source: where the credentials come from, for messages.
+        ca_source: the option that provides `ca`, for the messages of a command that reads no Secret.
     """
 
     urls: tuple[str, ...]
@@ -51,6 +53,8 @@ class Target:
     aliases: str = "default"
     chase_referrals: bool = False
     inverts_enabled: bool = False
+    password_source: str = "the bind Secret"  # noqa: S105  not a password
+    ca_source: str = ""
 
 
 def split_urls(url: str) -> tuple[str, ...]:
