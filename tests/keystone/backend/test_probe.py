@@ -169,6 +169,8 @@ def test_only_entries_with_the_name_attribute_count(served: Directory, kind: str
     tree = {"treeDN": f"ou=people,{CORP}", "objectClass": "inetOrgPerson"}
     obj = with_field("ldap.users", tree)
     obj["spec"]["ldap"] |= {"url": served.url, kind: {**tree, "nameAttribute": attribute}}
+    if kind == "groups":
+        obj["spec"]["ldap"]["groups"]["memberAttribute"] = "cn"  # these entries have no `member`
     ldap = KIND.parse(obj).spec.ldap
     assert ldap is not None
     found = probe(target_of(ldap, {}, BindCredentials(CORP_READER, CORP_PASSWORD), None))

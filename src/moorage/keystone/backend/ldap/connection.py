@@ -21,7 +21,7 @@ from .probe_errors import (
     NO_LDAP,
     describe_error,
     impact_of,
-    is_account_blocked,
+    is_account_locked,
     is_silence,
     is_untrusted,
     referral,
@@ -118,7 +118,7 @@ def _failure(reason: str, error: Exception, target: Target, url: str) -> ProbeRe
         f"{without_userinfo(url)}: {why}",
         impact_of(error, target),
         silent=(url,) if is_silence(error) else (),
-        account_blocked=reason == "BindFailed" and is_account_blocked(error),
+        account_locked=reason == "BindFailed" and is_account_locked(error),
     )
 
 

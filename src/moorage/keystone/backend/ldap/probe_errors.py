@@ -102,11 +102,10 @@ def impact_of(error: Exception, target: Target) -> Impact:
     return Impact.REJECTED if target.ca is not None and _is_certificate_error(error) else Impact.NONE
 
 
-def is_account_blocked(error: Exception) -> bool:
-    """Whether a bind failed for the state of its account."""
+def is_account_locked(error: Exception) -> bool:
     if not isinstance(error, LDAPOperationResult):
         return False
-    return refusal_of(error.description, error.message or "") not in (None, Refusal.NEEDS_TLS)
+    return refusal_of(error.description, error.message or "") is Refusal.LOCKED
 
 
 def is_untrusted(error: Exception) -> bool:

@@ -58,13 +58,18 @@ class ProbeResult:
     silent: tuple[str, ...] = ()
     user_ids: tuple[str, ...] = field(default=(), compare=False, repr=False)
     """The values from which Keystone may derive the ID of `user`."""
-    account_blocked: bool = field(default=False, compare=False)
-    """The bind failed for the state of the account, such as a lockout, so the password may be right."""
+    account_locked: bool = field(default=False, compare=False)
+    """The bind failed because of a lockout, so the password may be right."""
 
     @property
     def responds(self) -> bool:
         """Whether the directory accepted the bind and the searches for users and groups."""
         return self.status == "True" or self.reason in SETTINGS_FAULTS
+
+    @property
+    def may_fail_logins(self) -> bool:
+        """Whether users are found, but Keystone probably fails when it looks up a user or their groups."""
+        return self.reason in ("NestingNotSupported", "ReferralsFollowed")
 
     @property
     def bind_refused(self) -> bool:
