@@ -1134,9 +1134,32 @@ spec:
                             required:
                             - role
                             - roleID
-                          description: Role assignments of the group.
+                          description: Role assignments that this backend made, and revokes when they are removed.
                           x-kubernetes-list-type: atomic
                           default: []
+                        preexisting:
+                          type: array
+                          items:
+                            type: object
+                            description: A group's role assignment on a project or, if none is set, on this backend's domain.
+                            properties:
+                              role:
+                                type: string
+                                description: Name of the role.
+                              roleID:
+                                type: string
+                                description: Id of the role.
+                              project:
+                                type: string
+                                description: Name of the project.
+                              projectID:
+                                type: string
+                                description: Id of the project.
+                            required:
+                            - role
+                            - roleID
+                          description: Declared role assignments that existed before. They are never revoked.
+                          x-kubernetes-list-type: atomic
                       required:
                       - name
                     description: Groups and their role assignments.

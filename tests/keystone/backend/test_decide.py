@@ -46,6 +46,8 @@ EXTERNAL_ONLY = {
     ),
 }  # fmt: skip
 """Reasons that only backends of an ExternalKeystone have. tests/keystone/external asserts each of them."""
+DIRECTORY_ROLES = {("RolesReady", reason) for reason in REASONS["RolesReady"]}
+"""Covered in tests/keystone/test_directory_roles.py."""
 
 
 @pytest.mark.parametrize("folder", CASES)
@@ -85,7 +87,7 @@ def test_every_reason_is_declared_and_covered_by_a_case() -> None:
     probe_only = {"AddressUnreachable", "TLSFailed", "BaseDNNotFound", "SearchFailed", *SETTINGS_FAULTS}
     runtime_only = {"TargetClusterUnavailable"}  # set before decide runs; see tests/keystone/test_target_cluster.py
     unshown = {pair for pair in declared - reported if pair[1] not in probe_only | runtime_only}
-    assert unshown == EXTERNAL_ONLY | ADOPTION_ONLY
+    assert unshown == EXTERNAL_ONLY | ADOPTION_ONLY | DIRECTORY_ROLES
     events = {event.reason for _, item in _reports() for event in item.events}  # type: ignore[attr-defined]
     assert events <= set(EVENTS)
 

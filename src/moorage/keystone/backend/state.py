@@ -22,6 +22,8 @@ from .ldap.result import Impact as Impact
 from .ldap.result import ProbeResult as ProbeResult
 from .render import VARIANTS, Projection
 from .render_inputs import Document, Fault
+from .roles.desired import Assignment, assignments_of
+from .roles.state import GroupLookup, RolePlan, Roles
 
 if TYPE_CHECKING:
     from moorage.openstack.identity.client import Domain, Identity
@@ -141,7 +143,7 @@ class DeleteDomain:
 
 
 DomainPlan: TypeAlias = CreateDomain | UpdateDomain | TagDomain | DisableDomain | DeleteDomain
-Plan: TypeAlias = DomainPlan | ObjectPlan | ConfigPlan
+Plan: TypeAlias = DomainPlan | ObjectPlan | ConfigPlan | RolePlan
 
 
 @dataclass(frozen=True, slots=True)
@@ -180,6 +182,7 @@ class BackendState(Snapshot):
         admin_fault: why the admin password is unavailable, if it is.
         lookup: None if Keystone was not queried.
         objects: None if Keystone was not queried or the backend is not federated.
+        group_lookup: None unless this is an LDAP backend with declared groups or recorded role assignments.
         conflicting: the backends that are served instead of this one.
         successors: the backends that adopt the domain of this terminating backend.
         deletion_age: seconds since deletion was requested.
@@ -197,6 +200,8 @@ class BackendState(Snapshot):
     admin_fault: str = ""
     lookup: Lookup | Unknown | None = None
     objects: FederationObjects | None = None
+    roles: Roles = field(default_factory=Roles)
+    group_lookup: GroupLookup | None = None
     details: StatusDetails = StatusDetails()
     directory: ProbeResult | None = None
     rejection: DirectoryRejection | None = None
@@ -269,6 +274,10 @@ class BackendState(Snapshot):
     def desired_objects(self) -> DesiredObjects | None:
         """The desired federation objects, or None if the backend is not federated."""
         return desired_objects_of(self.backend)
+
+    @property
+    def assignments(self) -> tuple[Assignment, ...]:
+        return assignments_of(self.backend.spec)
 
     @property
     def file(self) -> str:

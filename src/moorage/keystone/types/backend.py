@@ -19,6 +19,7 @@ CONFIG_PROJECTED: Final = "ConfigProjected"
 DIRECTORY_REACHABLE: Final = "DirectoryReachable"
 FEDERATION_OBJECTS_READY: Final = "FederationObjectsReady"
 MAPPINGS_READY: Final = "MappingsReady"
+ROLES_READY: Final = "RolesReady"
 ADOPT: Final = "moorage.internal/adopt-federation-objects"
 """Set this annotation to "true" to take over an existing identity provider, mapping or protocol."""
 ADOPT_CONFIG: Final = "moorage.internal/adopt-domain-config"
@@ -275,7 +276,12 @@ class AppliedGroup(Model):
 
     name: str = field(doc="Name of the group in this backend's domain.")
     id: str | None = field(None, doc="Id of the group, once it exists.")
-    grants: tuple[AppliedGrant, ...] = field((), doc="Role assignments of the group.", list_type="atomic")
+    grants: tuple[AppliedGrant, ...] = field(
+        (), doc="Role assignments that this backend made, and revokes when they are removed.", list_type="atomic"
+    )
+    preexisting: tuple[AppliedGrant, ...] | None = field(
+        None, doc="Declared role assignments that existed before. They are never revoked.", list_type="atomic"
+    )
 
 
 class Applied(Model):
