@@ -124,6 +124,9 @@ class Cloud(Harness):
         raise AssertionError("the controllers do not converge")
 
     async def _load_mounted_files(self):
+        if await self.get("keystone", DEPLOYMENTS) is None:
+            return
+
         self.cloud.from_database = False
         self.cloud.files = {}
         for name, content in (await self.served_files()).items():

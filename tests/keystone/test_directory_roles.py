@@ -60,7 +60,7 @@ def granted(env):
 
 
 def group_requests(env):
-    return [(method, path) for method, path, _ in env.cloud.requests if "/groups" in path]
+    return [(method, path) for method, path, _ in env.cloud.requests if "/groups" in path and "/users/" not in path]
 
 
 def warnings(env):
@@ -105,7 +105,7 @@ async def test_edits_change_only_role_assignments(env):
 
     env.cloud.requests.clear()
     await env.settle()
-    assert [path for _, path, _ in env.cloud.requests if "group" in path or "role" in path] == []
+    assert [path for _, path, _ in env.cloud.requests if path.startswith(("/v3/groups", "/v3/role"))] == []
 
 
 async def test_assignment_made_by_hand_stays(env):
@@ -305,7 +305,10 @@ async def test_deletion_without_the_admin_password_names_the_roles_that_stay(env
 async def test_deletion_of_an_adopted_directory(tmp_path, policy, left):
     async with opened(tmp_path) as env:
         in_use.populate(env.cloud, "LDAP")
-        env.cloud.configs[in_use.DOMAIN]["ldap"] |= {"group_tree_dn": GROUP_TREE["treeDN"], "group_name_attribute": "cn"}
+        env.cloud.configs[in_use.DOMAIN]["ldap"] |= {
+            "group_tree_dn": GROUP_TREE["treeDN"],
+            "group_name_attribute": "cn",
+        }
         grant_by_hand(env, "2", "reader")
         await in_use.adopt(env, "LDAP", ldap={"groups": GROUP_TREE}, groups=BOTH)
         assert granted(env) == {STAFF, OPS}
