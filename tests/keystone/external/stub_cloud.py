@@ -48,6 +48,7 @@ class StubCloud(StubKeystone):
             web.delete(config + "/{section}/{option}", self._delete_option),
             web.delete(config, self._delete_config),
             web.get("/v3/users", self._list_users),
+            web.get("/v3/users/{id}/groups", self._groups_of_user),
             web.get("/v3/auth/OS-FEDERATION/{path:.*}", self._websso),
         ]
 
@@ -119,6 +120,9 @@ class StubCloud(StubKeystone):
         else:
             users = [{"id": hashlib.sha256(f"{domain}user{USER}".encode()).hexdigest(), "name": USER}]
         return web.json_response({"users": [u for u in users if request.query.get("name") in (None, u["name"])]})
+
+    async def _groups_of_user(self, _request):
+        return web.json_response({"groups": []})
 
     async def _list_groups(self, request):
         domain = request.query.get("domain_id")

@@ -51,8 +51,8 @@ class Overlay:
         self.on_write: Callable[[Write], None] = lambda _write: None
         self.names: dict[str, str] = {}
         """The name of every object seen so far, by ID."""
-        self.new_ids: set[str] = set()
-        """The domains and groups that do not exist in the cloud."""
+        self.new_ids: set[str] = {_DIRECTORY_USER_ID}
+        """The domains, groups and users that do not exist in the cloud."""
         self.installed_files: set[str] = set()
         """The domains whose missing file is assumed to be installed."""
         self.assumed_groups: set[tuple[str, str]] = set()
