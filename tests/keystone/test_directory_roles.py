@@ -265,6 +265,32 @@ async def test_removal_is_applied_although_a_lookup_fails(env):
     assert (await env.condition("Ready"))["status"] == "False"
 
 
+@pytest.mark.parametrize(
+    ("refused", "reason"), [("DELETE .*/roles/", "IdentityAPIError"), ("GET /v3/domains/", "DomainNotReady")]
+)
+async def test_removal_that_keystone_refuses_is_pending(env, refused, reason):
+    env.cloud.fail(refused, 403, times=-1)
+
+    await declare(env)
+
+    assert (await env.reason("RolesReady"), granted(env)) == (reason, {STAFF, OPS})
+    assert "pending" in (await env.condition("Ready"))["message"]
+
+
+@pytest.mark.parametrize("env", ["Keystone"], indirect=True)
+async def test_successor_ends_up_owning_the_assignment_that_both_declare(env):
+    await env.delete()
+    ldap = {"url": env.directory_url(), "groups": GROUP_TREE}
+    domain = {"name": "corp", "mode": "Adopt"}
+    await env.add_ldap("next", keystoneRef=env.reference, domain=domain, ldap=ldap, groups=BOTH[:1])
+    await env.settle()
+    assert (await env.get(), granted(env)) == (None, {STAFF})
+
+    await env.edit("next", groups=None)
+    await env.settle()
+    assert granted(env) == set()
+
+
 @pytest.mark.parametrize("env", ["Keystone", "API"], indirect=True)
 async def test_deletion_revokes_without_the_directory(env):
     grant_by_hand(env, "1", "reader")
@@ -329,6 +355,8 @@ async def test_no_crash_leaves_an_assignment_behind(env):
             await env.converge(fence)
         if not fence.killed.is_set():
             break
+        if granted(env):
+            assert await env.reason("RolesReady") == "AssigningRoles"
 
     assert allowed > len(BOTH)
 

@@ -81,14 +81,16 @@ def groups_after(state: BackendState, *, creating: bool, was_lost: bool = False)
         was_lost: the backend had a record before, so the declared assignments that exist count as its own.
     """
     own = assigned(state)
-    dropped = retained(state)
-    foreign = [entry for entry in _preexisting(state) if entry not in dropped]
+    dropped = {entry.key for entry in retained(state)}
+    foreign = [entry for entry in _preexisting(state) if entry.key not in dropped]
 
     if creating:
         declared = _resolved(state)
         own_keys = {entry.key for entry in own}
-        ours = [entry for entry in declared if was_lost or entry.key in own_keys or not _exists(state, entry)]
-        theirs = [entry for entry in declared if entry not in ours]
+        own_keys |= {entry.key for entry in declared if was_lost or not _exists(state, entry)}
+
+        ours = [entry for entry in declared if entry.key in own_keys]
+        theirs = [entry for entry in declared if entry.key not in own_keys]
         own = ours + _not_superseded(state, own, declared)
         foreign = theirs + _not_superseded(state, foreign, declared)
 
