@@ -53,6 +53,11 @@ def _role_notes(backend: Backend) -> Iterator[str]:
             f"Keystone sees only direct members here, so each nested group has its own entry: {', '.join(nested)}."
             " Run this command again when the nesting changes. Until then, a group that was removed keeps the role."
         )
+        if not backend.layout.users.has_stable_id and backend.layout.product is not Product.ACTIVE_DIRECTORY:
+            yield (
+                "Keystone cannot list the members of a group that contains another on this server."
+                " Logins work, but `openstack role assignment list --effective` will need --user."
+            )
     elif not backend.resolves_nesting:
         yield "Keystone sees only direct members here. After nesting another group, run this command again."
 
