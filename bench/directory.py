@@ -1,4 +1,4 @@
-"""LDAP requests and peak memory of the commands that read a directory, with 10,000 users against 1,000.
+"""LDAP requests and peak memory of `moorage init ldap --url`, with 10,000 users against 1,000.
 
 Each run is a whole process against OpenLDAP, through a relay that counts its requests. All users but one are members of
 one group, and that one is in a nested group.
@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, Directory, corp
+from tests.real.directory import CORP, CORP_PASSWORD, CORP_READER, TLS, Directory, corp
 
 from bench.audit import MEASURE
 from bench.plan import Plan
@@ -78,10 +78,19 @@ async def _run(users: int, scratch: Path) -> dict[str, Usage]:
 
 
 def _add_groups(directory: Directory, users: int) -> None:
+    """Load the tree again with the groups. A running server would take long to update each member's memberOf."""
     people = [f"uid=u{number},ou=people,{CORP}" for number in range(users)]
-    with directory.connection() as connection:
-        connection.add(f"cn=inner,{CORP}", "groupOfNames", {"member": people[0]})
-        connection.add(f"cn=cloud,{CORP}", "groupOfNames", {"member": [f"cn=inner,{CORP}", *people[1:]]})
+    groups = {"inner": people[:1], "cloud": [f"cn=inner,{CORP}", *people[1:]]}
+
+    tree = directory.folder / "tree.ldif"
+    with tree.open("a") as file:
+        for name, members in groups.items():
+            file.write(f"\ndn: cn={name},{CORP}\nobjectClass: groupOfNames\ncn: {name}\n")
+            file.writelines(f"member: {member}\n" for member in members)
+
+    directory.stop()
+    directory.load(tree, TLS.format(folder=directory.folder))
+    directory.start()
 
 
 async def _usage(words: Sequence[str], relay: Relay, scratch: Path, *, expected: str) -> Usage:

@@ -10,7 +10,7 @@ import yaml
 from tests.cli.runner import run_moorage
 from tests.delegation.cloud import Cloud
 from tests.delegation.releases.hosts import RELEASES
-from tests.keystone.external.harness import BACKENDS, CLOUDS, PROBE_AT, harness
+from tests.keystone.external.harness import BACKENDS, PROBE_AT, harness
 from tests.real import keystone
 from tests.real.corporate import BIND_USER, GROUP, INNER_GROUP, PASSWORD
 from tests.real.dirsrv import dirsrv
@@ -148,6 +148,7 @@ def check_disabling_stops_a_credential(directory, cloud, attached):
     credential = {key: created["application_credential"][key] for key in ("id", "secret")}
 
     directory.expire(name)
+    cloud.server.reload()  # a pooled connection stays bound as the user for up to a minute
     assert log_in(cloud, attached, name).status_code == 401
     assert authenticate(cloud, "application_credential", credential).status_code == 201
 
