@@ -57,6 +57,7 @@ class Demo(Commands):
             "password-file": "bind-password",
             "group": GROUP,
             "project": PROJECT,
+            "project-domain": "Default",
             "name": DOMAIN,
             "out": "cloud",
         }
