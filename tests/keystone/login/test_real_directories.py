@@ -49,6 +49,7 @@ class Site:
         """Attach the directory, with a role on the project `demo` for GROUP. An option of None is left out."""
         spec = self.directory.backend_spec()
         spec["ldap"]["users"] |= users
+        spec["extraOptions"]["use_auth_pool"] = "false"  # a pooled bind outlives the disabling of its account
         spec["extraOptions"] = {
             name: value for name, value in (spec["extraOptions"] | (options or {})).items() if value
         }
