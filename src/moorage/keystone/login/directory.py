@@ -11,14 +11,13 @@ from typing import Final
 
 from ldap3 import BASE, DEREF_ALWAYS, DEREF_BASE, DEREF_NEVER, DEREF_SEARCH, LEVEL, SUBTREE, Connection
 from ldap3.core import results
-from ldap3.utils.conv import escape_bytes
 
 from moorage.core.remote_errors import redact
 from moorage.keystone.backend.ldap.connection import ConnectionFailed, bound, without_userinfo
 from moorage.keystone.backend.ldap.products import Product, read_root_entry
 from moorage.keystone.backend.ldap.result import ProbeResult
 from moorage.keystone.backend.ldap.target import Target
-from moorage.keystone.inspection.reader import Entry, any_of
+from moorage.keystone.inspection.reader import Entry, any_of, equals
 from moorage.keystone.types.backend import Ldap
 
 from .account import account_attributes
@@ -66,11 +65,6 @@ def _read_from(url: str, target: Target, ldap: Ldap, name: str) -> DirectoryUser
         return failure.result
 
 
-def _equals(attribute: str, value: str) -> str:
-    """Escape every byte, because ldap3 would also take `~=`, `>=` or `:=` in a value for the filter's operator."""
-    return f"({attribute}={escape_bytes(value.encode())})"
-
-
 @dataclass(frozen=True, slots=True)
 class _Lookup:
     connection: Connection
@@ -88,7 +82,7 @@ class _Lookup:
     def _searches(self, name: str) -> Iterator[tuple[Match, str, str, str]]:
         """Yield Keystone's own search, and then wider and wider ones."""
         tree = self.target.base
-        named = _equals(self.target.name_attribute, name)
+        named = equals(self.target.name_attribute, name)
         yield Match.KEYSTONES_QUERY, tree, self._scope, f"(&{named}{self.target.query})"
         yield Match.WITHOUT_FILTER, tree, self._scope, named
 
@@ -99,7 +93,7 @@ class _Lookup:
 
         without_domain = name.rpartition("\\")[2].partition("@")[0]
         for spelling in filter(None, dict.fromkeys([name, without_domain])):
-            known_as = any_of(_equals(item, spelling) for item in (self.target.name_attribute, *_OTHER_NAMES))
+            known_as = any_of(equals(item, spelling) for item in (self.target.name_attribute, *_OTHER_NAMES))
             yield Match.OTHER_NAME, self.ldap.suffix, SUBTREE, f"(&{known_as}{person})"
 
     def _with_details(self, user: DirectoryUser) -> DirectoryUser:
@@ -150,7 +144,7 @@ class _Lookup:
         return [entry.dn for entry in self._search(self.ldap.suffix, SUBTREE, self._lists(members))]
 
     def _lists(self, members: Iterable[str]) -> str:
-        return any_of(_equals(self.target.member_attribute, dn) for dn in members)
+        return any_of(equals(self.target.member_attribute, dn) for dn in members)
 
     def _search(self, base: str, scope: str, query: str, attributes: Sequence[str] = ()) -> list[Entry]:
         """References to other servers are ignored."""
