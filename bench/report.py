@@ -21,7 +21,6 @@ SECTIONS = {
             "federation": ["with Keystone"],
             "audit": ["peak RSS"],
             "keystone_plan": ["CPU"],
-            "directory": ["peak RSS"],
         },
     ),
     "Cinder": (

@@ -1,1 +1,0 @@
-"""LDAP backends for a known product, or for a directory that was inspected."""

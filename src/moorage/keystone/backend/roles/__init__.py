@@ -1,1 +1,0 @@
-"""Role assignments of a backend's groups, for every backend type."""

@@ -1,1 +1,0 @@
-"""Explain why a directory user cannot log in. `directory` and `cloud` read the facts, and `decide` judges them."""
