@@ -27,7 +27,7 @@ from bench.table import Row, paired, spread
 from moorage.core.meta import JsonObject
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
-from moorage.kube.errors import AlreadyExists, NotFound
+from moorage.kube.errors import AlreadyExists, Expired, NotFound
 from moorage.kube.resources import CRDS
 from moorage.schema.kind import Kind
 
@@ -132,19 +132,30 @@ def wait_until_idle(pid: int) -> None:
 async def converge(comparison: Comparison, setup: Setup, side: str) -> None:
     """Create the objects and wait until all are Ready."""
     waiting = {comparison.build(side, f"{number:08d}")["metadata"]["name"] for number in range(setup.count)}
-    rt = comparison.kind.resource
     async with Client(load_kubeconfig(str(setup.api.kubeconfig))) as client:
-        since = (await client.list(rt, side)).resource_version
         creating = asyncio.create_task(asyncio.to_thread(subprocesses.run, "load", _load_spec(comparison, setup, side)))
         async with asyncio.timeout(600):
-            async for event in client.watch(rt, side, since=since):
-                if is_ready(event.object):
-                    waiting.discard(event.object["metadata"]["name"])
-                    if not waiting:
-                        break
+            while waiting:  # a busy kube-apiserver closes a watch that falls behind
+                await _watch_until_ready(client, comparison.kind, side, waiting)
         result = await creating
-    if waiting or result["failed"]:
-        raise RuntimeError(f"{side}: {len(waiting)} {comparison.plural} are not Ready; {result['first_error']}")
+
+    if result["failed"]:
+        raise RuntimeError(f"{side}: cannot create the {comparison.plural}; {result['first_error']}")
+
+
+async def _watch_until_ready(client: Client, kind: Kind[Any], namespace: str, waiting: set[str]) -> None:
+    """Remove the names of Ready objects from `waiting`, until it is empty or the watch ends."""
+    listed = await client.list(kind.resource, namespace)
+    waiting -= {obj["metadata"]["name"] for obj in listed.items if is_ready(obj)}
+    if not waiting:
+        return
+
+    with suppress(Expired):
+        async for event in client.watch(kind.resource, namespace, since=listed.resource_version):
+            if is_ready(event.object):
+                waiting.discard(event.object["metadata"]["name"])
+            if not waiting:
+                return
 
 
 def _load_spec(comparison: Comparison, setup: Setup, side: str) -> dict[str, Any]:

@@ -18,6 +18,7 @@ import os
 import random
 import signal
 import statistics
+import sys
 import time
 from collections import defaultdict
 from collections.abc import Iterator
@@ -63,6 +64,8 @@ def measure(plan: Plan) -> list[Row]:
     for repetition in range(plan.long_repetitions):
         for count in alternated((small, large), repetition):
             for side, figures in _at_size(plan, count, repetition, disturbed=count == large):
+                rounded = {name: round(value, 1) for name, value in figures.items()}
+                sys.stderr.write(f"  {count} clients, {side}: {rounded}\n")  # a repetition takes many minutes
                 for name, value in figures.items():
                     samples[count, side, name].append(value)
 
