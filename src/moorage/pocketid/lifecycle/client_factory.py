@@ -83,7 +83,7 @@ class ServerCache:
         refused: rejected logo URLs, and when to retry them.
         narrowed: reduced grants, by client and API.
         pending_owners: UID and key of the resource that is creating or adopting a client, by client ID or name. This
-            excludes concurrent reconciles until the status is written.
+            excludes concurrent reconciles until the status is written. Add entries with `reserve`.
         pushed: digest of the last pushed secret, by UID. Digests of user-chosen values are never persisted.
         restricted: clients that had groups, by UID, and since when they have had none.
         issuers_checked: when each expected issuer was last compared with the server's, and not found to differ.
@@ -103,6 +103,7 @@ class ServerCache:
     restricted: dict[str, datetime | None] = field(default_factory=dict)
     issuers_checked: dict[str, datetime] = field(default_factory=dict)
     scale: ServerUsage = field(default_factory=lambda: MemoryBudget().of(""), repr=False)
+    _claims_by_uid: dict[str, set[str]] = field(default_factory=dict, init=False, repr=False)
 
     def unsupported_features(self, version: Version | None, now: datetime) -> dict[Feature, datetime]:
         """Return the ignored features. A new version resets them; entries that contradict the version expire.
@@ -122,10 +123,17 @@ class ServerCache:
         for listing in (self.clients, self.groups, self.apis, self.users):
             listing.evict()
 
+    def reserve(self, claim: str, uid: str, key: Key) -> None:
+        """Record a resource as the pending owner of a client ID or name."""
+        self.pending_owners[claim] = uid, key
+        self._claims_by_uid.setdefault(uid, set()).add(claim)
+
     def release(self, uid: str) -> None:
-        """Drop a resource's pending ownership claims."""
-        for claim in [claim for claim, (pending_owner, _) in self.pending_owners.items() if pending_owner == uid]:
-            del self.pending_owners[claim]
+        """Drop a resource's pending ownership claims. Every reconcile calls this, so it must not visit the others."""
+        for claim in self._claims_by_uid.pop(uid, ()):
+            owner = self.pending_owners.get(claim)
+            if owner is not None and owner[0] == uid:
+                del self.pending_owners[claim]
 
     def clock(self, remote: PocketID, now: datetime) -> datetime:
         """Estimate the server's time from its latest response. A skew of a day or more is ignored."""

@@ -86,4 +86,4 @@ def _reserve_until_recorded(state: ClientState, found: Client, cache: ServerCach
     if state.known_id == found.id:
         cache.release(uid)
     else:
-        cache.pending_owners[found.id] = uid, state.key
+        cache.reserve(found.id, uid, state.key)

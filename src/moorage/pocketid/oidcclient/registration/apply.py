@@ -103,13 +103,14 @@ async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, p
     """Create the client, or adopt it if the ID is taken. Observe its features too, so that Ready covers them."""
     cache = server_cache(ctx, remote.url)
     lost = isinstance(state.lookup, Absent) and state.lookup.lost
-    id, me = plan.body.get("id"), (state.client.metadata.uid, state.key)
+    id = plan.body.get("id")
+    uid = state.client.metadata.uid
     claim = state.client.spec.client_id or f"name:{state.display_name}"
     if (other := state.claimed(claim)) is not None:
         return state.after(conflict=other, held_back=True)
     if lost:
         state = _lost(state, remote)
-    cache.pending_owners[claim] = me
+    cache.reserve(claim, uid, state.key)
     try:
         created = await remote.create_oidc_client(plan.body)
     except AlreadyExists:
@@ -128,7 +129,7 @@ async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, p
         cache.pending_owners.pop(claim, None)
         raise
     cache.clients.note(created.client)
-    cache.pending_owners[created.client.id] = me
+    cache.reserve(created.client.id, uid, state.key)
     metrics.record_operation(KIND.kind, "created")
     state = _record_unsupported(state, cache, plan, created.client)
     state = state.after(created=True, lookup=Found(created.client, fresh=True, dirty=True))
