@@ -81,6 +81,7 @@ def test_the_demo_runs_from_a_wheel_with_an_empty_cache(wheel, from_git, user, t
     assert "KeystoneAPIReady" not in output  # the condition log needs --verbose
 
 
+@pytest.mark.acceptance
 def test_the_demo_runs_from_a_git_url_and_its_commands_work(from_git, user, tmp_path):
     pip, venv = from_git
     assert pip.child.wait() == 0, pip.tail()

@@ -55,7 +55,7 @@ def lowest_auth(wheels, tmp_path_factory):
     return venv
 
 
-@pytest.fixture(params=["newest", "lowest"])
+@pytest.fixture(params=["newest", pytest.param("lowest", marks=pytest.mark.acceptance)])
 def venv(request):
     return request.getfixturevalue(request.param)
 

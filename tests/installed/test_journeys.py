@@ -57,6 +57,7 @@ def test_readme_login_survives_a_repeat_a_restart_and_a_restore(shell):
 
 
 @pytest.mark.parametrize("venv", ["newest"], indirect=True)
+@pytest.mark.acceptance
 def test_one_machine_guide_can_be_repeated(shell):
     *steps, stop = blocks(ONE_MACHINE)
     script = "".join([*steps, "openstack user list --domain planetexpress -f value -c Name\n", stop])

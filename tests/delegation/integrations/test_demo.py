@@ -21,6 +21,7 @@ from tests.real.process import Command, running
             "Run the demo\n",
             ("enabled", "access_token", "invalid_grant"),
             id="installed",
+            marks=pytest.mark.acceptance,
         ),
         pytest.param(
             [str(ROOT / "tools/demo_glance.py")], "Run the demo with Glance\n", ("Heat", "from-heat"), id="glance"

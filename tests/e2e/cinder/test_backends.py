@@ -141,6 +141,7 @@ async def test_a_reimage_on_ceph_finishes_before_its_deleted_pod_is_replaced(dep
     await api.detach("boot")
 
 
+@pytest.mark.acceptance
 async def test_nfs_backend_is_edited_and_reattached_without_affecting_another(deployment, api):
     await api.attach("nfs-a", "nfs", nfs("a"))
     await api.attach("nfs-b", "nfs", nfs("b"))

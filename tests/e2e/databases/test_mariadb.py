@@ -93,6 +93,7 @@ async def test_disruption_budget_service_and_network_policy_match_the_spec(
 
 
 @pytest.mark.case("B09", "C15")
+@pytest.mark.acceptance
 async def test_new_bind_password_rolls_once_without_a_failed_login(env: Cloud, moorage_up: Machine) -> None:
     """The directory accepts both passwords during the rollout."""
     revision, jobs = await env.revision(), await env.jobs()
@@ -150,6 +151,7 @@ async def _valid(env: Cloud, token: str) -> bool:
     return all([await env.validates(text) for text in (token, now) for _ in range(4)])
 
 
+@pytest.mark.acceptance
 async def test_new_admin_password_reruns_only_bootstrap(env: Cloud) -> None:
     revision, schema = await env.revision(), await _job(env, "keystone-db-sync")
     for password, other in (("changed-by-hand", example.ADMIN_PASSWORD), (example.ADMIN_PASSWORD, "changed-by-hand")):
@@ -196,6 +198,7 @@ async def test_wrong_database_password_is_reported_while_old_pods_serve(env: Clo
     assert "wrong-one" not in str(stuck)
 
 
+@pytest.mark.acceptance
 async def test_database_outage_is_reported_and_changes_nothing(env: Cloud, database: MariaDb) -> None:
     state = (await env.revision(), await _pods(env), await env.jobs(), await env.projected())
     database.stop()
@@ -213,6 +216,7 @@ async def test_database_outage_is_reported_and_changes_nothing(env: Cloud, datab
     assert (await env.revision(), await _pods(env), await env.jobs(), await env.projected()) == state
 
 
+@pytest.mark.acceptance
 async def test_mutual_tls_is_switched_on_without_a_failed_login(env, database, tmp_path):
     certificate, key = database.authority.issue(tmp_path, "client")
     files = {"ca.crt": database.authority.pem.decode(), "tls.crt": certificate.read_text(), "tls.key": key.read_text()}

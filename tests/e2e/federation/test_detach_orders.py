@@ -1,7 +1,7 @@
 """LDAP, OIDC and SAML backends leave a Keystone with two real replicas, while the administrator keeps logging in.
 
-tests/keystone/service/test_detach_orders.py covers every order with simulated pods. Real rollouts are slow, so all but
-one order run in `make soak`.
+tests/keystone/service/test_detach_orders.py covers every order with simulated pods. Real rollouts are slow, so one order
+runs in `make acceptance` and the others in `make soak`.
 """
 
 from __future__ import annotations
@@ -36,6 +36,7 @@ def _has_no_sidecar(live: JsonObject) -> bool:
 
 
 @pytest.mark.case("S1")
+@pytest.mark.acceptance
 async def test_removing_the_proxy_image_allows_no_forged_login_and_is_reversible(
     machine: FederatedMachine, api: Cloud
 ) -> None:
@@ -59,7 +60,12 @@ async def test_removing_the_proxy_image_allows_no_forged_login_and_is_reversible
 
 @pytest.mark.case("S1")
 @pytest.mark.parametrize(
-    "order", [ORDERS[0], *(pytest.param(order, marks=pytest.mark.soak) for order in ORDERS[1:])], ids="-".join
+    "order",
+    [
+        pytest.param(ORDERS[0], marks=pytest.mark.acceptance),
+        *(pytest.param(order, marks=pytest.mark.soak) for order in ORDERS[1:]),
+    ],
+    ids="-".join,
 )
 async def test_detaching_fails_no_login(machine: FederatedMachine, api: Cloud, order: tuple[str, ...]) -> None:
     await detach_in_order(machine, api, order)

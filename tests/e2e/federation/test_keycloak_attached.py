@@ -45,7 +45,7 @@ def provider(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Keycloak]:
         yield served
 
 
-@pytest.fixture(scope="module", params=PLATFORMS)
+@pytest.fixture(scope="module", params=[pytest.param("one-machine", marks=pytest.mark.acceptance), "kube-apiserver"])
 def machine(
     request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory, provider: Keycloak
 ) -> Iterator[FederatedMachine]:
@@ -96,6 +96,7 @@ async def test_lifecycle_with_fetched_metadata(
 
 
 @pytest.mark.parametrize("machine", ["one-machine"], indirect=True)
+@pytest.mark.acceptance
 async def test_long_issuers_pkce_and_uri_named_attributes(
     machine: FederatedMachine, api: Cloud, env: FederatedKeystone, provider: Keycloak
 ) -> None:

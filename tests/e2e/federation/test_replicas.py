@@ -18,7 +18,7 @@ from tests.real.process import TICK
 from moorage.core.meta import JsonObject
 from moorage.kube import resources
 
-pytestmark = [pytest.mark.e2e, pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(600)]
 REPLICAS = 2
 """Each attach and detach restarts every replica."""
 MAX_REPLICAS = 3

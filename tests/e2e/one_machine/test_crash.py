@@ -17,6 +17,7 @@ pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
 
 @pytest.mark.case("P5")
+@pytest.mark.acceptance
 async def test_crashes_during_attach_idle_and_detach_converge(moorage_up: Machine) -> None:
     await _kill_during_startup(moorage_up)
     await _kill_before_projection(moorage_up)
