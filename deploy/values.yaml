@@ -93,6 +93,7 @@ delegationService:
   config:
     oauth2: {}
     keystone: {username: delegation, password_file: keystone-password}
+    # Leave it and `oauth2.internal_endpoint` empty if only users and workloads get grants.
     spiffe: {}
     storage: {master_key_file: master.key}
   # Each replica's claim holds its audit log, and the store unless that is etcd. Uninstalling keeps the claims.

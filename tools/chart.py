@@ -7,7 +7,8 @@ from pathlib import Path
 from typing import Any
 
 from moorage.app.systems import KINDS, SYSTEMS
-from moorage.delegation.config import Config
+from moorage.delegation.config import section_models
+from moorage.delegation.models import SERVICE_TYPE_PATTERN
 from moorage.openstack.external.kinds import REFERENCED
 from moorage.runtime.install import rules, to_yaml
 
@@ -37,8 +38,11 @@ def values_schema() -> str:
     """Render the committed schema with the current kinds and the current options of delegation.conf."""
     schema = json.loads(SCHEMA.read_text())
     schema["properties"]["kinds"]["items"]["enum"] = [kind.kind for kind in KINDS]
-    sections = {name: _section(field.annotation) for name, field in Config.model_fields.items()}
-    schema["properties"]["delegationService"]["properties"]["config"] = _strict_object(sections)
+
+    sections = {name: _section(model) for name, model in section_models().items()}
+    issuers = {rf"^workload_issuer\.{SERVICE_TYPE_PATTERN}$": sections.pop("workload_issuer.NAME")}
+    config = _strict_object(sections) | {"patternProperties": issuers}
+    schema["properties"]["delegationService"]["properties"]["config"] = config
     return json.dumps(schema, indent=2) + "\n"
 
 

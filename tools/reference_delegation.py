@@ -9,7 +9,7 @@ from typing import Any, Literal, get_args, get_origin
 
 from moorage.delegation.api.openapi import document
 from moorage.delegation.api.routes import API
-from moorage.delegation.config import Address, Config
+from moorage.delegation.config import Address, section_models
 
 
 def openapi() -> str:
@@ -29,9 +29,10 @@ def endpoints() -> Iterator[str]:
 def configuration() -> Iterator[str]:
     yield "# Delegation configuration\n"
     yield "The file is in INI format. Paths are relative to it, lists are comma-separated, and an empty value means unset. Quotes around a whole value are removed."
-    for section, declared in Config.model_fields.items():
-        model: Any = declared.annotation
+    for section, model in section_models().items():
         yield f"\n## [{section}]"
+        if model.__doc__:
+            yield f"\n{model.__doc__}"
         for name, option in model.model_fields.items():
             yield f"\n### `{name}`\n"
             yield f"{' '.join(option.description.split())}\n"

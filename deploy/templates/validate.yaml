@@ -27,10 +27,12 @@
 {{- if ne $etcd (not (empty (dig "storage" "endpoints" list $config))) }}
 {{- fail "delegationService.config.storage: set both backend=etcd and endpoints, or neither" }}
 {{- end }}
+{{- if $config.spiffe }}
 {{- if ne 1 (len (compact (values (pick $config.spiffe "bundle_file" "bundle_endpoint" "workload_api_socket")))) }}
 {{- fail "delegationService.config.spiffe: set exactly one of bundle_file, bundle_endpoint and workload_api_socket" }}
 {{- end }}
 {{- if not (or $config.spiffe.workload_api_socket (dig "interface_internal" "cert_file" "" $config)) }}
 {{- fail "delegationService.config.interface_internal.cert_file: the mutual TLS listener needs a certificate. Set it with key_file, or set spiffe.workload_api_socket" }}
+{{- end }}
 {{- end }}
 {{- end }}

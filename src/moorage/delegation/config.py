@@ -5,7 +5,7 @@ from __future__ import annotations
 import configparser
 import re
 from pathlib import Path
-from typing import Annotated, Final, Literal, NamedTuple, Self
+from typing import Annotated, Any, Final, Literal, NamedTuple, Self, get_args, get_origin
 from urllib.parse import urlsplit
 
 from pydantic import (
@@ -29,6 +29,9 @@ from .spiffe.ids import TRUST_DOMAIN, parse_pattern
 
 MAX_TOKEN_LIFETIME: Final = 3600
 MAX_CLOCK_SKEW: Final = 60
+DEFAULT_WORKLOAD_TOKEN_LIFETIME: Final = 3600
+SPIFFE_ISSUER_NAME: Final = "spiffe"
+_PRIVILEGED_ROLES: Final = ("admin", "service")
 _QUOTED_OPTION: Final = re.compile(r"""(?P<option>\s*\w+\s*[=:]\s*(["']).*?\2)(\s+[#;].*)?""")
 _TRUST_SERVICE: Final = re.compile(rf"({SERVICE_TYPE_PATTERN}):([0-9a-f-]{{36}}):([!-~]{{1,255}})")
 
@@ -72,6 +75,26 @@ def _url(value: str) -> str:
     return value.rstrip("/")
 
 
+def _https_url(value: str) -> str:
+    """Keep a trailing slash, because an issuer is compared exactly."""
+    if not _url(value).startswith("https://"):
+        raise ValueError("must start with https://")
+    return value
+
+
+def _unprivileged(roles: tuple[str, ...]) -> tuple[str, ...]:
+    if privileged := [name for name in roles if name.lower() in _PRIVILEGED_ROLES]:
+        raise ValueError(f"must not contain {privileged[0]}, which reaches beyond one project; remove it")
+    return roles
+
+
+def _split_names(value: object) -> object:
+    """A role's name can contain spaces."""
+    if not isinstance(value, str):
+        return value
+    return [name.strip() for name in re.split(r"[,\n]", value) if name.strip()]
+
+
 def _resolve(path: Path, info: ValidationInfo) -> Path:
     return Path(info.context or ".") / path
 
@@ -87,6 +110,7 @@ def _split(value: object) -> object:
 
 
 Url = Annotated[str, AfterValidator(_url)]
+HttpsUrl = Annotated[str, AfterValidator(_https_url)]
 ListenAddress = Annotated[Address, BeforeValidator(_address)]
 LocalPath = Annotated[Path, AfterValidator(_resolve), Field(validate_default=True)]
 File = Annotated[Path, AfterValidator(_resolve), AfterValidator(_existing)]
@@ -115,8 +139,8 @@ class CertificateOptions(Section):
 class OAuth2Options(Section):
     public_endpoint: Url
     """URL of the public listener. Token issuers start with it, so changing it invalidates issued tokens."""
-    internal_endpoint: Url
-    """URL of the mutual TLS listener."""
+    internal_endpoint: Url | None = None
+    """URL of the mutual TLS listener. Set it together with `[spiffe]`."""
     token_endpoint_audiences: Annotated[tuple[Url, ...], _COMMA_SEPARATED] = ()
     """Base URLs accepted in a JWT-SVID's audience. Empty means the two endpoints above."""
     signing_algorithm: Literal["ES256"] = "ES256"
@@ -186,7 +210,78 @@ class OsTrustOptions(Section):
         return self
 
 
+class WorkloadOptions(Section):
+    max_roles: Annotated[tuple[str, ...], BeforeValidator(_split_names), AfterValidator(_unprivileged)] = ()
+    """Names of the roles that a workload may hold, such as `member, reader`. Setting it turns grants to workloads on.
+    It also limits existing grants and tokens, and cannot contain `admin` or `service`."""
+    uploaded_keys: bool = True
+    """Allow grants that carry their issuer's public keys, as those of Kubernetes clusters do. Whoever has such a private
+    key has a lasting credential. Turning this off also pauses the existing grants of this kind."""
+    max_grant_lifetime: Annotated[int, Field(ge=60, le=10**10)] | None = None
+    """Longest lifetime of a new grant to a workload, in seconds."""
+    login_rate_limit_burst_size: Rate = 200
+    """Logins allowed at once for all workloads of one project, on each node."""
+    login_rate_limit_replenish_per_minute: Rate = 600
+    """Sustained rate for the same logins."""
+
+    @property
+    def enabled(self) -> bool:
+        return bool(self.max_roles)
+
+
+class IssuerPreset(NamedTuple):
+    url: str
+    jwks_path: str
+    numeric_claims: tuple[str, ...]
+
+
+ISSUER_PRESETS: Final = {
+    "github": IssuerPreset(
+        "https://token.actions.githubusercontent.com", "/.well-known/jwks", ("repository_id", "repository_owner_id")
+    ),
+    "gitlab": IssuerPreset("https://gitlab.com", "/oauth/discovery/keys", ("project_id", "namespace_id")),
+}
+
+
+class WorkloadIssuer(Section):
+    """An issuer whose keys the service fetches. Users name it as `NAME` in their grants."""
+
+    preset: Literal["github", "gitlab"] | None = None
+    """Supplies `url` and `jwks_uri`, and makes every grant name the numeric IDs of a repository and of its owner."""
+    url: HttpsUrl
+    """The `iss` of its tokens. With a preset, set it only for a server of your own."""
+    jwks_uri: HttpsUrl
+    """URL of its public keys, unless a preset supplies it. `HTTPS_PROXY` applies, and redirects are not followed."""
+    ca_file: File | None = None
+    """CA certificates for `jwks_uri`, instead of the system's."""
+    max_token_lifetime: Annotated[int, Field(ge=1, le=86400)] = DEFAULT_WORKLOAD_TOKEN_LIFETIME
+    """Longest accepted lifetime of its tokens, in seconds. GitLab's last as long as the job's timeout."""
+    required_claims: Annotated[tuple[str, ...], _COMMA_SEPARATED] = ()
+    """Claims that every grant must name, in addition to those of the preset."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _apply_preset(cls, options: dict[str, Any]) -> dict[str, Any]:
+        """A public service gets its preset even if it is listed by its URL, because its names change owners."""
+        by_url = (
+            name for name, preset in ISSUER_PRESETS.items() if f"{options.get('url')}/".startswith(f"{preset.url}/")
+        )
+        name = options.get("preset") or next(by_url, None)
+        if name not in ISSUER_PRESETS:
+            return options
+
+        preset = ISSUER_PRESETS[name]
+        url = options.get("url", preset.url)
+        return {"preset": name, "url": url, "jwks_uri": url.rstrip("/") + preset.jwks_path} | options
+
+    @property
+    def numeric_claims(self) -> tuple[str, ...]:
+        return ISSUER_PRESETS[self.preset].numeric_claims if self.preset else ()
+
+
 class SpiffeOptions(Section):
+    """Services identify themselves with SVIDs. Leave the section out if only users and workloads get grants."""
+
     trust_domain: Annotated[str, Field(pattern=f"^{TRUST_DOMAIN.pattern}$")]
     """The only trust domain whose SVIDs are accepted."""
     bundle_file: File | None = None
@@ -326,10 +421,12 @@ class IpRateLimitOptions(Section):
 class Config(Section):
     oauth2: OAuth2Options
     keystone: KeystoneOptions
-    spiffe: SpiffeOptions
+    spiffe: SpiffeOptions | None = None
     storage: StorageOptions
     delegation: DelegationOptions
     os_trust: OsTrustOptions = OsTrustOptions()
+    workloads: WorkloadOptions = WorkloadOptions()
+    workload_issuer: dict[Annotated[str, Field(pattern=f"^{SERVICE_TYPE_PATTERN}$")], WorkloadIssuer] = {}
     interface_public: PublicInterface
     interface_internal: InternalInterface
     interface_metrics: MetricsInterface
@@ -338,10 +435,34 @@ class Config(Section):
     rate_limit_global_ip: IpRateLimitOptions
 
     @model_validator(mode="after")
-    def _check_server_certificate(self) -> Self:
-        if not (self.interface_internal.cert_file or self.spiffe.workload_api_socket):
+    def _check_internal_listener(self) -> Self:
+        if self.spiffe is None:
+            if self.oauth2.internal_endpoint or self.interface_internal.cert_file or self.os_trust.services:
+                raise ValueError(
+                    "spiffe.trust_domain: required with oauth2.internal_endpoint, interface_internal.cert_file or"
+                    " os_trust.services"
+                )
+        elif not self.oauth2.internal_endpoint:
+            raise ValueError("oauth2.internal_endpoint: required with [spiffe]")
+        elif not (self.interface_internal.cert_file or self.spiffe.workload_api_socket):
             raise ValueError("interface_internal.cert_file: required unless spiffe.workload_api_socket is set")
         return self
+
+    @model_validator(mode="after")
+    def _check_workload_issuers(self) -> Self:
+        if SPIFFE_ISSUER_NAME in self.workload_issuer:
+            raise ValueError(f"workload_issuer.{SPIFFE_ISSUER_NAME}: this name stands for JWT-SVIDs; choose another")
+        for name, issuer in self.workload_issuer.items():
+            if self.listed_issuer(issuer.url) is not issuer:
+                raise ValueError(f"workload_issuer.{name}.url: another section has this issuer; list it once")
+        return self
+
+    @property
+    def clock_skew(self) -> int:
+        return self.spiffe.clock_skew if self.spiffe else MAX_CLOCK_SKEW
+
+    def listed_issuer(self, url: str) -> WorkloadIssuer | None:
+        return next((issuer for issuer in self.workload_issuer.values() if issuer.url == url), None)
 
     def issuer(self, domain_id: str) -> str:
         return f"{self.oauth2.public_endpoint}/v4/oauth2/{domain_id}"
@@ -353,7 +474,17 @@ class Config(Section):
     def api_urls(self) -> list[str]:
         """The audiences that a JWT-SVID may name at the other endpoints."""
         bases = self.oauth2.token_endpoint_audiences or (self.oauth2.public_endpoint, self.oauth2.internal_endpoint)
-        return [f"{base}/v4" for base in bases]
+        return [f"{base}/v4" for base in bases if base]
+
+
+def section_models() -> dict[str, Any]:
+    """Return each section's class by its name in the file. A name that ends in `.NAME` can be repeated."""
+    models = {}
+    for name, field in Config.model_fields.items():
+        candidates: tuple[Any, ...] = (field.annotation, *get_args(field.annotation))
+        model = next(item for item in candidates if get_origin(item) is None and issubclass(item, Section))
+        models[f"{name}.NAME" if get_origin(field.annotation) is dict else name] = model
+    return models
 
 
 def load_config(path: Path) -> Config:
@@ -370,14 +501,27 @@ def load_config(path: Path) -> Config:
         # The parser's own message quotes the line, which may contain a pasted secret.
         line = getattr(error, "lineno", None) or getattr(error, "errors", [["?"]])[0][0]
         raise InputError(f"{path}:{line}", "expected [section] or option = value, each only once") from None
-    sections: dict[str, dict[str, str]] = {name: {} for name in Config.model_fields}
-    for name in parser.sections():
-        if options := {option: value for option, text in parser[name].items() if (value := _unquote(text))}:
-            sections[name] = options
     try:
-        return Config.model_validate(sections, context=path.absolute().parent)
+        return Config.model_validate(_sections(path, parser), context=path.absolute().parent)
     except ValidationError as error:
         raise InputError(str(path), describe(error)) from None
+
+
+def _sections(path: Path, parser: configparser.ConfigParser) -> dict[str, dict[str, Any]]:
+    """A missing section is empty, so that an error names the option that it needs."""
+    sections: dict[str, dict[str, Any]] = {name: {} for name in Config.model_fields if name != "spiffe"}
+
+    for name in parser.sections():
+        options = {option: value for option, text in parser[name].items() if (value := _unquote(text))}
+        group, _, member = name.partition(".")
+        if group == "workload_issuer":
+            if not member:
+                raise InputError(str(path), f"[{name}] needs a name", "Write it like [workload_issuer.gitlab]")
+            sections[group][member] = options
+        elif options:
+            sections[name] = options
+
+    return sections
 
 
 def _strip_comment(line: str) -> str:

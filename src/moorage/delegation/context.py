@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ssl
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, field
 
@@ -28,6 +28,7 @@ from .store.base import Store
 from .store.deferred import DeferredStore, is_outage
 from .store.opening import open_store
 from .tokens.keys import KeyRepository
+from .workloads.issuers import IssuerKeys
 from .writability import Writability
 
 
@@ -70,13 +71,16 @@ class Context:
     audit: AuditLog
     writability: Writability
     policy: Policy
-    bundles: TrustBundles
+    bundles: TrustBundles | None
+    """None without `[spiffe]`."""
     keystone: Keystone
     http: aiohttp.ClientSession
     keystone_tls: ssl.SSLContext | None
     opener: StoreOpener
     rollback: RollbackGuard
     limiter: RateLimiter = field(default_factory=RateLimiter)
+    issuer_keys: Mapping[str, IssuerKeys] = field(default_factory=dict)
+    """The keys of the listed workload issuers, by issuer URL."""
 
     @property
     def restored_at(self) -> int:
@@ -113,9 +117,16 @@ async def open_context(config: Config, *, tolerate_outage: bool = False) -> Asyn
             guard=rollback,
         )
         stack.push_async_callback(audit.close)
-        bundles = TrustBundles(config.spiffe)
-        stack.push_async_callback(bundles.close)
-        await bundles.refresh()
+
+        bundles = TrustBundles(config.spiffe) if config.spiffe else None
+        if bundles:
+            stack.push_async_callback(bundles.close)
+            await bundles.refresh()
+
+        issuer_keys = {issuer.url: IssuerKeys(name, issuer) for name, issuer in config.workload_issuer.items()}
+        for keys in issuer_keys.values():
+            stack.push_async_callback(keys.close)
+
         yield Context(
             config=config,
             store=store,
@@ -132,4 +143,5 @@ async def open_context(config: Config, *, tolerate_outage: bool = False) -> Asyn
             keystone_tls=tls_context(config.keystone),
             opener=opener,
             rollback=rollback,
+            issuer_keys=issuer_keys,
         )

@@ -56,7 +56,8 @@ async def _check_readiness(ctx: Context) -> None:
     """Keep counting a failure, so that its alert fires even if nothing requests tokens or /readyz."""
     await ctx.rollback.check()
     await ctx.writability.check()
-    ctx.bundles.check()
+    if ctx.bundles:
+        ctx.bundles.check()
 
 
 async def _follow_master_key(ctx: Context) -> None:

@@ -59,8 +59,16 @@ GRANTS_PAUSED: Final = Counter(
 ASSERTION_REPLAYS: Final = Counter(
     "moorage_delegation_assertion_replays_total", "JWT-SVIDs refused because they had been used.", registry=REGISTRY
 )
+WORKLOAD_LOGINS: Final = Counter(
+    "moorage_delegation_workload_logins_total",
+    "Logins of workloads, by result (`ok` or the error code).",
+    ["result"],
+    registry=REGISTRY,
+)
 
 # Prometheus sees no increase in a series that first appears after a burst.
 for _reason in ("role_lost", "grantor_disabled"):
     GRANTS_DISABLED.labels(_reason)
     GRANTS_PAUSED.labels(_reason)
+for _result in ("ok", "unauthorized", "grant_disabled"):
+    WORKLOAD_LOGINS.labels(_result)

@@ -19,6 +19,10 @@ class Limit(NamedTuple):
     per_minute: int
 
 
+REFUSAL_LIMIT: Final = Limit(burst=30, per_minute=1)
+"""Audited refusals per caller, who can therefore add about 2 MB to the log per day."""
+
+
 class RateLimiter:
     """One bucket per key. The least recently used are dropped, so random keys cannot exhaust memory."""
 

@@ -33,6 +33,7 @@ from .identity.login_wait import LoginWait
 from .maintenance import maintain_periodically
 from .spiffe.tls import ServerTls
 from .store.deferred import remember_settings
+from .workloads.checks import check_workloads
 
 _MAX_HEADER_BYTES: Final = 16 * 1024
 _log = structlog.get_logger(__name__)
@@ -78,10 +79,11 @@ async def serve(ctx: Context) -> AsyncIterator[list[asyncio.Task[None]]]:
             account.login_wait.clear()
             stack.callback(account.login_wait.clear)
 
-        internal = create_api(ctx, Listener(config.oauth2.internal_endpoint, internal_tls))
-        await _listen(
-            stack, internal, "interface_internal", config.interface_internal.tcp_address, internal_tls.context
-        )
+        if internal_tls and config.oauth2.internal_endpoint:
+            internal = create_api(ctx, Listener(config.oauth2.internal_endpoint, internal_tls))
+            await _listen(
+                stack, internal, "interface_internal", config.interface_internal.tcp_address, internal_tls.context
+            )
         options = config.interface_public
         limits = AnonymousLimits(options.max_anonymous_keystone_requests, config.keystone.timeout)
         public = create_api(ctx, Listener(config.oauth2.public_endpoint, anonymous=limits))
@@ -92,9 +94,10 @@ async def serve(ctx: Context) -> AsyncIterator[list[asyncio.Task[None]]]:
             )
         tasks = [
             spawn(maintain_periodically(ctx), "maintenance"),
-            spawn(ctx.bundles.watch(), "trust-bundle"),
             spawn(ctx.rollback.watch(), "rollback-guard"),
         ]
+        if ctx.bundles:
+            tasks.append(spawn(ctx.bundles.watch(), "trust-bundle"))
         if config.notifications.transport_url_file:
             tasks.append(spawn(notifications.consume(config.notifications, partial(recheck, ctx)), "notifications"))
         try:
@@ -110,7 +113,11 @@ async def check(config: Config, passed: Callable[[str], None], warn: Callable[[s
     async with open_context(config) as ctx:
         await ctx.rollback.check()
         await ctx.writability.check(probe=True)
-        passed("store, master key, audit directory and trust bundle")
+        passed(
+            "store, master key, audit directory and trust bundle"
+            if ctx.bundles
+            else "store, master key and audit directory"
+        )
         _load_tls(ctx)
         passed("server certificates")
         await check_account(ctx.keystone.client)
@@ -120,15 +127,19 @@ async def check(config: Config, passed: Callable[[str], None], warn: Callable[[s
             warn(warning)
         await ctx.policy.allows("delegatable_service:list", Caller(AuthType.PLAIN), {})
         passed("policy")
+        if config.workloads.enabled:
+            async for warning in check_workloads(ctx):
+                warn(warning)
+            passed("workloads")
         if config.notifications.transport_url_file:
             await notifications.check(config.notifications)
             passed("notifications")
 
 
-def _load_tls(ctx: Context) -> tuple[ssl.SSLContext | None, ServerTls]:
+def _load_tls(ctx: Context) -> tuple[ssl.SSLContext | None, ServerTls | None]:
     public = ctx.config.interface_public
     public_tls = ServerTls(public, None).context if public.cert_file else None
-    return public_tls, ServerTls(ctx.config.interface_internal, ctx.bundles)
+    return public_tls, ServerTls(ctx.config.interface_internal, ctx.bundles) if ctx.bundles else None
 
 
 def _socket_limit(options: PublicInterface) -> int:

@@ -45,6 +45,7 @@ def _parse_time(_ctx: click.Context, _parameter: click.Parameter, text: str | No
 @click.option("--grant", help="Only events of the grant with this ID.")
 @click.option("--user", help="Only events by or on behalf of the user with this ID.")
 @click.option("--client", help="Only events of the service with this client ID.")
+@click.option("--workload", metavar="PROJECT_ID/NAME", help="Only events of this workload.")
 @click.option(
     "--since",
     metavar="TIME",
@@ -78,7 +79,10 @@ def audit(
     from moorage.delegation.master_key import MasterKey
 
     def actor(event: JsonObject) -> object:
-        return next(filter(None, map(details(event).get("actor", {}).get, ("spiffe_id", "client_id", "user_id"))), None)
+        return next(
+            filter(None, map(details(event).get("actor", {}).get, ("spiffe_id", "client_id", "user_id", "workload"))),
+            None,
+        )
 
     if since and until and until <= since:
         raise click.BadParameter("must be later than --since", param_hint="--until")

@@ -49,7 +49,8 @@ def configure(
     from moorage.delegation.config import load_config
 
     config, service = load_config(config_path), service.lower()
-    svid = Svid(spiffe_id or f"spiffe://{config.spiffe.trust_domain}/service/{service}", **source)
+    trust_domain = config.spiffe.trust_domain if config.spiffe else "unused.invalid"
+    svid = Svid(spiffe_id or f"spiffe://{trust_domain}/service/{service}", **source)
     found = snippets(service, config, svid, route, service_type)
     if output == "json":
         print_json([snippet._asdict() for snippet in found])

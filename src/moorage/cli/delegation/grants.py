@@ -24,6 +24,8 @@ def _state(item: JsonObject) -> str:
 
 def _grantee(grantee: JsonObject, names: dict[str, str]) -> str:
     """Name a service if the caller may see it, and otherwise give the ID."""
+    if grantee["type"] == "workload":
+        return f"workload {grantee['name']}"
     return str(names.get(grantee.get("client_id", "")) or grantee.get("client_id") or grantee["user_id"])
 
 
@@ -70,6 +72,7 @@ def create(
 @click.option("--grantor", "grantor_user_id", help="Only grants from the user with this ID.")
 @click.option("--project", "project_id", help="Only grants on the project with this ID.")
 @click.option("--client", "grantee_client_id", help="Only grants to the service with this client ID.")
+@click.option("--workload", help="Only grants to the workload with this name.")
 @click.option("--enabled/--disabled", default=None, help="Only grants in this state.")
 @click.option("--received", is_flag=True, help="Grants that other users gave to you.")
 @output_option
@@ -121,4 +124,13 @@ def delete(cloud: Cloud, grant_id: str) -> None:
 
     Example:  moorage delegation grant delete GRANT_ID
     """
+    deleted = cloud.request("GET", "service-grants", grant_id)["service_grant"]
     cloud.request("DELETE", "service-grants", grant_id)
+
+    if deleted["grantee"]["type"] == "workload":
+        name = deleted["grantee"]["name"]
+        query = {"project_id": deleted["target"]["project_id"], "workload": name, "enabled": True}
+        remaining = [item["id"] for item in cloud.collect("service_grants", "service-grants", query=given(query))]
+        click.echo(
+            f"note: enabled grants that the workload {name} still has: {', '.join(remaining) or 'none'}", err=True
+        )

@@ -22,6 +22,12 @@ from .options import config_option, run
 @click.option("--project-name", help="Project to scope the account to. Default: system scope.")
 @click.option("--trust-domain", help="SPIFFE trust domain. With --dev, the default is dev.example.")
 @click.option("--workload-api-socket", help="Address of the SPIRE agent, such as unix:///run/spire/agent.sock.")
+@click.option(
+    "--workload-role",
+    "workload_roles",
+    multiple=True,
+    help="Turn grants to workloads on, and let them hold this role. Repeatable. SPIFFE is then optional.",
+)
 @click.option("--public-address", default="127.0.0.1:8443", help="Address of the listener for users.")
 @click.option("--internal-address", default="127.0.0.1:8444", help="Address of the mutual TLS listener.")
 @click.option("--public-endpoint", help="URL at which users reach the service. Default: from --public-address.")
@@ -46,17 +52,23 @@ def init(context: click.Context, /, directory: Path, dev: bool, **flags: Any) ->
         config = load_config(path)
     run(bootstrap.create_store(config))
     click.echo(f"Configuration: {path}\nMaster key:    {config.storage.master_key_file} (back it up)")
-    for name in bootstrap.DEV_SERVICES if dev else ():
-        stem = directory / bootstrap.DEV_DIRECTORY / name
-        click.echo(f"Trial SVID:    spiffe://{config.spiffe.trust_domain}/service/{name} in {stem}.pem and .key")
+    if dev and config.spiffe:
+        for name in bootstrap.DEV_SERVICES:
+            stem = directory / bootstrap.DEV_DIRECTORY / name
+            click.echo(f"Trial SVID:    spiffe://{config.spiffe.trust_domain}/service/{name} in {stem}.pem and .key")
     click.echo(f"Next: moorage delegation check --config {path}")
 
 
 def _config_options(flags: dict[str, Any], *, dev: bool) -> dict[str, dict[str, object]]:
-    required = ["auth_url", "password_file", *(() if dev else ("trust_domain", "workload_api_socket"))]
+    spiffe_flags = ("trust_domain", "workload_api_socket")
+    uses_spiffe = (
+        dev or not flags["workload_roles"] or any(flags[name] for name in (*spiffe_flags, "internal_endpoint"))
+    )
+    required = ["auth_url", "password_file", *(spiffe_flags if uses_spiffe and not dev else ())]
     if missing := [f"--{name.replace('_', '-')}" for name in required if not flags[name]]:
         raise click.UsageError(f"missing {', '.join(missing)}")
-    return {
+
+    sections: dict[str, dict[str, object]] = {
         "oauth2": {
             "public_endpoint": flags["public_endpoint"] or f"http://{flags['public_address']}",
             "internal_endpoint": flags["internal_endpoint"] or f"https://{flags['internal_address']}",
@@ -75,6 +87,12 @@ def _config_options(flags: dict[str, Any], *, dev: bool) -> dict[str, dict[str, 
         },
         "delegation": {"cascade_app_cred": "true", "audit_retention_days": 90, "grace_period": 3600},
     }
+
+    if flags["workload_roles"]:
+        sections["workloads"] = {"max_roles": ", ".join(flags["workload_roles"])}
+    if not uses_spiffe:
+        del sections["spiffe"], sections["interface_internal"], sections["oauth2"]["internal_endpoint"]
+    return sections
 
 
 @click.command()

@@ -16,11 +16,11 @@ from moorage.delegation.grants.trusts import token_members
 from moorage.delegation.identity.caller import FIRST_PARTY, Caller
 from moorage.delegation.identity.keystone import TOKEN_SYNTAX
 from moorage.delegation.tokens.claims import Claims
-from moorage.delegation.tokens.signing import InvalidToken, is_delegated_token
+from moorage.delegation.tokens.signing import InvalidToken, IssuedToken, is_delegated_token
 from moorage.delegation.tokens.validation import validate
 from moorage.delegation.tokens.views import point_identity_at, v3_token_body
 
-from . import trusts
+from . import trusts, workloads
 from .passthrough import forward
 from .requests import LISTENER, bearer_token, read_body, user
 from .responses import json_response
@@ -73,19 +73,24 @@ async def _expiry_window(ctx: Context, request: web.Request, caller: Caller | No
 
 
 async def log_in(ctx: Context, request: web.Request) -> web.Response:
-    """Log in at Keystone, or redeem a grant that is named as a trust. The catalog names this facade for identity."""
+    """Log in at Keystone, as a workload, or with a grant named as a trust. The catalog names this facade for identity."""
     content, login = await read_body(request, "application/json"), None
     with suppress(LookupError, TypeError, ValueError):  # Keystone reports a malformed body
         login = orjson.loads(content)
         if is_delegated_token(ctx, login["auth"]["identity"]["token"]["id"]):
             raise ApiError(401, "delegated_chain", "a delegated token cannot be rescoped")
+    if workloads.is_workload_login(login, content):
+        return await _created(ctx, request, await workloads.log_in(ctx, request, login))
     if (service := trusts.trust_service(ctx, request)) and (reference := trusts.scoped_grant(login)):
-        token = await trusts.redeem(ctx, request, service, reference)
-        return json_response(await token_body(ctx, request, token.claims), 201, {"X-Subject-Token": token.text})
+        return await _created(ctx, request, await trusts.redeem(ctx, request, service, reference))
     response = await forward(ctx, request, "/auth/tokens", content)
     if response.status == 201:
         _point_identity_here(request, response)  # the middleware validates tokens at its own catalog's endpoint
     return response
+
+
+async def _created(ctx: Context, request: web.Request, token: IssuedToken) -> web.Response:
+    return json_response(await token_body(ctx, request, token.claims), 201, {"X-Subject-Token": token.text})
 
 
 async def token_body(ctx: Context, request: web.Request, claims: Claims) -> JsonObject:

@@ -21,9 +21,9 @@ class Grant(models.Grant):
     """A grant as the API returns it."""
 
     paused_reason: PausedReason | None = None
-    """The service's setting or the change in Keystone that keeps an enabled grant from working until it is reverted."""
+    """The setting or the change in Keystone that keeps an enabled grant from working until it is reverted."""
     grantee_name: str | None = None
-    """The service's current display name, even if it is disabled. The ETag does not cover it."""
+    """A workload's name, or a service's current display name even if it is disabled. The ETag does not cover it."""
 
 
 async def create_grant(ctx: Context, request: web.Request) -> web.Response:
@@ -68,12 +68,15 @@ async def _views(ctx: Context, request: web.Request, grants: Sequence[models.Gra
     url, paused = f"{request.app[LISTENER].endpoint}/v4/service-grants", await operations.paused_reasons(ctx, grants)
     clients = await operations.grantee_clients(ctx, grants)
     names = {id: client.policy.display_name for id, client in clients.items() if client}
-    return [
-        grant.model_dump(mode="json", exclude={"loss"})
-        | {
-            "paused_reason": paused.get(grant.id),
-            "grantee_name": names.get(grant.grantee_client_id or ""),
-            "links": {"self": f"{url}/{grant.id}"},
-        }
-        for grant in grants
-    ]
+
+    views = []
+    for grant in grants:
+        view = grant.model_dump(mode="json", exclude={"loss"})
+        view["paused_reason"] = paused.get(grant.id)
+        view["grantee_name"] = names.get(grant.grantee_client_id or "")
+        view["links"] = {"self": f"{url}/{grant.id}"}
+        if grant.workload:
+            view["grantee_name"] = grant.workload.name
+            view["links"]["workload"] = grant.workload.url(ctx.config.oauth2.public_endpoint)
+        views.append(view)
+    return views

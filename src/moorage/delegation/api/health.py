@@ -29,14 +29,16 @@ async def readiness(ctx: Context, _request: web.Request) -> web.Response:
     await ctx.rollback.check()
     await ctx.master_key.follow(ctx.store)
     await ctx.writability.check()
-    ctx.bundles.check()
+    if ctx.bundles:
+        ctx.bundles.check()
     return json_response({"status": "ok"})
 
 
 async def node_readiness(ctx: Context, _request: web.Request) -> web.Response:
     """Like `/readyz`, but ignore the store, which fails for all nodes at once. Keystone's tokens do not need it."""
     await ctx.writability.check_disks()
-    ctx.bundles.check()
+    if ctx.bundles:
+        ctx.bundles.check()
     try:
         with suppress(TimeoutError):
             async with asyncio.timeout(_STORE_TIMEOUT):

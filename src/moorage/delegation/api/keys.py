@@ -7,6 +7,7 @@ from typing import get_args
 
 from aiohttp import web
 
+from moorage.core.meta import JsonObject
 from moorage.delegation.clients.models import SERVICE_GRANT, TOKEN_EXCHANGE, AuthMethod
 from moorage.delegation.context import Context
 from moorage.delegation.errors import not_found
@@ -20,16 +21,12 @@ from .responses import json_response
 async def discovery(ctx: Context, request: web.Request) -> web.Response:
     """Describe a domain's endpoints. Not found until the domain has a signing key."""
     domain_id = (await _keyring(ctx, request)).domain_id
-    issuer, internal = ctx.config.issuer(domain_id), f"{ctx.config.oauth2.internal_endpoint}/v4/oauth2/{domain_id}"
-    document = {
+    issuer = ctx.config.issuer(domain_id)
+    document: JsonObject = {
         "issuer": issuer,
         "jwks_uri": f"{issuer}/jwks",
         "token_endpoint": f"{issuer}/token",
         "introspection_endpoint": f"{issuer}/introspect",
-        "mtls_endpoint_aliases": {
-            "token_endpoint": f"{internal}/token",
-            "introspection_endpoint": f"{internal}/introspect",
-        },
         "grant_types_supported": [SERVICE_GRANT, TOKEN_EXCHANGE],
         "response_types_supported": [],
         "token_endpoint_auth_methods_supported": get_args(AuthMethod),
@@ -37,6 +34,13 @@ async def discovery(ctx: Context, request: web.Request) -> web.Response:
             f"{family}{bits}" for family in ("ES", "RS", "PS") for bits in (256, 384, 512)
         ],
     }
+
+    if ctx.config.oauth2.internal_endpoint:
+        internal = f"{ctx.config.oauth2.internal_endpoint}/v4/oauth2/{domain_id}"
+        document["mtls_endpoint_aliases"] = {
+            "token_endpoint": f"{internal}/token",
+            "introspection_endpoint": f"{internal}/introspect",
+        }
     return _cacheable(document, JWKS_MAX_AGE)
 
 

@@ -11,13 +11,14 @@ from moorage.delegation.audit.events import Event
 from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError
 from moorage.delegation.grants.trusts import parse_reference
-from moorage.delegation.ratelimit import Limit
+from moorage.delegation.ratelimit import REFUSAL_LIMIT
 
 from .requests import authenticated
 
 EVENTS: Final = {
     "create_grant": "service_grant.create",
     "delete_grant": "service_grant.revoke",
+    "delete_workload": "service_grant.revoke",
     "create_trust": "service_grant.create",
     "delete_trust": "service_grant.revoke",
     "revoke_operations": "on_behalf_of.revoke",
@@ -31,9 +32,8 @@ EVENTS: Final = {
     "delete_ec2_credential": "ec2_credential.delete",
 }
 """The event of each handler that changes something."""
-LIMIT: Final = Limit(burst=30, per_minute=1)
-"""Per caller, who can therefore add about 2 MB to the log per day."""
-_TARGETS: Final = ("grant_id", "access", "provider_id", "domain_id")
+LIMIT: Final = REFUSAL_LIMIT
+_TARGETS: Final = ("grant_id", "workload_name", "access", "provider_id", "domain_id")
 _MAX_MESSAGE: Final = 300
 
 

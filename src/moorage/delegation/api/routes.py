@@ -23,8 +23,9 @@ from moorage.delegation.grants.trusts import TrustCreateBody
 from moorage.delegation.models import ID_PATTERN, SERVICE_TYPE_PATTERN, Record
 from moorage.delegation.tokens.operations import OperationRevocationBody
 from moorage.delegation.tokens.rotation import ConfirmBody, KeyStatus, RotateBody
+from moorage.delegation.workloads.models import NAME_PATTERN
 
-from . import clients, ec2, facade, grants, health, keys, passthrough, tokens, trusts
+from . import clients, ec2, facade, grants, health, keys, passthrough, tokens, trusts, workloads
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +46,8 @@ PATH_PARAMETERS: Final = {
     "domain_id": ID_PATTERN,
     "provider_id": ID_PATTERN,
     "grant_id": ID_PATTERN,
+    "project_id": ID_PATTERN,
+    "workload_name": NAME_PATTERN,
     "access": ID_PATTERN,
     "user_id": "[^/]{1,255}",
     "trust_id": "[^/]{1,255}",
@@ -101,6 +104,7 @@ API: Final = (
     Route("GET", _GRANTS, grants.list_grants, query=GrantQuery, result=("service_grants", list[grants.Grant])),
     Route("GET", _GRANTS + "/{grant_id}", grants.show_grant, "token or SVID", result=_GRANT),
     Route("DELETE", _GRANTS + "/{grant_id}", grants.delete_grant, "token or SVID", status=204),
+    Route("DELETE", "/v4/workloads/{project_id}/{workload_name}", workloads.delete_workload, status=204),
     Route("POST", "/v4/operation-revocations", tokens.revoke_operations, status=204, body=OperationRevocationBody),
     *_FACADE,
     *(replace(route, path="/services/{service_type}" + route.path.rstrip("/")) for route in _FACADE),

@@ -80,4 +80,6 @@ def to_cadf(event: Event, outcome: Outcome, reason: str, observer: JsonObject) -
 def _initiator(caller: Caller) -> JsonObject:
     if caller.user_id:
         return {"typeURI": "service/security/account/user", "id": caller.user_id, "domain": caller.user_domain_id}
+    if caller.workload:
+        return {"typeURI": "service/security/account", "id": caller.workload}
     return {"typeURI": "service/security/account", "id": caller.client_id, "name": caller.spiffe_id}

@@ -18,7 +18,7 @@ from .reader import details
 
 
 class Creation(NamedTuple):
-    """A new grant or EC2 credential. `grantee` is a client's ID or name, or a user's ID."""
+    """A new grant or EC2 credential. `grantee` is a client's ID or name, a user's ID, or a workload's name."""
 
     grant_id: str
     user_id: str
@@ -113,5 +113,6 @@ def _client_change(event: JsonObject, in_backup: bool | None) -> ClientChange:
 
 
 def _creation(content: JsonObject) -> Creation:
-    grantee = content["actor"]["client_id"] or content["actor"]["user_id"]
+    actor = content["actor"]
+    grantee = actor["client_id"] or actor["user_id"] or f"workload {actor['workload'].partition('/')[2]}"
     return Creation(content["grant_id"], content["grantor_user_id"], content["delegated_project_id"], grantee)

@@ -13,7 +13,7 @@ from moorage.delegation.clients.repository import ClientRepository
 from moorage.delegation.clients.rules import check_conflicts
 from moorage.delegation.ec2.credentials import Credential, storage_key
 from moorage.delegation.errors import ApiError
-from moorage.delegation.grants.repository import ALL_GRANTS, GrantRepository
+from moorage.delegation.grants.repository import GrantRepository, record_key
 from moorage.delegation.models import utcnow
 from moorage.delegation.store.base import Store, Transaction, transact
 from moorage.delegation.tokens import chain_revocations
@@ -130,5 +130,5 @@ async def _list_lost(store: Store, history: History, result: Replayed) -> None:
         return [creation._replace(grantee=names.get(creation.grantee, creation.grantee)) for creation in lost]
 
     access_keys = sorted(history.created_credentials.keys() - history.deleted_credentials)
-    result.lost_grants = await absent({ALL_GRANTS + id: creation for id, creation in history.created_grants.items()})
+    result.lost_grants = await absent({record_key(id): creation for id, creation in history.created_grants.items()})
     result.lost_credentials = await absent({storage_key(key): history.created_credentials[key] for key in access_keys})

@@ -14,7 +14,7 @@ from moorage.delegation.config import MAX_CLOCK_SKEW
 from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError, invalid_client
 from moorage.delegation.identity.caller import AuthType, Caller
-from moorage.delegation.spiffe.assertions import verify_assertion
+from moorage.delegation.spiffe.assertions import Assertion, verify_assertion
 from moorage.delegation.spiffe.ids import SpiffeId, matches, parse_pattern
 from moorage.delegation.store.base import Transaction
 
@@ -63,9 +63,18 @@ async def authenticate_assertion(
     Args:
         domain_id: the domain of the token endpoint, or None at any other endpoint.
     """
+    if ctx.bundles is None:
+        raise invalid_client()
+
     audiences = ctx.config.api_urls() if domain_id is None else ctx.config.token_urls(domain_id)
-    assertion = await verify_assertion(text, audiences, ctx.bundles, ctx.config.spiffe, time.time())
+    assertion = await verify_assertion(text, audiences, ctx.bundles, ctx.bundles.options, time.time())
     service = await authenticate_svid(ctx, assertion.spiffe_id, "private_key_jwt", domain_id, claimed_id)
+    await use_assertion(ctx, assertion, service.caller, domain_id)
+    return service
+
+
+async def use_assertion(ctx: Context, assertion: Assertion, caller: Caller, domain_id: str | None) -> None:
+    """Record the only use of a verified JWT-SVID, or raise `invalid_client`."""
     if assertion.issued_at <= ctx.restored_at:
         raise invalid_client("client_assertion: issued before the store was restored; fetch a new JWT-SVID")
     key, transaction = f"assertion/{assertion.replay_id}", Transaction()
@@ -73,11 +82,11 @@ async def authenticate_assertion(
     # One skew for the issuer's clock, one for that of the node that deletes the record, and one for slow requests.
     transaction.put(key, keep_until=assertion.expires_at + 3 * MAX_CLOCK_SKEW)
     if await ctx.store.commit(transaction):
-        return service
+        return
     metrics.ASSERTION_REPLAYS.inc()
     with suppress(ApiError):  # a captured assertion must not be enough to flood the audit log
         ctx.limiter.charge(("replay", assertion.spiffe_id), ctx.default_limit)
-        event = Event("client_assertion.replay", service.caller, assertion.replay_id, {"domain_id": domain_id})
+        event = Event("client_assertion.replay", caller, assertion.replay_id, {"domain_id": domain_id})
         ctx.audit.enqueue(event, "failure", "invalid_client")
     raise invalid_client("client_assertion: already used; fetch a new JWT-SVID")
 

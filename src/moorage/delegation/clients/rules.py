@@ -76,7 +76,9 @@ def _needed_grant_types(policy: DelegationPolicy) -> set[str]:
 
 def _problems(client: Client, config: Config) -> Iterator[str]:
     for text in client.spiffe_ids:
-        if parse_pattern(text).trust_domain != config.spiffe.trust_domain:
+        if config.spiffe is None:
+            yield "spiffe_ids: this service accepts no SVIDs; add [spiffe] to its configuration first"
+        elif parse_pattern(text).trust_domain != config.spiffe.trust_domain:
             yield f"spiffe_ids: {text} must be in trust domain {config.spiffe.trust_domain}"
     if len(set(client.spiffe_ids)) != len(client.spiffe_ids):
         yield "spiffe_ids: list each ID once"

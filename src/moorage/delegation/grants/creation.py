@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import time
-import uuid
 from datetime import datetime, timedelta
 from typing import Final
 
@@ -13,13 +12,15 @@ from moorage.delegation.clients.models import SERVICE_GRANT, DelegationPolicy
 from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError, forbidden, invalid_request
 from moorage.delegation.identity.caller import Caller
+from moorage.delegation.identity.models import Access, Named
 from moorage.delegation.models import utcnow
 from moorage.delegation.store.base import Transaction
+from moorage.delegation.workloads.rules import MAX_GRANTS_PER_NAME, build_grantee, within_ceiling
 
 from . import rules
-from .lifecycle import disable_expired
-from .models import ClientGrantee, CreatedVia, Grant, GrantCreate, Target, UserGrantee
-from .repository import enabled_counter, project_counter
+from .lifecycle import disable_expired, may_grant_to_workloads
+from .models import ClientGrantee, CreatedVia, Grant, GrantCreate, Grantee, Target, UserGrantee
+from .repository import enabled_counter, new_grant_id, project_counter
 
 _IDEMPOTENCY_SECONDS: Final = 86400
 
@@ -37,10 +38,17 @@ async def create_grant(
     rules.check_target(caller, request.project_id, ctx.config.delegation)
     grantee, policy = await _find_grantee(ctx, caller, request)
     now = utcnow()
-    expires_at = rules.choose_expiry(request.expires_at, await _expiry_limits(ctx, caller, policy, now), now)
+    limits = await _expiry_limits(ctx, caller, grantee, policy, now)
+    expires_at = rules.choose_expiry(request.expires_at, limits, now)
+
     access = await ctx.keystone.access(caller.subject)
+    if request.grantee_workload:
+        roles = await _choose_workload_roles(ctx, caller, request, access)
+    else:
+        roles = rules.choose_roles(request.roles, caller, access, policy.max_role_ids, cap=cap_roles)
+
     grant = Grant(
-        id=uuid.uuid4().hex,
+        id=new_grant_id(for_workload=request.grantee_workload is not None),
         domain_id=caller.user_domain_id,
         grantor_user_id=caller.user_id,
         grantee=grantee,
@@ -49,7 +57,7 @@ async def create_grant(
         grantor_name=access.user.name if access.user else None,
         project_name=access.project.name if access.project else None,
         expires_at=expires_at,
-        roles=rules.choose_roles(request.roles, caller, access, policy.max_role_ids, cap=cap_roles),
+        roles=roles,
         description=request.description,
         created_at=now,
         created_via=CreatedVia(auth_method=caller.auth_type.value, app_cred_id=caller.app_cred_id or None),
@@ -78,9 +86,9 @@ async def create_grant(
     return earlier or grant
 
 
-async def _find_grantee(
-    ctx: Context, caller: Caller, request: GrantCreate
-) -> tuple[ClientGrantee | UserGrantee, DelegationPolicy]:
+async def _find_grantee(ctx: Context, caller: Caller, request: GrantCreate) -> tuple[Grantee, DelegationPolicy]:
+    if request.grantee_workload:
+        return build_grantee(request.grantee_workload, ctx.config), DelegationPolicy()
     if request.grantee_user_id:
         return await _find_user(ctx, caller, request.grantee_user_id), DelegationPolicy()
     client = await ctx.clients.get(request.grantee_client_id or "")
@@ -101,8 +109,26 @@ async def _find_user(ctx: Context, caller: Caller, user_id: str) -> UserGrantee:
     return UserGrantee(user_id=user.id)
 
 
-async def _expiry_limits(ctx: Context, caller: Caller, policy: DelegationPolicy, now: datetime) -> dict[str, datetime]:
+async def _choose_workload_roles(
+    ctx: Context, caller: Caller, request: GrantCreate, access: Access
+) -> tuple[Named, ...]:
+    held = rules.delegable_roles(caller, access)
+    if not await may_grant_to_workloads(ctx, caller.subject, held):
+        raise forbidden("policy does not allow workload_grant:create; by default, it needs a stored member role")
+
+    ceiling = within_ceiling(held, ctx.config.workloads)
+    if not ceiling:  # choose_roles would take this for the absence of a ceiling
+        raise forbidden("roles: a workload may hold none of your roles on the project", "role_above_ceiling")
+
+    return rules.choose_roles(request.roles, caller, access, ceiling, holder="a workload")
+
+
+async def _expiry_limits(
+    ctx: Context, caller: Caller, grantee: Grantee, policy: DelegationPolicy, now: datetime
+) -> dict[str, datetime]:
     limits = {}
+    if grantee.type == "workload" and (seconds := ctx.config.workloads.max_grant_lifetime):
+        limits["the cloud's max_grant_lifetime for workloads"] = now + timedelta(seconds=seconds)
     if policy.max_grant_lifetime:
         limits["the service's max_grant_lifetime"] = now + timedelta(seconds=policy.max_grant_lifetime)
     if caller.app_cred_id:
@@ -121,6 +147,8 @@ def _check_quotas(ctx: Context, grant: Grant, policy: DelegationPolicy, counts: 
     enabled = counts[enabled_counter(grant)]
     if grant.grantee_user_id and enabled > options.max_user_grants_per_grantor:
         raise QuotaExceeded(options.max_user_grants_per_grantor, "grants to other users")
+    if grant.workload and enabled > MAX_GRANTS_PER_NAME:
+        raise QuotaExceeded(MAX_GRANTS_PER_NAME, "enabled grants per workload")
     if policy.max_grants_per_project and enabled > policy.max_grants_per_project:
         raise QuotaExceeded(policy.max_grants_per_project, "grants per project for this service")
 
@@ -130,7 +158,7 @@ async def _claim_key(
 ) -> Grant | None:
     """Reserve an idempotency key for `grant`, or return the grant that an earlier request with it created."""
     key = f"idempotency/{grant.grantor_user_id}/{hashlib.sha256(idempotency_key.encode()).hexdigest()}"
-    digest = hashlib.sha256(request.to_bytes() + grant.created_via.to_bytes()).hexdigest()
+    digest = hashlib.sha256(request.fingerprint() + grant.created_via.to_bytes()).hexdigest()
     (entry,) = await ctx.store.get(key)
     if entry is None:
         transaction.expect(key, None)

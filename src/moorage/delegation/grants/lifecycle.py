@@ -14,14 +14,17 @@ from moorage.delegation import metrics
 from moorage.delegation.audit.events import Event
 from moorage.delegation.context import Context
 from moorage.delegation.errors import Unavailable
-from moorage.delegation.identity.models import Access, ImpliedRoles
+from moorage.delegation.identity.caller import AuthType, Caller
+from moorage.delegation.identity.models import Access, ImpliedRoles, Roles, UserOnProject
 from moorage.delegation.models import utcnow
 from moorage.delegation.store.base import Transaction, transact
+from moorage.delegation.workloads.models import WorkloadGrantee
+from moorage.delegation.workloads.rules import paused_reason, within_ceiling
 
 from .grace import judge
 from .models import DisabledReason, Grant, Loss
 from .repository import ALL_GRANTS, index
-from .rules import Refusal, check_record, evaluate, permanent
+from .rules import Refusal, check_record, evaluate, permanent, suspended
 
 _log = structlog.get_logger(__name__)
 
@@ -88,7 +91,30 @@ async def _read_access(ctx: Context, grant: Grant, ceiling: Collection[str], imp
     credential_id = grant.created_via.app_cred_id if ctx.config.delegation.cascade_app_cred else None
     if credential_id and not await ctx.keystone.application_credential(grant.grantor_user_id, credential_id):
         return permanent("revoked")
-    return replace(access, roles=roles)
+
+    if isinstance(grant.grantee, WorkloadGrantee):
+        if reason := paused_reason(grant.grantee, ctx.config):
+            return Refusal(reason)
+        # Otherwise a grantor who is demoted to reader would keep the workload from its next grant.
+        if not await may_grant_to_workloads(ctx, grant.subject, access.roles):
+            return suspended("role_lost")
+        roles = within_ceiling(roles, ctx.config.workloads)
+
+    return replace(access, roles=roles) if roles else Refusal("role_above_ceiling")
+
+
+async def may_grant_to_workloads(ctx: Context, user: UserOnProject, stored_roles: Roles) -> bool:
+    """Ask the policy about the user's stored roles, not about those of a token."""
+    grantor = Caller(
+        AuthType.PLAIN,
+        user_id=user.user_id,
+        user_domain_id=user.user_domain_id,
+        project_id=user.project_id,
+        project_domain_id=user.project_domain_id,
+        roles=stored_roles,
+    )
+    target = {"project_id": user.project_id, "project_domain_id": user.project_domain_id}
+    return await ctx.policy.allows("workload_grant:create", grantor, target)
 
 
 async def disable(ctx: Context, grant: Grant, reason: DisabledReason) -> None:
@@ -125,7 +151,7 @@ async def check_grants(ctx: Context, grants: AsyncIterable[Grant], *, sweeping: 
             continue
 
         implied = await ctx.keystone.implied_roles.get()  # ends the loop if all of Keystone is down
-        authority = (grant.subject, *grant.role_ids, grant.created_via.app_cred_id)
+        authority = (grant.subject, *grant.role_ids, grant.created_via.app_cred_id, grant.workload and grant.id)
         try:
             if authority not in results:
                 results[authority] = await _read_access(ctx, grant, (), implied)

@@ -11,11 +11,18 @@ from pydantic.json_schema import SkipJsonSchema
 from moorage.core.meta import JsonObject
 from moorage.delegation.identity.models import Named, UserOnProject
 from moorage.delegation.models import Description, Id, Name, PageQuery, Record, RequestBody, RoleReference
+from moorage.delegation.workloads.models import WorkloadGrantee, WorkloadId, WorkloadName, WorkloadRequest
 
 DisabledReason: TypeAlias = Literal["role_lost", "grantor_disabled", "grantee_removed", "revoked", "expired"]
 LossReason: TypeAlias = Literal["role_lost", "grantor_disabled", "project_disabled"]
 PausedReason: TypeAlias = Literal[
-    "client_disabled", "service_grants_off", "cross_domain_off", "role_above_ceiling", LossReason
+    "client_disabled",
+    "service_grants_off",
+    "cross_domain_off",
+    "role_above_ceiling",
+    "workloads_off",
+    "issuer_not_accepted",
+    LossReason,
 ]
 Status: TypeAlias = Literal["active", "paused", "disabled"]
 Missing: TypeAlias = Literal["user", "project"]
@@ -30,6 +37,9 @@ class ClientGrantee(Record):
 class UserGrantee(Record):
     type: Literal["user"] = "user"
     user_id: str
+
+
+Grantee: TypeAlias = ClientGrantee | UserGrantee | WorkloadGrantee
 
 
 class Target(Record):
@@ -63,7 +73,7 @@ class Grant(Record):
     domain_id: str
     """The grantor's domain, at whose token endpoint the grant is redeemed."""
     grantor_user_id: str
-    grantee: Annotated[ClientGrantee | UserGrantee, Field(discriminator="type")]
+    grantee: Annotated[Grantee, Field(discriminator="type")]
     target: Target
     project_domain_id: str
     roles: tuple[Named, ...]
@@ -102,12 +112,19 @@ class Grant(Record):
     def grantee_user_id(self) -> str | None:
         return self.grantee.user_id if isinstance(self.grantee, UserGrantee) else None
 
+    @property
+    def workload(self) -> WorkloadId | None:
+        grantee = self.grantee
+        return WorkloadId(self.target.project_id, grantee.name) if isinstance(grantee, WorkloadGrantee) else None
+
     def attributes(self) -> JsonObject:
         """The values that policy rules and list filters compare."""
         return {
             "grantor_user_id": self.grantor_user_id,
             "grantee_client_id": self.grantee_client_id,
             "grantee_user_id": self.grantee_user_id,
+            "grantee_type": self.grantee.type,
+            "workload": self.workload and self.workload.name,
             "project_id": self.target.project_id,
             "domain_id": self.domain_id,
             "project_domain_id": self.project_domain_id,
@@ -115,7 +132,7 @@ class Grant(Record):
         }
 
     def audit_details(self, spiffe_id: str = "") -> JsonObject:
-        return {
+        details: JsonObject = {
             "grant_id": self.id,
             "grantor_user_id": self.grantor_user_id,
             "actor": {
@@ -127,14 +144,21 @@ class Grant(Record):
             "roles": [role.name for role in self.roles],
         }
 
+        if isinstance(self.grantee, WorkloadGrantee):
+            details["actor"]["workload"] = str(self.workload)
+            details["workload"] = self.grantee.model_dump(include={"issuer", "subject", "claims"})
+            details["workload"]["key_ids"] = [key.kid for key in self.grantee.keys]
+        return details
+
 
 class GrantCreate(RequestBody):
     project_id: Id
     """Must be the project that the caller's token is scoped to."""
     grantee_client_id: Id | None = None
     grantee_user_id: Name | None = None
+    grantee_workload: WorkloadRequest | None = Field(default=None, exclude=True)
     roles: Annotated[tuple[RoleReference, ...], Field(min_length=1, max_length=100)] | None = None
-    """Defaults to all of the caller's roles that the service may hold."""
+    """Defaults to all of the caller's roles that the grantee may hold."""
     role_ids: Annotated[tuple[Name, ...], Field(min_length=1, max_length=100)] | None = Field(
         default=None, exclude=True
     )
@@ -145,8 +169,9 @@ class GrantCreate(RequestBody):
 
     @model_validator(mode="after")
     def _check(self) -> Self:
-        if (self.grantee_client_id is None) == (self.grantee_user_id is None):
-            raise ValueError("set exactly one of grantee_client_id and grantee_user_id")
+        grantees = (self.grantee_client_id, self.grantee_user_id, self.grantee_workload)
+        if sum(grantee is not None for grantee in grantees) != 1:
+            raise ValueError("set exactly one of grantee_client_id, grantee_user_id and grantee_workload")
         if self.roles and self.role_ids:
             raise ValueError("set only one of roles and role_ids")
         if self.expires_at and self.expires_at.year > 9000:
@@ -159,6 +184,10 @@ class GrantCreate(RequestBody):
             return self
         return self.model_copy(update={"roles": tuple(RoleReference(id=id) for id in self.role_ids), "role_ids": None})
 
+    def fingerprint(self) -> bytes:
+        """Identify the request under an idempotency key. One without a workload keeps the bytes of older releases."""
+        return self.to_bytes() + (self.grantee_workload.to_bytes() if self.grantee_workload else b"")
+
 
 class GrantCreateBody(RequestBody):
     service_grant: GrantCreate
@@ -168,6 +197,9 @@ class GrantQuery(PageQuery):
     grantor_user_id: Name | None = None
     project_id: Id | None = None
     grantee_client_id: Id | None = None
+    grantee_type: Literal["client", "user", "workload"] | None = None
+    workload: WorkloadName | None = None
+    """The name of a workload."""
     domain_id: Id | None = None
     grantor_name: Name | None = None
     project_name: Name | None = None

@@ -13,9 +13,12 @@ from moorage.delegation.clients.models import Client
 from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError, Unavailable, forbidden, not_found
 from moorage.delegation.identity.caller import AuthType, Caller
+from moorage.delegation.roles import expand
 from moorage.delegation.store.base import Transaction
 from moorage.delegation.tokens.claims import Claims, GrantContext
 from moorage.delegation.tokens.validation import caller_from_claims
+from moorage.delegation.workloads.models import WorkloadGrantee, WorkloadId
+from moorage.delegation.workloads.rules import paused_reason, within_ceiling
 
 from .models import Grant, GrantQuery, PausedReason, Status
 from .repository import ALL_GRANTS, index
@@ -40,7 +43,7 @@ async def grantee_clients(ctx: Context, grants: Sequence[Grant]) -> dict[str, Cl
 async def paused_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
     """Return by grant ID why an enabled grant cannot be redeemed. A loss comes first, since it can become permanent."""
     losses = {grant.id: grant.loss.reason for grant in grants if grant.enabled and grant.loss}
-    return {**await _client_reasons(ctx, grants), **losses}
+    return {**await _client_reasons(ctx, grants), **await _workload_reasons(ctx, grants), **losses}
 
 
 async def _client_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
@@ -56,6 +59,45 @@ async def _client_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, Pa
         implied = await ctx.keystone.implied_roles.get()
         return {grant.id: check_client(grant, client, implied) for grant, client in held}
     return {id: reason for id, reason in reasons.items() if reason != "role_above_ceiling"}
+
+
+async def _workload_reasons(ctx: Context, grants: Sequence[Grant]) -> dict[str, PausedReason | None]:
+    """These follow the configuration."""
+    reasons: dict[str, PausedReason | None] = {}
+    above_ceiling = []
+    for grant in grants:
+        if not (grant.enabled and isinstance(grant.grantee, WorkloadGrantee)):
+            continue
+        if reason := paused_reason(grant.grantee, ctx.config):
+            reasons[grant.id] = reason
+        elif not within_ceiling({role.id: role.name for role in grant.roles}, ctx.config.workloads):
+            above_ceiling.append(grant)
+
+    if above_ceiling:
+        with suppress(Unavailable):  # their roles may still imply one that is allowed
+            ceiling = within_ceiling({role.id: role.name for role in await ctx.keystone.roles()}, ctx.config.workloads)
+            implied = await ctx.keystone.implied_roles.get()
+            for grant in above_ceiling:
+                if expand(grant.role_ids, implied).isdisjoint(ceiling):
+                    reasons[grant.id] = "role_above_ceiling"
+    return reasons
+
+
+async def delete_workload(ctx: Context, caller: Caller, workload: WorkloadId) -> None:
+    in_project = ctx.grants.each(index("workload_project_id", workload.project_id))
+    grants = [grant async for grant in in_project if grant.workload == workload]
+    if not any([await _is_visible(ctx, caller, grant) for grant in grants]):
+        raise not_found("workload")
+
+    for grant in grants:
+        await ctx.policy.enforce_change("service_grant:delete", caller, grant.attributes())
+
+    for grant in grants:
+        try:
+            await _delete(ctx, caller, grant, grant.audit_details())
+        except ApiError as error:
+            if error.status != 404:  # a concurrent deletion of one grant must not spare the others
+                raise
 
 
 async def delete_grant(ctx: Context, caller: Caller, grant_id: str) -> None:
@@ -87,7 +129,7 @@ async def _delete(ctx: Context, caller: Caller, grant: Grant, details: JsonObjec
 
 async def list_grants(ctx: Context, caller: Caller, query: GrantQuery) -> tuple[list[Grant], str | None]:
     """Return a page in scan order, and the marker from which to continue if there may be more."""
-    filters = query.model_dump(include={*_INDEXED_FILTERS, "enabled"}, exclude_none=True)
+    filters = query.model_dump(include={*_INDEXED_FILTERS, "enabled", "grantee_type", "workload"}, exclude_none=True)
     prefixes = await _listable_indexes(ctx, caller, query, filters)
     found: list[Grant] = []
     marker, batch = query.marker or "", max(query.limit + 1, 50)
@@ -112,7 +154,11 @@ async def _filter_as_displayed(ctx: Context, grants: list[Grant], query: GrantQu
     if query.grantee_name:
         clients = filter(None, (await grantee_clients(ctx, grants)).values())
         ids = {client.client_id for client in clients if _matches(client.policy.display_name, query.grantee_name)}
-        grants = [grant for grant in grants if grant.grantee_client_id in ids]
+        grants = [
+            grant
+            for grant in grants
+            if grant.grantee_client_id in ids or (grant.workload and _matches(grant.workload.name, query.grantee_name))
+        ]
 
     if query.status:
         paused = await paused_reasons(ctx, grants)
@@ -150,6 +196,15 @@ async def _listable_indexes(ctx: Context, caller: Caller, query: GrantQuery, fil
         for name, value in collections.items()
         if value and await ctx.policy.allows("service_grant:list", caller, {name: value})
     ]
+
+    workload_grants = {"project_id": caller.project_id, "grantee_type": "workload"}
+    if (
+        caller.project_id
+        and query.role is None
+        and await ctx.policy.allows("service_grant:list", caller, workload_grants)
+    ):
+        prefixes.append(index("workload_project_id", caller.project_id))
+
     if not prefixes:
         raise forbidden("policy does not allow service_grant:list")
     return prefixes

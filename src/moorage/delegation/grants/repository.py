@@ -8,12 +8,17 @@ grant-grace/{id}                    enabled grants in their grace period
 grant-count/...                     quota counters
 grant-deleted/{id}                  kept while tokens of a deleted grant may still be valid
 grant-cleanup/{client id}           deleted clients whose grants are not all marked yet
+workload/{project id}/{name}        the grants that a login of this workload considers
+
+For a grant to a workload, the record and index keys start with `workload-`. Nodes of 0.3.0 and earlier cannot parse
+such a grant, and never read those keys.
 """
 
 from __future__ import annotations
 
 import asyncio
 import time
+import uuid
 from collections.abc import AsyncIterator, Sequence
 from datetime import datetime
 from functools import lru_cache
@@ -22,13 +27,37 @@ from urllib.parse import quote
 from weakref import WeakValueDictionary
 
 from moorage.delegation.config import MAX_CLOCK_SKEW, MAX_TOKEN_LIFETIME
+from moorage.delegation.models import Record
 from moorage.delegation.store.base import Store, Transaction, iterate
+from moorage.delegation.workloads.models import WorkloadId
 
 from .models import Grant
 
 ALL_GRANTS: Final = "grant/"
 IN_GRACE: Final = "grant-grace/"
 _CLEANUP: Final = "grant-cleanup/"
+_WORKLOAD_ID_PREFIX: Final = "wl-"
+_WORKLOAD_SPACE: Final = "workload-"
+_SPACES: Final = ("", _WORKLOAD_SPACE)
+
+
+class _WorkloadGrants(Record):
+    enabled: tuple[str, ...] = ()
+    """IDs in the order of their creation."""
+    last_disabled: str | None = None
+    """Lets a login report why it is refused."""
+
+
+def new_grant_id(*, for_workload: bool) -> str:
+    return (_WORKLOAD_ID_PREFIX if for_workload else "") + uuid.uuid4().hex
+
+
+def _space(grant_id: str) -> str:
+    return _WORKLOAD_SPACE if grant_id.startswith(_WORKLOAD_ID_PREFIX) else ""
+
+
+def record_key(grant_id: str) -> str:
+    return _space(grant_id) + ALL_GRANTS + grant_id
 
 
 def index(attribute: str, value: str) -> str:
@@ -36,11 +65,17 @@ def index(attribute: str, value: str) -> str:
     return f"grant-by/{attribute}/{quote(value, safe='')}/"
 
 
+def _workload_key(workload: WorkloadId) -> str:
+    return f"workload/{workload}"
+
+
 def project_counter(grant: Grant) -> str:
     return f"grant-count/project/{grant.target.project_id}"
 
 
 def enabled_counter(grant: Grant) -> str:
+    if grant.workload:
+        return f"grant-count/workload/{grant.workload}"
     if grant.grantee_client_id:
         return f"grant-count/client/{grant.grantee_client_id}/{grant.target.project_id}"
     return f"grant-count/grantor/{grant.grantor_user_id}"
@@ -64,13 +99,15 @@ def _index_keys(grant: Grant | None) -> set[str]:
     indexed = ("grantor_user_id", "grantee_client_id", "grantee_user_id", "project_id", "domain_id")
     prefixes = {index(name, values[name]) for name in indexed if values[name]}
     prefixes.add(index("domain_id", grant.project_domain_id))
+    if grant.workload:
+        prefixes.add(index("workload_project_id", grant.target.project_id))
     if grant.enabled and grant.loss and grant.loss.disables:
         prefixes.add(IN_GRACE)
     if grant.disabled_at:
         prefixes.add(f"grant-disabled/{int(grant.disabled_at.timestamp()):012}/")
     elif grant.expires_at:
         prefixes.add(f"grant-expires/{int(grant.expires_at.timestamp()):012}/")
-    return {prefix + grant.id for prefix in prefixes}
+    return {_space(grant.id) + prefix + grant.id for prefix in prefixes}
 
 
 class GrantRepository:
@@ -84,13 +121,13 @@ class GrantRepository:
 
     async def get(self, grant_id: str, transaction: Transaction | None = None) -> Grant | None:
         """Read a grant. With a transaction, a concurrent change makes that transaction fail."""
-        (entry,) = await self._store.get(ALL_GRANTS + grant_id)
+        (entry,) = await self._store.get(record_key(grant_id))
         if transaction is not None:
-            transaction.expect(ALL_GRANTS + grant_id, entry)
+            transaction.expect(record_key(grant_id), entry)
         return _parse(entry.value) if entry else None
 
     async def get_many(self, ids: Sequence[str]) -> list[Grant]:
-        entries = await self._store.get(*(ALL_GRANTS + id for id in ids))
+        entries = await self._store.get(*(record_key(id) for id in ids))
         return [Grant.model_validate_json(entry.value) for entry in entries if entry]
 
     async def was_deleted(self, grant_id: str) -> bool:
@@ -99,36 +136,47 @@ class GrantRepository:
     async def ids(self, prefixes: Sequence[str], *, after: str, limit: int, reverse: bool) -> list[str]:
         """Return one page of the union of several indexes."""
         found: set[str] = set()
-        for prefix in prefixes:
+        for prefix in (space + prefix for space in _SPACES for prefix in prefixes):
             entries = await self._store.scan(prefix, after=after, limit=limit, reverse=reverse)
             found.update(entry.key.removeprefix(prefix) for entry in entries)
         return sorted(found, reverse=reverse)[:limit]
 
     async def each(self, prefix: str) -> AsyncIterator[Grant]:
-        async for entry in iterate(self._store, prefix):
-            if grant := await self.get(entry.key.removeprefix(prefix)):
-                yield grant
+        for space in _SPACES:
+            async for entry in iterate(self._store, space + prefix):
+                if grant := await self.get(entry.key.removeprefix(space + prefix)):
+                    yield grant
+
+    async def of_workload(self, workload: WorkloadId) -> list[Grant]:
+        """Return a workload's enabled grants, oldest first, and then the one that was disabled last."""
+        listed = await self._workload_grants(workload)
+        grants = [await self.get(id) for id in (*listed.enabled, listed.last_disabled) if id]
+        return [grant for grant in grants if grant]
 
     async def due(self, timeline: Literal["expires", "disabled"], until: datetime) -> AsyncIterator[Grant]:
-        async for entry in iterate(self._store, f"grant-{timeline}/"):
-            _, moment, grant_id = entry.key.split("/")
-            if int(moment) > until.timestamp():
-                return
-            if grant := await self.get(grant_id):
-                yield grant
+        for space in _SPACES:
+            async for entry in iterate(self._store, f"{space}grant-{timeline}/"):
+                _, moment, grant_id = entry.key.split("/")
+                if int(moment) > until.timestamp():
+                    break
+                if grant := await self.get(grant_id):
+                    yield grant
 
     async def replace(self, transaction: Transaction, old: Grant | None, new: Grant | None) -> dict[str, int]:
         """Add a creation, update or deletion to a transaction. Return the new values of the changed counters."""
         if new is not None:
-            transaction.put(ALL_GRANTS + new.id, new.to_bytes())
+            transaction.put(record_key(new.id), new.to_bytes())
         elif old is not None:
-            transaction.delete(ALL_GRANTS + old.id)
+            transaction.delete(record_key(old.id))
             transaction.put(f"grant-deleted/{old.id}", keep_until=time.time() + MAX_TOKEN_LIFETIME + MAX_CLOCK_SKEW)
         old_keys, new_keys = _index_keys(old), _index_keys(new)
         for key in old_keys - new_keys:
             transaction.delete(key)
         for key in new_keys - old_keys:
             transaction.put(key)
+        if (grant := new or old) and grant.workload:
+            await self._update_workload(transaction, grant.workload, grant.id, new)
+
         changed, counts = sorted(_counters(old) ^ _counters(new)), {}
         for key, entry in zip(changed, await self._store.get(*changed), strict=True):
             counts[key] = (int(entry.value) if entry else 0) + (1 if key in _counters(new) else -1)
@@ -138,6 +186,34 @@ class GrantRepository:
             else:
                 transaction.delete(key)
         return counts
+
+    async def _workload_grants(self, workload: WorkloadId, transaction: Transaction | None = None) -> _WorkloadGrants:
+        (entry,) = await self._store.get(_workload_key(workload))
+        if transaction is not None:
+            transaction.expect(_workload_key(workload), entry)
+        return _WorkloadGrants.model_validate_json(entry.value) if entry else _WorkloadGrants()
+
+    async def _update_workload(
+        self, transaction: Transaction, workload: WorkloadId, grant_id: str, new: Grant | None
+    ) -> None:
+        listed = await self._workload_grants(workload, transaction)
+        enabled = list(listed.enabled)
+        last_disabled = listed.last_disabled
+
+        if new is not None and new.enabled:
+            if grant_id not in enabled:
+                enabled.append(grant_id)
+        elif grant_id in enabled:
+            enabled.remove(grant_id)
+            last_disabled = last_disabled if new is None else grant_id
+        elif new is None and last_disabled == grant_id:
+            last_disabled = None
+
+        if enabled or last_disabled:
+            updated = _WorkloadGrants(enabled=tuple(enabled), last_disabled=last_disabled)
+            transaction.put(_workload_key(workload), updated.to_bytes())
+        else:
+            transaction.delete(_workload_key(workload))
 
     async def record_redemption(self, grant_id: str, now: datetime) -> None:
         await self._annotate(grant_id, last_redeemed_at=now)
@@ -150,12 +226,12 @@ class GrantRepository:
         """Update fields that are only displayed, unless another write gets there first."""
         transaction = Transaction()
         if grant := await self.get(grant_id, transaction):
-            transaction.put(ALL_GRANTS + grant_id, grant.model_copy(update=fields).to_bytes())
+            transaction.put(record_key(grant_id), grant.model_copy(update=fields).to_bytes())
             await self._store.commit(transaction)
 
     async def prune_grace_index(self, grant_id: str) -> None:
         """Delete the entry that a node of an older release leaves behind when it changes or deletes the grant."""
-        key = IN_GRACE + grant_id
+        key = _space(grant_id) + IN_GRACE + grant_id
         transaction = Transaction(writes={key: None})
         if key not in _index_keys(await self.get(grant_id, transaction)):
             await self._store.commit(transaction)

@@ -35,7 +35,7 @@ class Refusal:
         if self.grace_end:
             fix = f"it is only paused, and works again if that is reverted before {self.grace_end.isoformat()}"
         if self.cause == "role_above_ceiling":
-            fix = "the service may hold none of its roles; it works again once an administrator raises the ceiling"
+            fix = "the grantee may hold none of its roles; it works again once an administrator raises the ceiling"
         return ApiError(403, "grant_disabled", f"the grant is disabled ({self.cause}); {fix}")
 
 
@@ -47,7 +47,7 @@ def _lost(reason: Literal["role_lost", "grantor_disabled"], missing: Missing | N
     return Refusal(reason, disable_as=reason, pause_as=reason, missing=missing)
 
 
-def _suspended(reason: LossReason) -> Refusal:
+def suspended(reason: LossReason) -> Refusal:
     return Refusal(reason, pause_as=reason)
 
 
@@ -78,15 +78,8 @@ def choose_expiry(requested: datetime | None, limits: dict[str, datetime], now: 
     return requested
 
 
-def choose_roles(
-    requested: Sequence[RoleReference] | None,
-    caller: Caller,
-    access: Access,
-    ceiling: Collection[str],
-    *,
-    cap: bool = False,
-) -> tuple[Named, ...]:
-    """Pick the roles of a new grant. A requested role above the ceiling is refused, or with `cap` left out."""
+def delegable_roles(caller: Caller, access: Access) -> Roles:
+    """Return the roles that the caller has both in their token and in Keystone."""
     if not access.enabled:
         raise forbidden("project_id: the project, the user or one of their domains is disabled", "project_disabled")
     # The token's roles matter too: an application credential may have fewer than its user.
@@ -97,6 +90,20 @@ def choose_roles(
             "login cannot be delegated, so ask for a direct assignment",
             "no_persistent_roles",
         )
+    return held
+
+
+def choose_roles(
+    requested: Sequence[RoleReference] | None,
+    caller: Caller,
+    access: Access,
+    ceiling: Collection[str],
+    *,
+    cap: bool = False,
+    holder: str = "this service",
+) -> tuple[Named, ...]:
+    """Pick the roles of a new grant. A requested role above the ceiling is refused, or with `cap` left out."""
+    held = delegable_roles(caller, access)
     allowed = effective_roles(held, held, ceiling)
     chosen = set() if requested else set(allowed)
     for reference in requested or ():
@@ -107,9 +114,9 @@ def choose_roles(
         if role_id in allowed:
             chosen.add(role_id)
         elif not cap:
-            raise forbidden(f"roles: this service may not hold {held[role_id]!r}; leave it out", "role_above_ceiling")
+            raise forbidden(f"roles: {holder} may not hold {held[role_id]!r}; leave it out", "role_above_ceiling")
     if not chosen:
-        raise forbidden("roles: this service may hold none of your roles on the project", "role_above_ceiling")
+        raise forbidden(f"roles: {holder} may hold none of your roles on the project", "role_above_ceiling")
     return tuple(Named(id=id, name=held[id]) for id in sorted(chosen, key=held.__getitem__))
 
 
@@ -140,11 +147,11 @@ def evaluate(
         return _lost("grantor_disabled", missing="user")
     if not (access.user.enabled and access.user_domain.enabled):
         disables = options.disable_on_grantor_disable == "mark"
-        return _lost("grantor_disabled") if disables else _suspended("grantor_disabled")
+        return _lost("grantor_disabled") if disables else suspended("grantor_disabled")
     if access.project is None or access.project_domain is None:
         return _lost("role_lost", missing="project")
     if not access.enabled:
-        return _suspended("project_disabled")
+        return suspended("project_disabled")
     if not options.allow_foreign_domain_target and grant.project_domain_id != grant.domain_id:
         return Refusal("foreign_domain")
     held = effective_roles(expand(grant.role_ids, implied), access.roles, ())

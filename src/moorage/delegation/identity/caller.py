@@ -22,6 +22,7 @@ class AuthType(StrEnum):
     SERVICE_GRANT = "service_grant"
     ON_BEHALF_OF = "on_behalf_of"
     SVID = "svid"
+    WORKLOAD = "workload"
 
 
 FIRST_PARTY: Final = frozenset({AuthType.PLAIN, AuthType.APP_CRED, AuthType.RESTRICTED_APP_CRED})
@@ -46,6 +47,8 @@ class Caller:
     spiffe_id: str = ""
     is_resolver: bool = False
     issued_at: int = 0
+    workload: str = ""
+    """`PROJECT_ID/NAME`, during a workload's login."""
 
     @property
     def is_delegated(self) -> bool:

@@ -48,6 +48,12 @@ party if project_admin
 
 party if domain_admin
 
+workload_peer if {
+	has_role({"member"})
+	credentials.project_id == target.project_id
+	target.grantee_type == "workload"
+}
+
 within_boundary if credentials.is_delegated == false
 
 within_boundary if credentials.delegated_project_id == target.project_id
@@ -58,6 +64,8 @@ permitted contains "service_grant:create" if grantor
 
 permitted contains "service_grant:show" if credentials.is_resolver
 
+permitted contains "workload_grant:create" if has_role({"member"})
+
 permitted contains "project:read" if has_role({"admin"})
 
 permitted contains "token:validate" if has_role({"service", "admin"})
@@ -67,6 +75,11 @@ permitted contains "token:validate" if credentials.user_id == target.user_id
 permitted contains action if {
 	party
 	some action in ["service_grant:list", "service_grant:show", "service_grant:delete"]
+}
+
+permitted contains action if {
+	workload_peer
+	some action in ["service_grant:list", "service_grant:show"]
 }
 
 permitted contains action if {

@@ -15,14 +15,18 @@ BUILDING_BLOCKS: Final = {
     "grantor": "user_id:%(grantor_user_id)s",
     "grantee": "user_id:%(grantee_user_id)s or (auth_type:svid and actor.client_id:%(grantee_client_id)s)",
     "party": "rule:grantor or rule:grantee or rule:project_admin or rule:domain_admin",
+    "workload_peer": "role:member and project_id:%(project_id)s and 'workload':%(grantee_type)s",
     "within_boundary": "is_delegated:False or delegated_project_id:%(project_id)s",
 }
 ACTIONS: Final = {
     "delegatable_service:list": "@",
     "service_grant:create": "rule:grantor and rule:within_boundary",
-    "service_grant:list": "rule:party or rule:system_reader",
-    "service_grant:show": "(rule:party or rule:system_reader or is_resolver:True) and rule:within_boundary",
+    "service_grant:list": "rule:party or rule:workload_peer or rule:system_reader",
+    "service_grant:show": (
+        "(rule:party or rule:workload_peer or rule:system_reader or is_resolver:True) and rule:within_boundary"
+    ),
     "service_grant:delete": "(rule:party or rule:system_admin) and rule:within_boundary",
+    "workload_grant:create": "role:member",
     "oauth2_client:list": "rule:system_reader or rule:domain_admin",
     "oauth2_client:show": "rule:system_reader or rule:domain_admin",
     "oauth2_client:create": "rule:system_admin",

@@ -61,7 +61,7 @@ async def verify_assertion(
 
     Only a correctly signed assertion gets a specific error description.
     """
-    payload = await _verify_signature(text, bundles)
+    payload = await verify_signature(text, bundles)
     try:
         claims = _Claims.model_validate_json(payload)
         spiffe_id = parse_id(claims.sub)
@@ -83,7 +83,8 @@ async def verify_assertion(
     return Assertion(spiffe_id, hashlib.sha256(identity.encode()).hexdigest(), claims.iat, claims.exp)
 
 
-async def _verify_signature(text: str, bundles: TrustBundles) -> bytes:
+async def verify_signature(text: str, bundles: TrustBundles) -> bytes:
+    """Return the payload if an authority of the trust domain signed it."""
     if len(text) > MAX_LENGTH or not (parts := _COMPACT.fullmatch(text)):
         raise invalid_client()
     try:

@@ -25,7 +25,7 @@ class Actor(Record):
     model_config = ConfigDict(extra="forbid")
 
     client_id: str | None = None
-    sub_type: Literal["spiffe", "user_id"]
+    sub_type: Literal["spiffe", "user_id", "workload"]
     sub: str
 
 
@@ -110,6 +110,8 @@ class Claims(Record):
             raise ValueError("client_id differs from the actor")
         if isinstance(delegation, ExchangeContext) and delegation.actor_client_id != self.client_id:
             raise ValueError("the chain belongs to another actor")
+        if self.workload is not None and self.workload.partition("/")[0] != scope.project_id:
+            raise ValueError("the workload belongs to another project")
         return self
 
     @property
@@ -121,7 +123,14 @@ class Claims(Record):
     def roles(self) -> Roles:
         return {role.id: role.name for role in self.openstack_context.scope_roles}
 
+    @property
+    def workload(self) -> str | None:
+        return self.act.sub if self.act.sub_type == "workload" else None
+
     def actor_details(self) -> JsonObject:
+        if self.workload is not None:
+            return {"client_id": None, "spiffe_id": None, "user_id": None, "workload": self.workload}
+
         is_service = self.act.sub_type == "spiffe"
         return {
             "client_id": self.client_id,

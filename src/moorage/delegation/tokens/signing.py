@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import time
 import uuid
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -48,6 +48,8 @@ class Authorization:
     deadlines: Sequence[float]
     """Times that the token must not outlive."""
     grant_version: int | None = None
+    evidence: Mapping[str, object] = field(default_factory=dict)
+    """Further details for the audit event."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,7 +96,7 @@ async def issue(
             f" more than {MAX_TOKEN_BYTES}; name fewer roles in scope, or lower the service's role ceiling",
         )
     await ctx.writability.require_room()
-    event = Event(event_name, initiator, target_id, claims.audit_details())
+    event = Event(event_name, initiator, target_id, {**claims.audit_details(), **authorization.evidence})
     if options.audit_mode == "durable":
         await ctx.audit.record(event)
     else:
@@ -134,7 +136,7 @@ async def verify(ctx: Context, token: str, expiry_window: int = 0) -> Claims:
         raise InvalidToken("malformed, or signed with an unknown key") from None
     if claims.openstack_context.user_domain_id != domain_id:
         raise InvalidToken("signed for a user of another domain")
-    if not claims.nbf - ctx.config.spiffe.clock_skew <= now < claims.exp + expiry_window:
+    if not claims.nbf - ctx.config.clock_skew <= now < claims.exp + expiry_window:
         raise InvalidToken("expired or not yet valid")
     if claims.jti in keyring.revoked_jtis:
         raise InvalidToken("revoked")

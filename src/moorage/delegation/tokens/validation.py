@@ -53,7 +53,9 @@ async def validate(ctx: Context, token: str, service_types: Sequence[str] | None
 
 
 async def _check_actor(ctx: Context, claims: Claims) -> Client | None:
-    """Return the acting client, or None if the actor is a user who may still act."""
+    """Return the acting client, or None for a user who may still act, or for a workload, whose grant decides."""
+    if claims.workload is not None:
+        return None
     if claims.client_id is None:
         user = await ctx.keystone.user(claims.act.sub) if ctx.config.delegation.human_grantees else None
         domain = await ctx.keystone.domain(user.domain_id) if user and user.enabled else None
@@ -71,6 +73,8 @@ async def _grant_access(ctx: Context, claims: Claims, grant_id: str) -> Access:
     grant = await ctx.grants.get(grant_id)
     if grant is None or grant.subject != claims.subject or grant.grantee_client_id != claims.client_id:
         raise InvalidToken("the grant was deleted")
+    if claims.workload != (grant.workload and str(grant.workload)):
+        raise InvalidToken("the grant is for another grantee")
     access = await granted_access(ctx, grant, ceiling=())
     if isinstance(access, Refusal):
         raise InvalidToken(f"the grant is disabled ({access.cause})")

@@ -77,7 +77,7 @@ def snippets(
         "spiffe_id": svid.spiffe_id,
         "svid_options": "\n".join(f"{name} = {value}" for name, value in source.items()),
         "public": config.oauth2.public_endpoint,
-        "internal": config.oauth2.internal_endpoint,
+        "internal": config.oauth2.internal_endpoint or "",
         "cache_secret": secrets.token_hex(32),
         "facade_note": facade_note,
         "revocation_note": _REVOCATION_NOTE.format(config.delegation.service_token_lifetime),
@@ -87,6 +87,8 @@ def snippets(
     values["accept_tokens"] = accept_tokens
     values["accept_options"] = _HEADING.sub("", accept_tokens, count=1)
     text = _fill(service, values) or accept_tokens
+    if config.spiffe is None and svid.spiffe_id in text:
+        text = accept_tokens  # without SPIFFE, a service can accept delegated tokens but not obtain any
 
     _, *parts = _HEADING.split(text)
     return [Snippet(parts[at], parts[at + 1], parts[at + 2].strip() + "\n") for at in range(0, len(parts), 3)]

@@ -1,0 +1,165 @@
+"""Log a workload in: find the grants that accept its token, and redeem the oldest one that can be used."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Final
+
+from moorage.delegation import metrics
+from moorage.delegation.audit.events import Event
+from moorage.delegation.clients.authentication import use_assertion
+from moorage.delegation.config import DEFAULT_WORKLOAD_TOKEN_LIFETIME
+from moorage.delegation.context import Context
+from moorage.delegation.errors import ApiError, Unavailable
+from moorage.delegation.grants.models import Grant
+from moorage.delegation.identity.caller import AuthType, Caller
+from moorage.delegation.ratelimit import REFUSAL_LIMIT, Limit
+from moorage.delegation.spiffe.assertions import Assertion, verify_assertion, verify_signature
+from moorage.delegation.tokens.claims import Actor
+from moorage.delegation.tokens.redemption import authorize_grant, issue_for_grant
+from moorage.delegation.tokens.request import RedemptionRequest
+from moorage.delegation.tokens.signing import IssuedToken
+
+from .keys import is_signed_by
+from .models import WorkloadGrantee, WorkloadId
+from .rules import is_svid_subject, svid_issuer
+from .tokens import WorkloadToken, parse_token
+
+_REFUSAL: Final = (
+    "the workload's token was refused. A grant of this workload must have its issuer, subject, claims and key."
+    " Its only audience must be the workload's URL, and it must be unexpired and not live longer than the cloud allows"
+)
+
+
+class TokenRefused(ApiError):
+    """The same response for every unacceptable token, so that it reveals nothing about grants. `reason` is logged."""
+
+    def __init__(self, reason: str) -> None:
+        super().__init__(401, "unauthorized", _REFUSAL)
+        self.reason = reason
+
+
+async def log_in(ctx: Context, workload: WorkloadId, secret: str) -> IssuedToken:
+    """Raise a 401 error for a refusal. Nothing is stored or charged to the project for a token that no grant accepts."""
+    if not ctx.config.workloads.enabled:
+        raise TokenRefused("grants to workloads are turned off")
+    token = parse_token(secret)
+    if token is None:
+        raise TokenRefused("the secret is not a JWT of an acceptable size with sub and kid")
+
+    if ctx.rollback.detected:
+        await ctx.rollback.check()
+    grants = await _accepting_grants(ctx, workload, token)
+    if not grants:
+        raise TokenRefused("no grant has the token's issuer, subject, claims and key")
+
+    try:
+        assertion = await _check_validity(ctx, workload, token)
+        _charge(ctx, workload)
+        if assertion:
+            await use_assertion(ctx, assertion, _caller(workload), None)
+        return await _redeem_oldest(ctx, workload, grants, token)
+    except ApiError as error:
+        if error.status < 500:
+            _audit_refusal(ctx, workload, grants[0], token, error)
+        raise
+
+
+async def _accepting_grants(ctx: Context, workload: WorkloadId, token: WorkloadToken) -> list[Grant]:
+    # This comes first, so that an issuer's outage does not reveal whether the workload has grants.
+    shared_issuer = await _verified_shared_issuer(ctx, token)
+
+    def accepts(grantee: WorkloadGrantee) -> bool:
+        if grantee.keys:
+            keys = [key for key in grantee.keys if key.kid == token.key_id]
+            is_authentic = any(is_signed_by(token.text, key) for key in keys) and token.issuer == grantee.issuer
+        else:
+            is_authentic = grantee.issuer == shared_issuer
+        return is_authentic and token.has_claims_of(grantee)
+
+    grants = await ctx.grants.of_workload(workload)
+    return [grant for grant in grants if isinstance(grant.grantee, WorkloadGrantee) and accepts(grant.grantee)]
+
+
+async def _verified_shared_issuer(ctx: Context, token: WorkloadToken) -> str | None:
+    """Return the listed issuer or the trust domain that signed the token, if one did."""
+    if ctx.bundles and is_svid_subject(token.subject, ctx.config):
+        try:
+            await verify_signature(token.text, ctx.bundles)
+        except Unavailable:
+            raise
+        except ApiError:
+            return None
+        return svid_issuer(ctx.config)
+
+    issuer_keys = ctx.issuer_keys.get(token.issuer)
+    key = await issuer_keys.find(token.key_id) if issuer_keys else None
+    return token.issuer if key and is_signed_by(token.text, key) else None
+
+
+async def _check_validity(ctx: Context, workload: WorkloadId, token: WorkloadToken) -> Assertion | None:
+    """Check the audience and the times. Return a JWT-SVID, because it may be used only once."""
+    audience = workload.url(ctx.config.oauth2.public_endpoint)
+
+    if ctx.bundles and is_svid_subject(token.subject, ctx.config):
+        options = ctx.bundles.options.model_copy(update={"assertion_single_audience": True})
+        try:
+            return await verify_assertion(token.text, [audience], ctx.bundles, options, time.time())
+        except Unavailable:
+            raise
+        except ApiError as error:
+            raise TokenRefused(str(error)) from None
+
+    listed = ctx.config.listed_issuer(token.issuer)
+    max_lifetime = listed.max_token_lifetime if listed else DEFAULT_WORKLOAD_TOKEN_LIFETIME
+    if problem := token.problem(audience, max_lifetime, time.time()):
+        raise TokenRefused(problem)
+    return None
+
+
+def _charge(ctx: Context, workload: WorkloadId) -> None:
+    options = ctx.config.workloads
+    limit = Limit(options.login_rate_limit_burst_size, options.login_rate_limit_replenish_per_minute)
+    ctx.limiter.charge(("workloads", workload.project_id), limit)
+
+
+async def _redeem_oldest(
+    ctx: Context, workload: WorkloadId, grants: Sequence[Grant], token: WorkloadToken
+) -> IssuedToken:
+    actor = Actor(sub_type="workload", sub=str(workload))
+    refusals = []
+
+    for grant in grants:
+        try:
+            authorization = await authorize_grant(ctx, grant, actor, (), RedemptionRequest(grant.id))
+            authorization = replace(authorization, evidence=_evidence(grant, token))
+            return await issue_for_grant(ctx, grant.id, authorization, _caller(workload))
+        except ApiError as error:
+            if error.status >= 500:
+                raise  # the grant may well be usable, and another one would change the workload's user
+            refusals.append(f"{grant.id}: {error}")
+
+    raise ApiError(401, "grant_disabled", f"no grant of this workload can be used. {'. '.join(refusals)}")
+
+
+def _caller(workload: WorkloadId) -> Caller:
+    return Caller(AuthType.WORKLOAD, workload=str(workload))
+
+
+def _evidence(grant: Grant, token: WorkloadToken) -> dict[str, object]:
+    assert isinstance(grant.grantee, WorkloadGrantee)
+    return {"workload_token": {"issuer": grant.grantee.issuer, "subject": token.subject, **token.audit_details()}}
+
+
+def _audit_refusal(ctx: Context, workload: WorkloadId, grant: Grant, token: WorkloadToken, error: ApiError) -> None:
+    try:
+        ctx.limiter.charge(("workload refusal", workload.project_id), REFUSAL_LIMIT)
+    except ApiError:
+        metrics.REFUSALS_NOT_AUDITED.inc()
+        return
+
+    message = error.reason if isinstance(error, TokenRefused) else str(error)
+    details = grant.audit_details() | _evidence(grant, token) | {"message": message}
+    ctx.audit.enqueue(Event("service_grant.redeem", _caller(workload), grant.id, details), "failure", error.code)

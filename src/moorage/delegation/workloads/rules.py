@@ -1,0 +1,129 @@
+"""Pure decisions about which workloads the configuration accepts. Creation, login and validation share them."""
+
+from __future__ import annotations
+
+from typing import Final, Literal
+
+from moorage.delegation.config import ISSUER_PRESETS, SPIFFE_ISSUER_NAME, Config, WorkloadOptions
+from moorage.delegation.errors import invalid_request
+from moorage.delegation.identity.models import Roles
+from moorage.delegation.spiffe.ids import parse_id
+
+from .keys import load_key
+from .models import WorkloadGrantee, WorkloadRequest
+
+MAX_GRANTS_PER_NAME: Final = 5
+_REGISTERED_CLAIMS: Final = ("iss", "sub", "aud", "exp", "iat", "nbf", "jti")
+
+
+def build_grantee(request: WorkloadRequest, config: Config) -> WorkloadGrantee:
+    """Raise `invalid_request` unless a grant to this workload may be created."""
+    if not config.workloads.enabled:
+        raise invalid_request(
+            "grantee_workload: grants to workloads are turned off in this cloud (workloads.max_roles)"
+        )
+
+    grantee = WorkloadGrantee(
+        name=request.name,
+        issuer=_resolve_issuer(request.issuer, config),
+        subject=request.subject,
+        claims=request.claims,
+        keys=request.keys,
+    )
+    if problem := _issuer_problem(grantee, config) or _claims_problem(grantee) or _keys_problem(grantee):
+        raise invalid_request(f"grantee_workload.{problem}")
+    return grantee
+
+
+def paused_reason(grantee: WorkloadGrantee, config: Config) -> Literal["workloads_off", "issuer_not_accepted"] | None:
+    """Return the setting that keeps an existing grant from being used."""
+    if not config.workloads.enabled:
+        return "workloads_off"
+    return "issuer_not_accepted" if _issuer_problem(grantee, config) else None
+
+
+def within_ceiling(roles: Roles, options: WorkloadOptions) -> Roles:
+    """Like oslo.policy, compare role names in any case."""
+    allowed = {name.lower() for name in options.max_roles}
+    return {id: name for id, name in roles.items() if name.lower() in allowed}
+
+
+def svid_issuer(config: Config) -> str | None:
+    """The issuer that stands for the cloud's own trust domain in a grant."""
+    return f"spiffe://{config.spiffe.trust_domain}" if config.spiffe else None
+
+
+def is_svid_subject(subject: str, config: Config) -> bool:
+    issuer = svid_issuer(config)
+    return issuer is not None and subject.startswith(f"{issuer}/")
+
+
+def _resolve_issuer(name: str, config: Config) -> str:
+    if name == SPIFFE_ISSUER_NAME:
+        return svid_issuer(config) or name
+    return config.workload_issuer[name].url if name in config.workload_issuer else name
+
+
+def _issuer_problem(grantee: WorkloadGrantee, config: Config) -> str | None:
+    if grantee.issuer == svid_issuer(config) or is_svid_subject(grantee.subject, config):
+        return _svid_problem(grantee, config)
+    if grantee.keys:
+        return _uploaded_keys_problem(grantee, config)
+
+    listed = config.listed_issuer(grantee.issuer)
+    if listed is None:
+        names = [*config.workload_issuer, *([SPIFFE_ISSUER_NAME] if config.spiffe else [])]
+        fix = "send its public keys" if config.workloads.uploaded_keys else "ask an administrator to list it"
+        return f"issuer: is not one that this cloud lists ({', '.join(names) or 'none'}); {fix}"
+
+    for name in listed.numeric_claims:
+        if not grantee.claims.get(name, "").isdecimal():
+            return f"claims: this issuer needs the numeric {name}, because a name can pass to another owner; add it"
+    for name in listed.required_claims:
+        if name not in grantee.claims:
+            return f"claims: this issuer needs {name}; add it"
+    return None
+
+
+def _svid_problem(grantee: WorkloadGrantee, config: Config) -> str | None:
+    if grantee.issuer != svid_issuer(config):
+        return f"issuer: must be {SPIFFE_ISSUER_NAME} for a subject in this cloud's trust domain"
+    if not is_svid_subject(grantee.subject, config):
+        return f"subject: must be a SPIFFE ID that starts with {grantee.issuer}/"
+    if grantee.claims or grantee.keys:
+        return f"{'claims' if grantee.claims else 'keys'}: a grant for a JWT-SVID takes none; leave them out"
+
+    try:
+        parse_id(grantee.subject)
+    except ValueError as error:
+        return f"subject: {error}"
+    return None
+
+
+def _uploaded_keys_problem(grantee: WorkloadGrantee, config: Config) -> str | None:
+    if not config.workloads.uploaded_keys:
+        return "keys: this cloud accepts only the issuers that it lists (workloads.uploaded_keys); leave them out"
+
+    # Otherwise a grant could skip a shared issuer's required claims, or pose as that issuer in the audit log.
+    shared = [issuer.url for issuer in config.workload_issuer.values()]
+    shared += [preset.url for preset in ISSUER_PRESETS.values()]
+    if grantee.issuer.lower().rstrip("/") in (url.lower().rstrip("/") for url in shared):
+        return "keys: the cloud fetches a shared issuer's keys itself, once an administrator lists it; leave them out"
+    return None
+
+
+def _claims_problem(grantee: WorkloadGrantee) -> str | None:
+    registered = [name for name in _REGISTERED_CLAIMS if name in grantee.claims]
+    return f"claims: {registered[0]} has a rule of its own; leave it out" if registered else None
+
+
+def _keys_problem(grantee: WorkloadGrantee) -> str | None:
+    if len({key.kid for key in grantee.keys}) < len(grantee.keys):
+        return "keys: each needs a kid of its own; remove the duplicate"
+
+    for position, key in enumerate(grantee.keys):
+        try:
+            load_key(key)
+        except ValueError as error:
+            return f"keys.{position}: {error}"
+    return None
