@@ -1,5 +1,6 @@
 """The offline filter against tokens signed with the issuer's real key, but with claims it would never issue."""
 
+import copy
 import functools
 import json
 import time
@@ -30,6 +31,7 @@ SERVICES = [
     }
 ]
 ON_BEHALF_OF = {"auth_method": "on_behalf_of", "actor_client_id": "heat", "root_jti": "root", "auth_time": 1}
+WORKLOAD = {"client_id": None, "act": {"sub_type": "workload", "sub": "project/csi"}}
 GRANT = {
     "enabled": True,
     "version": 1,
@@ -73,7 +75,7 @@ def forge(changes=(), domain="a", key=None, **header):
     for path, value in dict(changes).items():
         *parents, name = path.split(".")
         parent = functools.reduce(dict.get, parents, claims)
-        parent[name] = value
+        parent[name] = copy.deepcopy(value)
         if value is None:
             del parent[name]
     key = key or KEYS[domain]
@@ -215,6 +217,11 @@ def test_accepts_on_behalf_of_and_human_grantees(build):
         ({"act": None}, "act"),
         ({"act.act": {"sub": "other"}}, "act"),
         ({"client_id": "other"}, "client_id"),
+        (WORKLOAD | {"act.sub_type": "robot"}, "act: unknown kind"),
+        (WORKLOAD | {"act.sub": "other/csi"}, "act: the workload belongs to another project"),
+        (WORKLOAD | {"act.client_id": "heat", "client_id": "heat"}, "act: unknown kind"),
+        (WORKLOAD | {"client_id": "heat"}, "client_id"),
+        (WORKLOAD | {"delegation_context": ON_BEHALF_OF}, "act: a workload needs a grant"),
         ({"amr": ["service_grant", "mfa"]}, "amr"),
         ({"sub": "other"}, "user_id"),
         ({"exp": 10**30}, "exp"),
@@ -325,6 +332,25 @@ def test_the_resolver_compares_token_and_grant(build, peer, frozen, change):
     peer.routes["/v4/service-grants/g"] = 200, {"service_grant": GRANT | change}
     frozen.shift(10)
     assert call(forge()).status_code == 401
+
+
+@pytest.mark.parametrize(
+    ("change", "status"),
+    [
+        ({}, 200),
+        ({"paused_reason": "workloads_off"}, 401),
+        ({"paused_reason": "issuer_not_accepted"}, 401),
+        ({"grantee": {"type": "workload", "name": "other"}}, 401),
+        ({"grantee": {"type": "user", "user_id": "project/csi"}}, 401),
+        ({"grantee": {"type": "robot", "name": "csi"}}, 401),
+    ],
+)
+def test_the_resolver_compares_a_workload_and_its_grant(build, peer, change, status):
+    call = build(delegation_resolve_grants=True, delegation_certfile=peer.cert, delegation_keyfile=peer.key)
+    grant = GRANT | {"grantee": {"type": "workload", "name": "csi"}} | change
+    peer.routes["/v4/service-grants/g"] = 200, {"service_grant": grant}
+
+    assert call(forge(WORKLOAD)).status_code == status
 
 
 def test_the_cache_is_bounded_and_failures_evict_nothing():

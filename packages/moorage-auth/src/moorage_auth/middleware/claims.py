@@ -75,11 +75,18 @@ def _check_actor(claims: Json) -> None:
     actor = _object(claims, "act")
     require("act" not in actor, "act: must not be nested")
     _require_text(actor, "sub")
-    if actor.get("sub_type") == "spiffe":
+
+    kind = actor.get("sub_type")
+    if kind == "spiffe":
         _require_text(actor, "client_id")
     else:
-        require(actor.get("sub_type") == "user_id" and actor.get("client_id") is None, "act: unknown kind of actor")
+        require(kind in ("user_id", "workload") and actor.get("client_id") is None, "act: unknown kind of actor")
     require(actor.get("client_id") == claims.get("client_id"), "client_id: differs from the actor")
+
+    if kind == "workload":
+        project_id = actor["sub"].partition("/")[0]
+        require(project_id == claims["openstack_context"]["project_id"], "act: the workload belongs to another project")
+        require(claims["delegation_context"].get("auth_method") == "service_grant", "act: a workload needs a grant")
 
 
 def _check_delegation(claims: Json, delegation: Json) -> None:
@@ -111,15 +118,20 @@ def _entity(context: Json, kind: str) -> Json:
     return {"id": context[f"{kind}_id"], "name": context[f"{kind}_name"], "domain": domain}
 
 
+def _v3_actor(actor: Json) -> Json:
+    if actor["sub_type"] == "spiffe":
+        return {"client_id": actor["client_id"], "spiffe_id": actor["sub"]}
+    if actor["sub_type"] == "workload":
+        return {"client_id": None, "spiffe_id": None, "user_id": None, "workload": actor["sub"]}
+    return {"user_id": actor["sub"]}
+
+
 def v3_token(claims: Json) -> Json:
     """The `token` member of an Identity v3 validation response, for claims that passed `check_claims`."""
     context = claims["openstack_context"]
     delegation = dict(claims["delegation_context"])
     if actor := claims.get("act"):
-        is_service = actor["sub_type"] == "spiffe"
-        delegation["actor"] = (
-            {"client_id": actor["client_id"], "spiffe_id": actor["sub"]} if is_service else {"user_id": actor["sub"]}
-        )
+        delegation["actor"] = _v3_actor(actor)
     return {
         "methods": claims["amr"],
         "user": _entity(context, "user"),

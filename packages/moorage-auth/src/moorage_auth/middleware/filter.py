@@ -123,7 +123,7 @@ def _outage_response(error: Unavailable) -> webob.exc.HTTPServiceUnavailable:
 def _actor_headers(delegation: Json) -> dict[str, str]:
     actor = delegation.get("actor", {})
     headers = {
-        "X-Actor-Id": actor.get("spiffe_id") or actor.get("user_id"),
+        "X-Actor-Id": actor.get("spiffe_id") or actor.get("user_id") or actor.get("workload"),
         "X-Actor-Client-Id": actor.get("client_id"),
         "X-Grant-Id": delegation.get("grant_id"),
     }

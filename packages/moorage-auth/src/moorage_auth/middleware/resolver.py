@@ -29,9 +29,7 @@ class Resolver:
         require(claims.get("grant_version") in (None, grant["version"]), "grant_version: the grant has changed")
         require(grant["grantor_user_id"] == claims["sub"], "sub: not the grantor")
         require(grant["target"]["project_id"] == claims["openstack_context"]["project_id"], "project_id: not granted")
-        grantee, actor = grant["grantee"], claims["act"]
-        expected = grantee["client_id"] if grantee["type"] == "client" else grantee["user_id"]
-        require(expected == (actor.get("client_id") or actor["sub"]), "act: not the grantee")
+        require(_is_grantee(claims["act"], grant), "act: not the grantee")
 
     def refresh(self, token: str, offline: Json) -> Json:
         """Narrow a v3 token body to the roles that the user still has, and add the catalog."""
@@ -62,6 +60,19 @@ class Resolver:
         if (body := self._transport.describe_token(token)) is None:
             raise TokenRejected("revoked at the delegation service")
         return dict(body["token"])
+
+
+def _is_grantee(actor: Json, grant: Json) -> bool:
+    grantee = grant["grantee"]
+    presented = (actor["sub_type"], actor.get("client_id") or actor["sub"])
+
+    if grantee["type"] == "client":
+        return presented == ("spiffe", grantee["client_id"])
+    if grantee["type"] == "user":
+        return presented == ("user_id", grantee["user_id"])
+    if grantee["type"] == "workload":
+        return presented == ("workload", f"{grant['target']['project_id']}/{grantee['name']}")
+    return False
 
 
 def _narrowed(offline: Json, live: Json) -> Json:
