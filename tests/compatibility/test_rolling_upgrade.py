@@ -1,6 +1,7 @@
 """Two delegation nodes on one etcd move from an earlier release to this one and back, one at a time."""
 
 import asyncio
+import re
 import shutil
 import subprocess
 import sys
@@ -14,6 +15,7 @@ import pytest
 from tests.compatibility.interface import RELEASES
 from tests.delegation.harness import Service, configure
 from tests.delegation.static_keystone import STATIC_CLOUD, static_user
+from tests.delegation.workloads import harness as workloads
 from tests.real.etcd import etcd
 from tests.real.process import Command, running
 
@@ -38,6 +40,13 @@ class Node(Service):
         argv = python(release, Path(__file__).with_name("delegation_node.py"), self.directory / "delegation.conf")
         port = self.ctx.config.interface_public.tcp_address.port
         self.process.enter_context(running(Command("node", argv, self.directory), port=port))
+
+    def switch(self, release):
+        """Restart with grants to workloads on, or without their options if the release does not know them."""
+        path = self.directory / "delegation.conf"
+        section = "[workloads]\nmax_roles = member, reader\n"
+        path.write_text(path.read_text().replace(section, "") + (section if release == ROOT else ""))
+        self.restart(release)
 
     def run(self, release, *words):
         argv = python(release, COMMAND, "delegation", *words, "--config", self.directory / "delegation.conf")
@@ -129,6 +138,58 @@ async def test_a_restore_replays_the_logs_of_mixed_releases(nodes, earlier, tmp_
     first.restart(ROOT)
     second.restart(earlier)
     await assert_nodes_agree(nodes, kept, revoked)
+
+
+async def test_older_nodes_never_read_a_workloads_grant(nodes, earlier):
+    new, old = nodes
+    cluster = workloads.Issuer()
+    kept = [await old.grant(ALICE)]
+    new.switch(ROOT)
+    granted = await workloads.grant(new, ALICE, cluster.grantee())
+    login = await workloads.log_in(new, ALICE.project_id, cluster)
+
+    old.restart(earlier)  # this runs its maintenance
+    await assert_nodes_agree(nodes, kept, [])
+    for token in (ALICE.token, STATIC_CLOUD.system_token):
+        listed = await old.request("GET", "/v4/service-grants", token=token)
+        assert {item["id"] for item in listed["service_grants"]} == {item["id"] for item in kept}
+    assert (await old.show(granted, token=ALICE.token)).status == 404
+    assert (await old.redeem(granted)).error == (400, "invalid_grant")
+    assert (await workloads.validate(old, login)).status == 404
+    assert granted["id"] in new.run(earlier, "audit", "--limit=0")
+
+    new.switch(earlier)
+    await assert_nodes_agree(nodes, kept, [])
+    old.switch(ROOT)
+    assert (await workloads.validate(old, login)).status == 200
+    assert (await workloads.log_in(old, ALICE.project_id, cluster)).status == 201
+
+
+async def test_an_older_restore_does_not_revive_a_workloads_grant(nodes, earlier, tmp_path):
+    first, second = nodes
+    cluster = workloads.Issuer()
+    second.process.close()
+    first.switch(ROOT)
+    revoked = await workloads.grant(first, ALICE, cluster.grantee())
+    await workloads.grant(first, ALICE, cluster.grantee("kept"))
+    first.run(ROOT, "backup", tmp_path / "backup")
+    assert (await first.delete(revoked, token=ALICE.token)).status == 204
+
+    def restore(release, backup, prefix):
+        first.process.close()
+        path = first.directory / "delegation.conf"
+        text = re.sub(r"prefix = .*\n|\[workloads\]\n.*\n", "", path.read_text())
+        path.write_text(text.replace("[storage]", f"[storage]\nprefix = {prefix}"))
+        first.run(release, "restore", backup, "--audit-directory", second.directory / "audit")
+        first.switch(ROOT)
+
+    restore(earlier, tmp_path / "backup", "/older/")
+    assert (await workloads.log_in(first, ALICE.project_id, cluster)).status == 503
+
+    first.run(ROOT, "backup", tmp_path / "second-backup")
+    restore(ROOT, tmp_path / "second-backup", "/newer/")
+    assert (await workloads.log_in(first, ALICE.project_id, cluster)).status == 401
+    assert (await workloads.log_in(first, ALICE.project_id, cluster, "kept")).status == 201
 
 
 async def test_the_master_key_rotates_after_an_upgrade(nodes, earlier):

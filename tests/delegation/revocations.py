@@ -9,6 +9,7 @@ from dataclasses import replace
 import aiohttp
 from tests.delegation.harness import Service, configure, spiffe_id
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
+from tests.delegation.workloads import harness as workloads
 
 from moorage.delegation.backup import create_backup, restore_backup
 from moorage.delegation.bootstrap import create_store
@@ -23,6 +24,8 @@ from moorage.delegation.tokens.exchange import exchange
 from moorage.delegation.tokens.redemption import redeem_as_service
 from moorage.delegation.tokens.request import ExchangeRequest, RedemptionRequest
 from moorage.delegation.tokens.rotation import ConfirmBody, confirm_rotation
+from moorage.delegation.workloads.login import log_in
+from moorage.delegation.workloads.models import WorkloadId
 
 
 class Nodes:
@@ -32,7 +35,10 @@ class Nodes:
         self.directory = directory
         self.database = directory / "delegation.db"
         self.configs = {
-            name: configure(directory, STATIC_CLOUD.url, delegation={"audit_directory": name}) for name in "ab"
+            name: configure(
+                directory, STATIC_CLOUD.url, delegation={"audit_directory": name}, workloads=workloads.CEILING
+            )
+            for name in "ab"
         }
         self.running = {}
         self._stacks = {name: AsyncExitStack() for name in self.configs}
@@ -144,6 +150,24 @@ class DisabledGrant(DeletedGrant):
         assert await node.state(self.grant) == "role_lost"
 
 
+class DeletedWorkload(DeletedGrant):
+    async def create(self, node):
+        self.cluster = workloads.Issuer()
+        self.grant = await workloads.grant(node, self.user, self.cluster.grantee())
+
+    async def issue(self, node):
+        token = self.cluster.token(workloads.audience(node, self.user.project_id))
+        return await log_in(node.ctx, WorkloadId(self.user.project_id, "csi"), token)
+
+    async def revoke(self, node):
+        path = f"/v4/workloads/{self.user.project_id}/csi"
+        assert (await node.request("DELETE", path, token=self.user.token)).status == 204
+
+
+class DisabledWorkloadGrant(DisabledGrant, DeletedWorkload):
+    pass
+
+
 class DeletedCredential(DeletedGrant):
     async def create(self, node):
         await super().create(node)
@@ -207,6 +231,8 @@ class WithdrawnKey(Access):
 KINDS = [
     DeletedGrant,
     DisabledGrant,
+    DeletedWorkload,
+    DisabledWorkloadGrant,
     DeletedCredential,
     RevokedChain,
     DeletedClient,

@@ -8,6 +8,7 @@ from tests.real.embedded import embedded
 from tests.real.glance import ROOT
 from tests.real.kubernetes import BIN, built
 
+from moorage.delegation.config import load_config
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 from moorage.kube.resources import CONFIG_MAPS, NAMESPACES, PVCS
@@ -58,6 +59,28 @@ def render(api):
         return next((line.strip() for line in output.splitlines() if option in line), None)
 
     return render
+
+
+def test_workloads_need_no_spiffe(tmp_path):
+    config = {
+        "oauth2": {"public_endpoint": "http://127.0.0.1:8443"},
+        "keystone": CONFIG["keystone"],
+        "workloads": {"max_roles": ["member", "reader"]},
+        "workload_issuer.gitlab": {"preset": "gitlab", "max_token_lifetime": 7200},
+    }
+    argv = [built(HELM), "template", "moorage", ROOT / "deploy", f"--namespace={NAMESPACE}", "--values=-"]
+    argv += [f"--kubeconfig={tmp_path}/none", "--kube-version=1.34.0"]
+    values = yaml.safe_dump({"delegationService": {"enabled": True, "config": config}})
+    objects = yaml.safe_load_all(subprocess.check_output(argv, input=values, text=True))
+
+    [files] = [obj["data"] for obj in objects if obj and "delegation.conf" in obj.get("data", {})]
+    for name in ("delegation.conf", "keystone-password", "master.key"):
+        (tmp_path / name).write_text(files.get(name, ""))
+    loaded = load_config(tmp_path / "delegation.conf")
+
+    assert loaded.spiffe is None
+    assert loaded.workloads.max_roles == ("member", "reader")
+    assert loaded.listed_issuer("https://gitlab.com").max_token_lifetime == 7200
 
 
 def test_a_new_service_has_it_on(render):

@@ -27,8 +27,10 @@ def grant(*verbs):
 
 TARGET = {"grantor_user_id": "alice", "grantee_client_id": "heat", "grantee_user_id": "bob"}
 TARGET |= {"project_id": "p", "domain_id": "d", "project_domain_id": "e"}
+WORKLOAD = TARGET | {"grantee_type": "workload"}
 GRANTOR, MANAGE = user(id="alice", project_id="p"), grant("list", "show", "delete")
 READ_CLIENTS, VALIDATE = {"oauth2_client:list", "oauth2_client:show"}, {"token:validate"}
+FOR_MEMBERS = {"workload_grant:create"}
 CASES = {
     "unrelated member": (user(project_id="p"), TARGET, set()),
     "grantor": (GRANTOR, TARGET, MANAGE | grant("create")),
@@ -48,7 +50,10 @@ CASES = {
     "service account": (user("service", project_id="q"), TARGET, VALIDATE),
     "token owner": (user(), {"user_id": "someone"}, VALIDATE),
     "system reader": (user("reader", system=True), TARGET, grant("list", "show") | READ_CLIENTS | VALIDATE),
-    "system admin": (user("admin", system=True), TARGET, set(ACTIONS) - grant("create")),
+    "workload's project member": (user(project_id="p"), WORKLOAD, grant("list", "show")),
+    "workload's project reader": (user("reader", project_id="p"), WORKLOAD, set()),
+    "other project's member": (user(project_id="q"), WORKLOAD, set()),
+    "system admin": (user("admin", system=True), TARGET, set(ACTIONS) - grant("create") - FOR_MEMBERS),
     "unset fields": (Caller(AuthType.SVID, roles={"m": "manager"}), dict.fromkeys(TARGET), set()),
 }
 
@@ -81,7 +86,7 @@ async def policy(request):
 async def test_decisions(policy, name):
     caller, target, expected = CASES[name]
     allowed = {action for action in (*ACTIONS, "unknown:action") if await policy.allows(action, caller, target)}
-    assert allowed == expected | {"delegatable_service:list"}
+    assert allowed == expected | {"delegatable_service:list"} | (FOR_MEMBERS if "member" in caller.roles else set())
 
 
 @pytest.mark.conformance

@@ -11,6 +11,7 @@ import pytest
 import requests
 from click.testing import CliRunner
 from tests.delegation.harness import configure, spiffe_id
+from tests.delegation.workloads import harness as workloads
 from tests.real.keystone import PASSWORD
 from tests.real.ports import free_port
 from tests.real.process import Command, running
@@ -50,6 +51,25 @@ def run(service, cloud, tmp_path):
         return asyncio.to_thread(invoke, line, OS_DELEGATION_ENDPOINT=service.public, **env, **options)
 
     return run
+
+
+async def test_a_workloads_grants_follow_keystone_and_appear_in_commands(start, cloud, run, service):
+    cluster = workloads.Issuer()
+    first = cloud.user("member", "operator")
+    second = cloud.user("member", project_id=first.project_id)
+    node = await start(workloads=workloads.CEILING, oauth2={"public_endpoint": service.public})
+    grants = [await workloads.grant(node, user, cluster.grantee()) for user in (first, second, second)]
+
+    token = (await workloads.log_in(node, first.project_id, cluster))["token"]
+    assert (token["user"]["id"], [role["name"] for role in token["roles"]]) == (first.id, ["member", "reader"])
+    cloud.call("DELETE", f"/users/{first.id}")
+    assert (await workloads.log_in(node, first.project_id, cluster))["token"]["user"]["id"] == second.id
+
+    assert (await run("grant list --workload csi", second)).count("workload csi") == 3
+    assert grants[2]["id"] in await run(f"grant delete {grants[1]['id']}", second, stream="stderr")
+    await node.events()
+    log = await run(f"audit --workload {first.project_id}/csi --config {node.directory}/delegation.conf")
+    assert log.count("service_grant.redeem") == 2
 
 
 async def test_clients_grants_keys_and_audit(service, alice, run):

@@ -11,6 +11,7 @@ from tests.delegation.histories import run_history
 from tests.delegation.parsers import TARGETS
 from tests.delegation.revocation_machine import run_machine
 from tests.delegation.trusts import running_with_trusts
+from tests.delegation.workloads.harness import CEILING
 
 pytestmark = [pytest.mark.soak, pytest.mark.timeout(0)]
 
@@ -39,7 +40,7 @@ def test_parsers_survive_coverage_guided_fuzzing(tmp_path, target):
 
 @pytest.mark.parametrize("caller", ["administrator", "user", "service"])
 async def test_the_api_matches_its_schema_and_never_fails(start, cloud, alice, tmp_path, caller):
-    service = await start(delegation={"human_grantees": True, "ec2_credentials": True})
+    service = await start(delegation={"human_grantees": True, "ec2_credentials": True}, workloads=CEILING)
     grant, dev = await service.grant(alice), service.directory / "dev"
     known = {"domain_id": "default", "provider_id": "heat", "grant_id": grant["id"]}
     settings = "".join(f'"path.{name}" = "{value}"\n' for name, value in known.items())

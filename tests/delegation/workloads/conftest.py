@@ -4,13 +4,14 @@ from contextlib import AsyncExitStack
 
 import pytest
 from tests.delegation.harness import running_service
-from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
+from tests.delegation.static_keystone import STATIC_CLOUD
 from tests.delegation.workloads.harness import CEILING, Issuer
+from tests.delegation.workloads.members import SharedProjects, member
 
 
 @pytest.fixture
 def facts():
-    return StaticKeystone()
+    return SharedProjects()
 
 
 @pytest.fixture
@@ -40,4 +41,4 @@ def cluster():
 
 @pytest.fixture
 def ada():
-    return static_user("ada")
+    return member("ada")

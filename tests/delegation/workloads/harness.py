@@ -104,7 +104,7 @@ async def present(service, project_id, secret, name="csi"):
     return await service.request("POST", "/v3/auth/tokens", json=login_body(project_id, secret, name))
 
 
-async def log_in(service, project_id, issuer, name="csi", **claims):
+async def log_in(service, project_id, issuer, /, name="csi", **claims):
     return await present(service, project_id, issuer.token(audience(service, project_id, name), **claims), name)
 
 
