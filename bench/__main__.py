@@ -35,6 +35,7 @@ BENCHMARKS = {
     "render": "CPU to render the sidecar's files for 50 backends",
     "federation": "protected requests through the sidecar, against unprotected ones",
     "delegation": "redemptions against trusts, application credentials and Hydra; validation; 100,000 grants",
+    "workloads": "workload logins against application credentials; 100,000 grants; memory of the agent",
     "filter": "the filter with a warm catalog against validation by Keystone; its cost for a Keystone token",
     "panel": "API requests and time for the Horizon panel's list, with 10 and 10,000 grants",
     "heat": "a scale-up by real Heat under a grant, compared with a trust",

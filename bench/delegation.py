@@ -58,9 +58,11 @@ def measure(plan: Plan) -> list[Row]:
 
 
 @asynccontextmanager
-async def service_process(cloud: Any, directory: Path, *command: str) -> AsyncIterator[tuple[Service, psutil.Process]]:
+async def service_process(
+    cloud: Any, directory: Path, *command: str, **sections: Any
+) -> AsyncIterator[tuple[Service, psutil.Process]]:
     port = free_port()
-    config = configure(directory, cloud.url, interface_metrics={"tcp_address": f"127.0.0.1:{port}"})
+    config = configure(directory, cloud.url, interface_metrics={"tcp_address": f"127.0.0.1:{port}"}, **sections)
     await create_store(config)
     argv = [sys.executable, "-m", *command, str(directory / "delegation.conf")]
     environment = {"PYTHONPATH": ENVIRONMENT["PYTHONPATH"]}

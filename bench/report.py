@@ -42,6 +42,7 @@ SECTIONS = {
                 "against Hydra",
                 "RSS with",
             ],
+            "workloads": ["workload logins", "RSS"],
             "filter": ["the filter"],
             "heat": ["Heat scale-up, against"],
             "panel": ["API requests"],
