@@ -15,6 +15,7 @@ ROOT = Path(__file__).resolve().parent.parent
 VERSION_COPIES = {
     "src/moorage/__init__.py": r'^(__version__ = ")[^"]+',
     "packages/moorage-auth/pyproject.toml": r'^(version = ")[^"]+',
+    "packages/moorage-agent/moorage_agent.py": r'^(__version__ = ")[^"]+',
     "deploy/Chart.yaml": r"^(version: |appVersion: ).+",
     "docs/guides/kubernetes.md": r"^(\| `moorage:)[^`]+",
 }
