@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import NamedTuple
 from urllib.parse import parse_qsl, quote, urlsplit
 
 from keystoneauth1.exceptions import InvalidResponse
@@ -10,6 +11,18 @@ from keystoneauth1.session import Session
 from requests import Response
 
 from moorage_auth.transport import Json
+
+
+class Workload(NamedTuple):
+    """Several grants can share a workload's name, which is unique within its project."""
+
+    project_id: str
+    name: str
+
+    @classmethod
+    def of(cls, grant: Json) -> Workload | None:
+        grantee = grant["grantee"]
+        return cls(grant["target"]["project_id"], grantee["name"]) if grantee["type"] == "workload" else None
 
 
 class Client:
@@ -43,6 +56,13 @@ class Client:
 
     def delete_grant(self, grant_id: str) -> None:
         _confirm(self.session.delete(self._grant_url(grant_id)))
+
+    def enabled_grants(self, workload: Workload) -> list[Json]:
+        return list(self.grants(project_id=workload.project_id, workload=workload.name, enabled="true"))
+
+    def delete_workload(self, workload: Workload) -> None:
+        path = "/".join(quote(part, safe="") for part in workload)
+        _confirm(self.session.delete(f"{self._base}/workloads/{path}"))
 
     def revoke_operations(self, **fields: str | None) -> None:
         body = {"operation_revocation": {name: value for name, value in fields.items() if value is not None}}

@@ -8,16 +8,19 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime, timezone
 from typing import Any
 
-from keystoneauth1.exceptions import ClientException
-from osc_lib.cli.format_columns import ListColumn
+from keystoneauth1.exceptions import BadRequest, ClientException, Forbidden, NotFound
+from osc_lib.cli.format_columns import DictColumn, ListColumn
 from osc_lib.command import command
 from osc_lib.exceptions import CommandError
 
 from moorage_auth.transport import Json
 
-from .client import Client
+from . import workload_advice
+from .client import Client, Workload
+from .workload_options import add_workload_options, workload_grantee
 
 Table = tuple[Sequence[str], Iterable[Any]]
+_WORKLOAD_GRANT_PREFIX = "wl-"
 
 
 def _client(app: Any) -> Client:
@@ -58,7 +61,13 @@ def _service_names(client: Client) -> dict[str, str]:
 
 
 def _fields(grant: Json, service_names: dict[str, str]) -> Json:
-    grantee_id = grant["grantee"].get("client_id") or grant["grantee"]["user_id"]
+    if workload := Workload.of(grant):
+        grantee_id = "/".join(workload)
+        grantee_name = workload.name
+    else:
+        grantee_id = grant["grantee"].get("client_id") or grant["grantee"].get("user_id")
+        grantee_name = service_names.get(grantee_id, grantee_id)
+
     copied = (
         "description",
         "enabled",
@@ -72,12 +81,27 @@ def _fields(grant: Json, service_names: dict[str, str]) -> Json:
         "id": grant["id"],
         "domain_id": grant["domain_id"],
         "grantor_user_id": grant["grantor_user_id"],
-        "grantee": service_names.get(grantee_id, grantee_id),
+        "grantee": grantee_name,
         "grantee_id": grantee_id,
         "grantee_type": grant["grantee"]["type"],
         "project_id": grant["target"]["project_id"],
         "roles": ListColumn([role["name"] for role in grant["roles"]]),
         **{name: grant.get(name) for name in copied},
+        **(_workload_fields(grant, workload) if workload else {}),
+    }
+
+
+def _workload_fields(grant: Json, workload: Workload) -> Json:
+    grantee = grant["grantee"]
+    url = grant["links"]["workload"]
+    return {
+        "issuer": grantee["issuer"],
+        "subject": grantee["subject"],
+        "claims": DictColumn(grantee["claims"]),
+        "key_ids": ListColumn([key["kid"] for key in grantee["keys"]]),
+        "workload_url": url,
+        "auth_url": url.rpartition("/v4/workloads/")[0] + "/v3",
+        "application_credential_id": f"workload.{workload.project_id}.{workload.name}",
     }
 
 
@@ -86,13 +110,18 @@ def _table(columns: Sequence[str], items: Iterable[Json]) -> Table:
 
 
 class CreateGrant(command.ShowOne):
-    """Let a service or another user act for you on the current project"""
+    """Let a service, a workload or another user act for you on the current project"""
+
+    _settings = ""
 
     def get_parser(self, prog_name: str) -> argparse.ArgumentParser:
         parser = super().get_parser(prog_name)
         grantee = parser.add_mutually_exclusive_group(required=True)
         grantee.add_argument("service", metavar="<service>", nargs="?", help="Service to grant to (display name or ID)")
         grantee.add_argument("--user", metavar="<user-id>", help="Grant to this user instead of a service (ID only)")
+        grantee.add_argument(
+            "--workload", metavar="<name>", help="Grant to a cluster's service account or a CI job, under this name"
+        )
         parser.add_argument(
             "--role",
             metavar="<role>",
@@ -107,23 +136,44 @@ class CreateGrant(command.ShowOne):
             help="Expiry as YYYY-MM-DDTHH:MM:SS, in UTC unless it has an offset (default: the service's limit)",
         )
         parser.add_argument("--description", metavar="<text>", help="What the grant is for")
+        add_workload_options(parser)
         return parser
 
     def take_action(self, parsed_args: argparse.Namespace) -> Table:
         client = _client(self.app)
         if not (project_id := client.session.get_project_id()):
             raise CommandError("A grant applies to the project you are scoped to. Set --os-project-name.")
+
+        workload = workload_grantee(parsed_args)
         names = _service_names(client)
-        grant = client.create_grant(
-            grantee_client_id=parsed_args.service and _find_service(client, parsed_args.service),
-            grantee_user_id=parsed_args.user,
-            project_id=project_id,
-            roles=[{"id" if _is_uuid(role) else "name": role} for role in parsed_args.role] or None,
-            expires_at=parsed_args.expiration,
-            description=parsed_args.description,
-        )
+        try:
+            grant = client.create_grant(
+                grantee_client_id=parsed_args.service and _find_service(client, parsed_args.service),
+                grantee_user_id=parsed_args.user,
+                grantee_workload=workload,
+                project_id=project_id,
+                roles=[{"id" if _is_uuid(role) else "name": role} for role in parsed_args.role] or None,
+                expires_at=parsed_args.expiration,
+                description=parsed_args.description,
+            )
+        except BadRequest as error:
+            if workload and (advice := workload_advice.after_refusal(str(error), workload)):
+                raise CommandError(f"{error}\n{advice}") from None
+            raise
+
         fields = _fields(grant, names)
+        if workload:
+            self._settings = workload_advice.settings(fields, workload)
         return list(fields), list(fields.values())
+
+    def run(self, parsed_args: argparse.Namespace) -> int:
+        status = super().run(parsed_args)
+
+        # Standard output holds only the chosen format, so that scripts can parse it.
+        if self._settings:
+            self.app.stdout.flush()
+            self.app.stderr.write(f"\n{self._settings}")
+        return status
 
 
 class ListGrants(command.Lister):
@@ -132,6 +182,9 @@ class ListGrants(command.Lister):
     def get_parser(self, prog_name: str) -> argparse.ArgumentParser:
         parser = super().get_parser(prog_name)
         parser.add_argument("--service", metavar="<service>", help="Only grants to this service (display name or ID)")
+        parser.add_argument(
+            "--workload", metavar="<name>", help="Only grants to this workload of the current project, or of --project"
+        )
         parser.add_argument("--project", metavar="<project-id>", help="Only grants on this project")
         parser.add_argument("--grantor", metavar="<user-id>", help="Only grants from this user")
         parser.add_argument("--domain", metavar="<domain-id>", help="Only grants from users of this domain")
@@ -146,17 +199,27 @@ class ListGrants(command.Lister):
 
     def take_action(self, parsed_args: argparse.Namespace) -> Table:
         client = _client(self.app)
+        project_id = parsed_args.project
+        if parsed_args.workload and project_id is None:
+            project_id = client.session.get_project_id()
+
         grants = client.grants(
             grantee_client_id=parsed_args.service and _find_service(client, parsed_args.service),
-            project_id=parsed_args.project,
+            workload=parsed_args.workload,
+            project_id=project_id,
             grantor_user_id=parsed_args.grantor,
             domain_id=parsed_args.domain,
             enabled=parsed_args.enabled,
             role="grantee" if parsed_args.received else None,
         )
+
         columns = ["ID", "Grantee", "Project ID", "Roles", "Enabled", "Expires At"]
         if parsed_args.long:
             columns += ["Grantor User ID", "Description", "Disabled Reason", "Last Redeemed At", "Paused Reason"]
+            columns += ["Grantee Type", "Issuer", "Subject"]
+        elif parsed_args.workload:
+            columns += ["Grantor User ID", "Paused Reason", "Issuer", "Subject"]
+
         names = _service_names(client)
         return _table(columns, (_fields(grant, names) for grant in grants))
 
@@ -180,19 +243,79 @@ class DeleteGrant(command.Command):
 
     def get_parser(self, prog_name: str) -> argparse.ArgumentParser:
         parser = super().get_parser(prog_name)
-        parser.add_argument("grants", metavar="<grant-id>", nargs="+", help="Grants to delete")
+        target = parser.add_mutually_exclusive_group(required=True)
+        target.add_argument("grants", metavar="<grant-id>", nargs="*", default=[], help="Grants to delete")
+        target.add_argument(
+            "--workload",
+            metavar="<name>",
+            help="Delete all grants of this workload. Those of other users need the manager or admin role",
+        )
+        parser.add_argument(
+            "--project", metavar="<project-id>", help="The workload's project (default: the current project)"
+        )
         return parser
 
     def take_action(self, parsed_args: argparse.Namespace) -> None:
+        if parsed_args.workload is not None:
+            self._delete_workload(parsed_args.workload, parsed_args.project)
+        elif parsed_args.project is not None:
+            raise CommandError("--project: applies only to a workload. Use --workload, or leave it out.")
+        else:
+            self._delete_grants(parsed_args.grants)
+
+    def _delete_workload(self, name: str, project_id: str | None) -> None:
+        client = _client(self.app)
+        if project_id is None:
+            project_id = client.session.get_project_id()
+        if not project_id:
+            raise CommandError("--workload: a name applies within one project. Set --project.")
+
+        try:
+            client.delete_workload(Workload(project_id, name))
+        except NotFound:
+            raise CommandError(
+                f"--workload: you can see no grant of '{name}' on project {project_id}."
+                " See 'openstack service grant list'."
+            ) from None
+        except Forbidden as error:
+            raise CommandError(
+                f"{error}\nNothing was deleted. Delete your own grants by ID, or ask a manager of the project."
+            ) from None
+
+    def _delete_grants(self, grant_ids: list[str]) -> None:
+        client = _client(self.app)
         failures = []
-        for grant_id in parsed_args.grants:
+        workloads = set()
+
+        for grant_id in grant_ids:
             try:
-                _client(self.app).delete_grant(grant_id)
+                is_for_workload = grant_id.startswith(_WORKLOAD_GRANT_PREFIX)
+                workload = Workload.of(client.get_grant(grant_id)) if is_for_workload else None
+                client.delete_grant(grant_id)
             except ClientException as error:
                 failures.append(f"{grant_id}: {error}")
+            else:
+                if workload:
+                    workloads.add(workload)
+
+        for workload in sorted(workloads):
+            self._report_remaining(workload)
+
         if failures:
-            summary = f"Failed to delete {len(failures)} of {len(parsed_args.grants)} grants."
+            summary = f"Failed to delete {len(failures)} of {len(grant_ids)} grants."
             raise CommandError("\n".join([summary, *failures]))
+
+    def _report_remaining(self, workload: Workload) -> None:
+        client = _client(self.app)
+        try:
+            grants = client.enabled_grants(workload)
+            in_project = client.session.get_project_id() == workload.project_id
+            sees_all = in_project and "member" in map(str.lower, client.own_roles().values())
+        except ClientException as error:
+            self.app.stderr.write(f"The workload {workload.name} may have other grants. Listing them failed: {error}\n")
+            return
+
+        self.app.stdout.write(workload_advice.remaining_grants(workload, grants, sees_all=sees_all))
 
 
 class RevokeOperations(command.Command):
