@@ -12,6 +12,7 @@ from aiohttp.test_utils import RawTestServer
 from playwright.async_api import expect
 from tests.delegation.harness import RecordingProxy
 from tests.delegation.horizon.panel import PATH, Panel, horizon_with_panel
+from tests.delegation.workloads import harness as workloads
 from tests.real.chromium import chromium, profile
 from tests.real.horizon import LOCK
 from tests.real.keystone import PASSWORD
@@ -111,6 +112,21 @@ async def test_the_status_explains_why_a_grant_does_not_work(service, cloud, log
     assert rows[used["id"]]["Service"] == "heat"
     assert rows[used["id"]]["Last Used"] != "Never"
     assert "lost these roles" in rows[lost["id"]]["Status"]
+
+
+@pytest.mark.acceptance
+@pytest.mark.parametrize("lock", [LOCK], ids=["newest"])
+async def test_a_member_sees_the_workload_grants_of_the_project(start, cloud, log_in):
+    grantor = cloud.user("member")
+    member = cloud.user("member", project_id=grantor.project_id)
+    # Horizon calls another node on the same store, on which workloads are turned off.
+    node = await start(workloads=workloads.CEILING)
+    grant = await workloads.grant(node, grantor, workloads.Issuer().grantee())
+
+    row = (await (await log_in(member)).rows())[grant["id"]]
+
+    assert (row["Service"], row["Acts For"]) == ("Workload csi", grantor.name)
+    assert row["Status"] == "Paused: grants to workloads are turned off"
 
 
 @on_releases()

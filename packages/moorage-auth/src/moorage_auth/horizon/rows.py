@@ -28,6 +28,8 @@ _PAUSED: Final = {
     "service_grants_off": _("Paused: the service may not use grants"),
     "cross_domain_off": _("Paused: the service no longer serves this domain"),
     "role_above_ceiling": _("Paused: the service may hold none of these roles"),
+    "workloads_off": _("Paused: grants to workloads are turned off"),
+    "issuer_not_accepted": _("Paused: the cloud no longer accepts this issuer or its keys"),
 }
 
 
@@ -51,6 +53,8 @@ class GrantRow:
         expires_at = parse_datetime(grant["expires_at"] or "")
         if client_id := grantee.get("client_id"):
             service = names.get(client_id) or grant.get("grantee_name") or client_id
+        elif grantee["type"] == "workload":
+            service = _("Workload %s") % grantee["name"]
         else:
             service = _("User %s") % grantee["user_id"]
         return cls(
