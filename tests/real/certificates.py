@@ -10,11 +10,11 @@ from pathlib import Path
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 
-def _pem(key: ec.EllipticCurvePrivateKey) -> bytes:
+def _pem(key: ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey) -> bytes:
     return key.private_bytes(
         serialization.Encoding.PEM, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
@@ -100,9 +100,9 @@ class Authority:
         return certificate_file, key_file
 
 
-def signing_pair(folder: Path, stem: str) -> tuple[Path, Path]:
+def signing_pair(folder: Path, stem: str, algorithm: str = "ES256") -> tuple[Path, Path]:
     """Write a key pair for token signatures (`<stem>.key`, `<stem>.pub`); returns private and public path."""
-    key = ec.generate_private_key(ec.SECP256R1())
+    key = ec.generate_private_key(ec.SECP256R1()) if algorithm == "ES256" else rsa.generate_private_key(65537, 2048)
     private, public = folder / f"{stem}.key", folder / f"{stem}.pub"
     private.write_bytes(_pem(key))
     private.chmod(0o600)

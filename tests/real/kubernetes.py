@@ -24,6 +24,8 @@ BIN = CACHE / f"kubernetes-{VERSION}" / "bin"
 REFERENCE = CACHE / "kubernetes-1.36.3" / "bin"
 """The version that the embedded API server follows. `make record` builds it."""
 USERS = {"admin": ("admin-token", "system:masters"), "alice": ("alice-token", ""), "bob": ("bob-token", "crew")}
+KeyPair = tuple[Path, Path]
+"""The files of a private key and of its public key."""
 
 
 @dataclass(frozen=True)
@@ -87,8 +89,9 @@ ANONYMOUS = {
 }
 
 
-def _apiserver(programs: Path, folder: Path, etcd_url: str, port: int, extra: tuple[str, ...]) -> Command:
-    private, public = signing_pair(folder, "sa")
+def _apiserver(
+    programs: Path, folder: Path, etcd_url: str, port: int, keys: tuple[KeyPair, ...], extra: tuple[str, ...]
+) -> Command:
     tokens = folder / "tokens.csv"
     rows = [f'{token},{user},{user},"{groups}"' for user, (token, groups) in USERS.items()]
     tokens.write_text("\n".join(rows) + "\n")
@@ -97,7 +100,8 @@ def _apiserver(programs: Path, folder: Path, etcd_url: str, port: int, extra: tu
     argv = [
         str(built(programs / "kube-apiserver")),
         *("--etcd-servers", etcd_url, "--service-account-issuer", "https://kubernetes.default.svc"),
-        *("--service-account-key-file", str(public), "--service-account-signing-key-file", str(private)),
+        *("--service-account-signing-key-file", str(keys[0][0])),
+        *(f"--service-account-key-file={public}" for _, public in keys),
         *("--token-auth-file", str(tokens), "--authorization-mode", "RBAC"),
         *("--authentication-config", str(authentication)),
         *("--bind-address", "127.0.0.1", "--secure-port", str(port), "--cert-dir", str(folder / "certificates")),
@@ -108,11 +112,11 @@ def _apiserver(programs: Path, folder: Path, etcd_url: str, port: int, extra: tu
     return Command("kube-apiserver", argv, folder)
 
 
-def _controllers(programs: Path, folder: Path, kubeconfig: Path, port: int, names: str) -> Command:
+def _controllers(programs: Path, folder: Path, kubeconfig: Path, port: int, key: Path, names: str) -> Command:
     argv = [
         str(built(programs / "kube-controller-manager")),
         *("--kubeconfig", str(kubeconfig), "--leader-elect=false", f"--controllers={names}"),
-        *("--service-account-private-key-file", str(folder / "sa.key")),
+        *("--service-account-private-key-file", str(key)),
         *("--root-ca-file", str(folder / "certificates" / "apiserver.crt")),
         *("--bind-address", "127.0.0.1", "--secure-port", str(port)),
     ]
@@ -133,25 +137,27 @@ def kubernetes(
     controllers: str = CONTROLLERS,
     fsync: bool = False,
     programs: Path = BIN,
+    signing_keys: tuple[KeyPair, ...] = (),
 ) -> Iterator[Kubernetes]:
     """Start a new control plane.
 
     `extra` adds kube-apiserver flags, `controllers` lists the controllers to run ("" for none), and `fsync` makes
-    writes durable.
+    writes durable. The server publishes all `signing_keys`, and signs with the first.
     """
     folder.mkdir(parents=True, exist_ok=True)
+    keys = signing_keys or (signing_pair(folder, "sa"),)
     port, manager_port = free_port(), free_port()
     url, token = f"https://127.0.0.1:{port}", USERS["admin"][0]
     kubeconfig = write_kubeconfig(folder / "admin.kubeconfig", url, token)
     untrusting = Kubernetes(url, token, None, kubeconfig, folder)
     with ExitStack() as stack:
         store = stack.enter_context(etcd(folder, fsync=fsync))
-        command = _apiserver(programs, folder, store.url, port, extra)
+        command = _apiserver(programs, folder, store.url, port, keys, extra)
         ready = lambda: _status(port, "/readyz", token, untrusting.trust) == 200  # noqa: E731
         api = stack.enter_context(running(command, port=port, ready=ready))
         processes: tuple[Process, ...] = (store.process, api)
         if controllers:
-            command = _controllers(programs, folder, kubeconfig, manager_port, controllers)
+            command = _controllers(programs, folder, kubeconfig, manager_port, keys[0][0], controllers)
             processes += (stack.enter_context(running(command, port=manager_port)),)
         yield Kubernetes(url, token, None, kubeconfig, folder, processes)
 
