@@ -8,6 +8,7 @@ Usage: `python3 tools/conformance.py [NAME...]` (default: those that CI needs). 
 
 from __future__ import annotations
 
+import hashlib
 import os
 import shutil
 import subprocess
@@ -99,6 +100,12 @@ def _reference(version: str) -> GoModule:
     return GoModule("kubernetes", version, programs, ldflags=flags)
 
 
+def _own_program(name: str) -> GoModule:
+    """A program whose source is in `tools/<name>`. Its version is a digest, so that an edit rebuilds it."""
+    sources = b"".join((TOOLS / name / file).read_bytes() for file in ("go.mod", "main.go"))
+    return GoModule(name, hashlib.sha256(sources).hexdigest()[:12], {name: "."})
+
+
 SPIRE = {name: f"github.com/spiffe/spire/cmd/{name}" for name in ("spire-server", "spire-agent")}
 SERVERS: dict[str, CondaPackages | GoModule] = {
     "etcd": GoModule("etcd", "3.5.21", {"etcd": "go.etcd.io/etcd/server/v3"}),
@@ -111,8 +118,9 @@ SERVERS: dict[str, CondaPackages | GoModule] = {
     "opa": GoModule("opa", "1.22.3", {"opa": "github.com/open-policy-agent/opa"}, UNOPTIMIZED, cgo=True),
     "reference": _reference("1.36.3"),
     "hydra": GoModule("hydra", "2.3.0", {"hydra": "github.com/ory/hydra/v2"}),
+    "gophercloud": _own_program("gophercloud-client"),
 }
-ON_REQUEST = ("reference", "rabbitmq", "hydra")
+ON_REQUEST = ("reference", "rabbitmq", "hydra", "gophercloud")
 
 
 def main(names: list[str]) -> int:

@@ -1,0 +1,7 @@
+module moorage.internal/tools/gophercloud-client
+
+go 1.26.0
+
+require github.com/gophercloud/gophercloud/v2 v2.16.0
+
+require gopkg.in/yaml.v2 v2.4.0 // indirect
