@@ -13,6 +13,9 @@ from .stacks import wait_for
 
 
 class WholeCloud(Deployment):
+    unused_services: tuple[str, ...] = ()
+    """These are in the catalog, but are not started."""
+
     def __init__(self, folder, cloud, report_progress=lambda _: None):
         super().__init__(folder, cloud, OpenStackClient.install(folder, services.environment()), report_progress)
         self.admin = cloud.user("admin", name="operator")
@@ -27,7 +30,7 @@ class WholeCloud(Deployment):
         ):
             self.report_progress("Start unmodified Nova, Placement, Neutron, Glance, Cinder, Barbican and Heat")
             self._fill_keystone()
-            self.services.start_all()
+            self.services.start_all(without=self.unused_services)
             self._add_shared_resources()
             yield self
 

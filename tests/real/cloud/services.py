@@ -149,9 +149,9 @@ class Services:
         environments.run("mariadb-dump", *options, "--databases", *DATABASES)
         unfinished.rename(dump)
 
-    def start_all(self):
+    def start_all(self, without=()):
         self.start("placement")  # Nova's workers exit without it
-        self.start(*(name for name in (*CATALOG, *WORKERS) if name != "placement"))
+        self.start(*(name for name in (*CATALOG, *WORKERS) if _service_of(name) not in ("placement", *without)))
         self.manage("nova-manage cell_v2 discover_hosts")
 
     def start(self, *programs):

@@ -1,0 +1,135 @@
+"""An unmodified gophercloud program uses Nova, Neutron, Cinder and Glance with a service account's token alone."""
+
+import os
+import signal
+from contextlib import contextmanager
+
+import pytest
+from tests.delegation.cloud import running_cloud
+from tests.delegation.whole_cloud.workloads import AGENT, ClientError, Workload, WorkloadCloud, gophercloud
+from tests.real.certificates import signing_pair
+from tests.real.kubernetes import kubernetes
+from tests.real.process import Command, running
+from tests.real.service_accounts import ServiceAccount
+
+pytestmark = [pytest.mark.acceptance, pytest.mark.timeout(1800)]
+
+PODS = ("first", "second")
+"""The audit log shows which of two tokens a login used, because each is bound to its own pod."""
+
+
+@pytest.fixture(scope="module")
+def whole(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("whole")
+    with running_cloud(folder / "keystone") as keystone, WorkloadCloud(folder, keystone).servers() as cloud:
+        cloud.accept_workloads()
+        yield cloud
+
+
+@pytest.fixture(scope="module")
+def account(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("kubernetes")
+    with kubernetes(folder, controllers="", signing_keys=(signing_pair(folder, "sa", "RS256"),)) as cluster:
+        account = ServiceAccount(cluster)
+        for pod in PODS:
+            account.create_pod(pod)
+        yield account
+
+
+@pytest.fixture
+def workload(whole, account):
+    return Workload(whole, account)
+
+
+def write_token(workload, folder, pod):
+    """Replace the token file atomically, as the kubelet does."""
+    staged = folder / "token.new"
+    staged.write_text(workload.account.token(workload.url, lifetime=3600, pod=pod))
+    return staged.replace(folder / "token")
+
+
+@contextmanager
+def direct(workload, token_file):
+    with gophercloud(workload.variables(token_file.read_text())) as client:
+        yield client
+
+
+@contextmanager
+def inside_agent(workload, token_file):
+    with gophercloud({}, wrapper=(*AGENT, workload.url, "--token-file", token_file, "--")) as client:
+        yield client
+
+
+@contextmanager
+def beside_agent(workload, token_file):
+    clouds_file = token_file.parent / "shared" / "clouds.yaml"
+    argv = [*AGENT, workload.url, "--token-file", str(token_file), "--dir", str(clouds_file.parent)]
+    variables = {"HOME": str(token_file.parent), "OS_CLOUD": "workload", "OS_CLIENT_CONFIG_FILE": str(clouds_file)}
+    with (
+        running(Command("agent", argv, token_file.parent, env={}), ready=clouds_file.exists),
+        gophercloud(variables) as client,
+    ):
+        yield client
+
+
+@contextmanager
+def paused(whole, program):
+    pid = whole.services.processes[program].pid
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+def ports(workload):
+    return workload.whole.call(workload.grantor, "GET", "neutron", "/v2.0/ports")["ports"]
+
+
+@pytest.mark.parametrize(
+    ("start", "later_pod"), [(direct, "first"), (inside_agent, "second"), (beside_agent, "second")]
+)
+def test_one_process_works_across_expiry_until_revocation(whole, workload, tmp_path, start, later_pod):
+    with start(workload, write_token(workload, tmp_path, "first")) as client:
+        port_id = client("create-port", whole.network_id)
+        assert set(workload.login_pods()) == {"first"}
+
+        write_token(workload, tmp_path, "second")
+        earlier_logins = workload.outlive_access_token()
+        server_id = client("create-server", "1", whole.image_id, port_id)
+        assert set(workload.login_pods()[earlier_logins:]) == {later_pod}
+        assert client.settled_status("server", server_id) == "ACTIVE"
+
+        earlier_logins = workload.outlive_access_token()
+        volume_id = client("create-volume", whole.image_id)
+        assert set(workload.login_pods()[earlier_logins:]) == {later_pod}
+        assert client.settled_status("volume", volume_id) == "available"
+
+        client("attach", server_id, volume_id)
+        assert client.settled_status("volume", volume_id) == "in-use"
+
+        workload.revoke()
+        workload.outlive_access_token()
+        for command in (("create-port", whole.network_id), ("server-status", server_id), ("volume-status", volume_id)):
+            with pytest.raises(ClientError, match=r"Unable to re-authenticate.* 401 "):
+                client(*command)
+
+    grantor = workload.grantor
+    server = whole.call(grantor, "GET", "nova", f"/servers/{server_id}")["server"]
+    assert (server["user_id"], server["tenant_id"]) == (grantor.id, grantor.project_id)
+    assert [volume["id"] for volume in server["os-extended-volumes:volumes_attached"]] == [volume_id]
+    assert [(port["id"], port["device_id"]) for port in ports(workload)] == [(port_id, server_id)]
+
+
+def test_a_build_outlasts_the_access_token(whole, workload, tmp_path):
+    """nova-compute passes the expired token on to Neutron, together with its own service token."""
+    with direct(workload, write_token(workload, tmp_path, "first")) as client:
+        port_id = client("create-port", whole.network_id)
+
+        with paused(whole, "nova-compute"):
+            server_id = client("create-server", "1", whole.image_id, port_id)
+            workload.outlive_access_token()
+            assert [port["device_id"] for port in ports(workload)] == [""]
+
+        assert client.settled_status("server", server_id) == "ACTIVE"
+        assert [port["device_id"] for port in ports(workload)] == [server_id]
