@@ -122,10 +122,11 @@ format: .venv/.ready  ## format the code, and apply ruff's safe fixes
 	@.venv/bin/ruff check --quiet --fix-only .
 	@.venv/bin/ruff format --quiet .
 
-dist: .venv/.ready  ## build both wheels and the chart package in dist/ (REGISTRY=HOST/PATH, as for `make images`)
+dist: .venv/.ready  ## build the wheels, the agent's file and the chart package in dist/ (REGISTRY=HOST/PATH, as for `make images`)
 	@$(PY) tools/generate.py --check
 	@rm -f "$(DIST)"/moorage[-_]*.whl "$(DIST)"/moorage-*.tgz
-	@for project in . packages/moorage-auth; do $(UV) build -q --wheel --python $(PY) --out-dir "$(DIST)" $$project; done
+	@for project in . packages/moorage-auth packages/moorage-agent; do $(UV) build -q --wheel --python $(PY) --out-dir "$(DIST)" $$project; done
+	@cp packages/moorage-agent/moorage_agent.py "$(DIST)"
 	@command -v helm >/dev/null || $(PY) tools/conformance.py helm
 	@PATH="$$PATH:$${MOORAGE_CACHE:-$$HOME/.cache/moorage}/helm-3.19.0/bin" $(PY) tools/package_chart.py --registry="$(REGISTRY)" "$(DIST)"
 	@ls "$(DIST)"

@@ -70,6 +70,8 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - delegation/quick-start.md
       - delegation/deployment.md
       - delegation/horizon.md
+      - delegation/clusters.md
+      - delegation/ci.md
       - delegation/helm.md
       - delegation/spire.md
       - delegation/kubernetes.md

@@ -17,7 +17,8 @@ VERSION_COPIES = {
     "packages/moorage-auth/pyproject.toml": r'^(version = ")[^"]+',
     "packages/moorage-agent/moorage_agent.py": r'^(__version__ = ")[^"]+',
     "deploy/Chart.yaml": r"^(version: |appVersion: ).+",
-    "docs/guides/kubernetes.md": r"^(\| `moorage:)[^`]+",
+    "docs/guides/kubernetes.md": r"^(\| `moorage(?:/agent)?:)[^`]+",
+    "docs/delegation/clusters.md": r"(/moorage/agent:)\S+",
 }
 """For each file, a pattern for the version. Its group is the text before the number."""
 

@@ -41,6 +41,9 @@ def images(root: Path = ROOT) -> dict[str, Image]:
     """Return every image by name. References have no registry, and their tags come from the recipes."""
     version = tomllib.loads((root / "pyproject.toml").read_text())["project"]["version"]
     found = {"moorage": Image(f"moorage:{version}", root / "deploy/images/moorage/Containerfile", root)}
+    found["agent"] = Image(
+        f"moorage/agent:{version}", root / "deploy/images/agent/Containerfile", root / "packages/moorage-agent"
+    )
     for name, folder in RECIPES.items():
         recipe = tomllib.loads((root / folder / "image.toml").read_text())
         containerfile = root / "deploy/images" / name / "Containerfile"

@@ -39,6 +39,8 @@ def test_dist_builds_everything_with_one_version(tmp_path):
     assert sorted(path.name for path in tmp_path.glob("[!.]*")) == [
         f"moorage-{__version__}-py3-none-any.whl",
         f"moorage-{__version__}.tgz",
+        f"moorage_agent-{__version__}-py3-none-any.whl",
+        "moorage_agent.py",
         f"moorage_auth-{__version__}-py3-none-any.whl",
     ]
     assert default_image(tmp_path) == f"{REGISTRY}/moorage:{__version__}"
@@ -69,6 +71,7 @@ def test_one_generate_run_spreads_a_new_version(tmp_path):
 
     assert subprocess.run([*generate, "--check"], cwd=tmp_path, env=environment, check=False).returncode == 0
     assert "99.0.0" in (tmp_path / "docs/reference/delegation-openapi.json").read_text()
+    assert '__version__ = "99.0.0"' in (tmp_path / "packages/moorage-agent/moorage_agent.py").read_text()
 
 
 def test_workflow_passes_actionlint():

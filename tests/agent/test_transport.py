@@ -1,0 +1,126 @@
+"""What the agent sends to other servers, and what it accepts from them and from its clients."""
+
+import asyncio
+import re
+import ssl
+from contextlib import asynccontextmanager, suppress
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+from aiohttp import web
+from aiohttp.test_utils import RawTestServer
+from tests.agent.harness import python
+from tests.real.certificates import Authority
+
+
+@asynccontextmanager
+async def recording(tls=None):
+    """Yield a server that records its requests, and responds with `respond()`."""
+    stub = SimpleNamespace(requests=[], respond=lambda: web.json_response({"token": {}}, status=201))
+
+    async def handle(request):
+        stub.requests.append(request.method)
+        return stub.respond()
+
+    server = RawTestServer(handle, host="127.0.0.1")
+    await server.start_server(ssl=tls)
+    try:
+        stub.endpoint = f"{'https' if tls else 'http'}://127.0.0.1:{server.port}"
+        stub.url = f"{stub.endpoint}/v4/workloads/ada/csi"
+        yield stub
+    finally:
+        await server.close()
+
+
+@pytest.fixture
+async def cloud(tmp_path, cluster, token_file):
+    """A stub of the service behind HTTPS, with a private CA."""
+    authority = Authority()
+    tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
+    tls.load_cert_chain(*authority.issue(tmp_path, "server"))
+
+    async with recording(tls) as stub:
+        stub.ca_file = tmp_path / "ca.pem"
+        stub.ca_file.write_bytes(authority.pem)
+        token_file.write_text(cluster.token(stub.url))
+        yield stub
+
+
+async def test_a_private_ca_needs_os_cacert_and_is_passed_to_clients(cloud, run, start_sidecar, token_file):
+    untrusted = await run(cloud.url, "--token-file", token_file, *python(""))
+    assert "set OS_CACERT" in untrusted.log
+    assert cloud.requests == []
+
+    sidecar = await start_sidecar(cloud.url, OS_CACERT=cloud.ca_file)
+    assert (await sidecar.log_in()).status == 201
+
+    copy = sidecar.clouds_file.with_name("workload-ca.pem")
+    assert sidecar.cloud["cacert"] == str(copy)
+    assert copy.read_bytes() == cloud.ca_file.read_bytes()
+
+
+async def test_a_token_for_another_audience_is_never_sent(cloud, start_sidecar, cluster, token_file):
+    sidecar = await start_sidecar(cloud.url, OS_CACERT=cloud.ca_file)
+
+    for audience in (["other"], [cloud.url, "other"], f"{cloud.url}2", None):
+        token_file.write_text(cluster.token(None, aud=audience))
+        assert (await sidecar.log_in()).status == 401
+
+    assert cloud.requests == []
+
+
+async def test_redirects_and_large_responses_are_refused_and_a_rate_limit_is_relayed(cloud, start_sidecar):
+    sidecar = await start_sidecar(cloud.url, OS_CACERT=cloud.ca_file)
+
+    cloud.respond = lambda: web.Response(status=302, headers={"Location": f"{cloud.endpoint}/elsewhere"})
+    assert (await sidecar.log_in()).status == 502
+    assert cloud.requests == ["POST"]
+
+    cloud.respond = lambda: web.Response(status=201, body=b" " * (1024 * 1024 + 1))
+    assert (await sidecar.log_in()).status == 502
+
+    cloud.respond = lambda: web.json_response({}, status=429, headers={"Retry-After": "7"})
+    limited = await sidecar.log_in()
+    assert (limited.status, limited.headers["Retry-After"]) == (429, "7")
+
+
+async def test_a_proxy_gets_only_tunnels(cloud, run, cluster, token_file):
+    async with recording() as proxy, recording() as plain:
+        proxy.respond = lambda: web.Response(status=403)
+        address = proxy.endpoint.replace("//", "//me:hunter2@")
+        variables = {"https_proxy": address, "http_proxy": address, "OS_CACERT": cloud.ca_file}
+
+        blocked = await run(cloud.url, "--token-file", token_file, *python(""), **variables)
+        exempt = await run(cloud.url, "--token-file", token_file, *python(""), **variables, no_proxy="127.0.0.1")
+        token_file.write_text(cluster.token(plain.url))
+        unencrypted = await run(plain.url, "--token-file", token_file, *python(""), **variables)
+
+    assert (blocked.code, exempt.code, unencrypted.code) == (125, 0, 0)
+    assert proxy.requests == ["CONNECT"]
+    assert "hunter2" not in blocked.log
+
+
+async def test_large_requests_and_many_logins_stay_under_30_mib(cloud, start_sidecar):
+    sidecar = await start_sidecar(cloud.url, OS_CACERT=cloud.ca_file)
+
+    async def send(request):
+        reader, writer = await asyncio.open_connection("127.0.0.1", sidecar.port)
+        writer.write(request)
+        with suppress(ConnectionError):
+            try:
+                return await reader.readline()
+            finally:
+                writer.transport.abort()
+        return b""
+
+    assert b" 413 " in await send(b"POST /v3/auth/tokens HTTP/1.1\r\nContent-Length: 70000\r\n\r\n")
+
+    large = b"GET /v3 HTTP/1.1\r\n" + (b"X-Padding: " + b"x" * 60000 + b"\r\n") * 20 + b"\r\n"
+    assert set(await asyncio.gather(*(send(large) for _ in range(20)))) == {b""}
+
+    logins = await asyncio.gather(*(sidecar.log_in() for _ in range(40)))
+    assert {login.status for login in logins} == {201}
+
+    status = await asyncio.to_thread(Path(f"/proc/{sidecar.process.pid}/status").read_text)
+    assert int(re.search(r"VmHWM:\s+(\d+) kB", status)[1]) < 30 * 1024
