@@ -13,7 +13,7 @@ from moorage.app.systems import CONTROLLERS  # noqa: F401  registers their metri
 from moorage.cli import build
 from moorage.delegation import metrics as delegation_metrics
 from moorage.delegation.api.routes import API, MONITORING
-from moorage.delegation.config import Config
+from moorage.delegation.config import section_models
 from moorage.runtime.metrics import Metrics
 
 RELEASES = ("b078949", "1aa9512", "c38b39f")
@@ -58,8 +58,8 @@ def chart_values():
 
 
 def delegation_options():
-    for section, field in Config.model_fields.items():
-        yield from (f"option {section}.{name}" for name in field.annotation.model_fields)
+    for section, model in section_models().items():
+        yield from (f"option {section}.{name}" for name in model.model_fields)
 
 
 def delegation_routes():

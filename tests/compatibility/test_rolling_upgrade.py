@@ -156,9 +156,9 @@ async def test_older_nodes_never_read_a_workloads_grant(nodes, earlier):
     assert (await old.show(granted, token=ALICE.token)).status == 404
     assert (await old.redeem(granted)).error == (400, "invalid_grant")
     assert (await workloads.validate(old, login)).status == 404
-    assert granted["id"] in new.run(earlier, "audit", "--limit=0")
 
     new.switch(earlier)
+    assert granted["id"] in new.run(earlier, "audit", "--limit=0")
     await assert_nodes_agree(nodes, kept, [])
     old.switch(ROOT)
     assert (await workloads.validate(old, login)).status == 200

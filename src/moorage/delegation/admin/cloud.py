@@ -58,7 +58,7 @@ class Cloud:
     ) -> JsonObject:
         """Call the delegation API. `path` are the segments after /v4."""
         base = (self._endpoint or self._catalog_url(SERVICE_TYPE)).rstrip("/").removesuffix("/v4")
-        return self._send(method, f"{base}/v4", path, body, query)
+        return self._send(method, f"{base}/v4", path, body, query, headers={"X-Include-Workloads": "true"})
 
     def collect(self, collection: str, *path: str, query: JsonObject | None = None) -> list[JsonObject]:
         """Read every page of a list."""
@@ -107,10 +107,11 @@ class Cloud:
         path: tuple[str, ...],
         body: JsonObject | None = None,
         query: JsonObject | None = None,
+        headers: dict[str, str] | None = None,
     ) -> JsonObject:
         url = "/".join([base, *map(quoted, path)])
         # A redirect would carry the token to another server.
-        response = self._session.request(url, method, json=body, params=query, redirect=False)
+        response = self._session.request(url, method, json=body, params=query, headers=headers, redirect=False)
         try:
             return {} if response.status_code == 204 else dict(response.json())
         except (TypeError, ValueError):

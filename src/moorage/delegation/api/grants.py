@@ -37,9 +37,17 @@ async def create_grant(ctx: Context, request: web.Request) -> web.Response:
 
 
 async def list_grants(ctx: Context, request: web.Request) -> web.Response:
-    """List the caller's grants and those that the caller administers. Follow `links.next` even after a short page."""
+    """List the caller's grants and those that the caller administers. Follow `links.next` even after a short page.
+
+    Grants to workloads are listed only with the header `X-Include-Workloads: true`, or a filter that selects them.
+    """
     query = read_query(request, GrantQuery)
-    grants, more = await operations.list_grants(ctx, await user_or_service(ctx, request), query)
+    caller = await user_or_service(ctx, request)
+
+    # This is a header because older nodes refuse a query parameter that they do not know.
+    include_workloads = request.headers.get("X-Include-Workloads", "").lower() == "true"
+    grants, more = await operations.list_grants(ctx, caller, query, include_workloads=include_workloads)
+
     views = {view["id"]: view for view in await _views(ctx, request, grants)}
     return page_response(request, query, "service_grants", views, more)
 

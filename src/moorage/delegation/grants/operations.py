@@ -127,15 +127,23 @@ async def _delete(ctx: Context, caller: Caller, grant: Grant, details: JsonObjec
         await ctx.audit.transact(ctx.store, prepare)
 
 
-async def list_grants(ctx: Context, caller: Caller, query: GrantQuery) -> tuple[list[Grant], str | None]:
+async def list_grants(
+    ctx: Context, caller: Caller, query: GrantQuery, *, include_workloads: bool = False
+) -> tuple[list[Grant], str | None]:
     """Return a page in scan order, and the marker from which to continue if there may be more."""
     filters = query.model_dump(include={*_INDEXED_FILTERS, "enabled", "grantee_type", "workload"}, exclude_none=True)
     prefixes = await _listable_indexes(ctx, caller, query, filters)
+
+    # Clients of release 0.3.0 fail on a grantee that they do not know, so a caller must ask for these grants.
+    include_workloads = include_workloads or query.workload is not None or query.grantee_type == "workload"
+
     found: list[Grant] = []
     marker, batch = query.marker or "", max(query.limit + 1, 50)
     for _ in range(0, _MAX_EXAMINED, batch):
         ids = await ctx.grants.ids(prefixes, after=marker, limit=batch, reverse=query.page_reverse)
         for grant in await _filter_as_displayed(ctx, await ctx.grants.get_many(ids), query):
+            if grant.workload and not include_workloads:
+                continue
             if filters.items() <= grant.attributes().items() and await _is_visible(ctx, caller, grant):
                 if len(found) == query.limit:
                     return found, found[-1].id

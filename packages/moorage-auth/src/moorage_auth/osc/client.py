@@ -45,7 +45,7 @@ class Client:
     def grant_page(self, **query: str | None) -> Json:
         """Return one page of grants, with its `links`."""
         parameters = {name: value for name, value in query.items() if value is not None}
-        return dict(self.session.get(f"{self._base}/service-grants", params=parameters).json())
+        return self._page("service-grants", parameters)
 
     def create_grant(self, **fields: object) -> Json:
         body = {"service_grant": {name: value for name, value in fields.items() if value is not None}}
@@ -71,10 +71,14 @@ class Client:
     def _grant_url(self, grant_id: str) -> str:
         return f"{self._base}/service-grants/{quote(grant_id, safe='')}"
 
+    def _page(self, collection: str, query: Json) -> Json:
+        headers = {"X-Include-Workloads": "true"}
+        return dict(self.session.get(f"{self._base}/{collection}", params=query, headers=headers).json())
+
     def _list(self, collection: str, filters: Json) -> Iterator[Json]:
         query = {name: value for name, value in filters.items() if value is not None}
         while True:
-            page = self.session.get(f"{self._base}/{collection}", params=query).json()
+            page = self._page(collection, query)
             yield from page[collection.replace("-", "_")]
             if not (link := page["links"].get("next")):
                 return
