@@ -548,7 +548,11 @@ def run_with_signals(command: list[str], environment: dict[str, str]) -> int:
     child = subprocess.Popen(command, env=environment, close_fds=False)  # noqa: S603 (the user's own command)
     for pending in early:
         child.send_signal(pending)
-    return child.wait()
+
+    # Handlers run only in this thread, and a signal that the server's thread receives would not end a blocking wait.
+    while child.poll() is None:
+        time.sleep(0.05)
+    return child.returncode
 
 
 def is_in_foreground() -> bool:

@@ -1,12 +1,12 @@
 """The agent around a command, with a token file or GitHub's token request."""
 
+import asyncio
 import fcntl
 import json
 import os
 import signal
 import subprocess
 import termios
-from asyncio import create_subprocess_exec
 from pathlib import Path
 
 import pytest
@@ -81,10 +81,22 @@ async def test_signals_reach_the_command_which_can_still_log_in(start, url, toke
     assert (result.code, result.output) == (3, "ada\n")
 
 
+async def test_a_signal_that_another_thread_receives_is_passed_on(start, url, token_file):
+    """The kernel chooses another thread for the second of two quick signals. So does `kill` with a thread's ID."""
+    process = await start(url, "--token-file", token_file, *python(CLIENT + REPORT_SIGNALS))
+    assert await process.stdout.readline() == b"ready\n"
+    [thread] = {int(name) for name in os.listdir(f"/proc/{process.pid}/task")} - {process.pid}
+
+    os.kill(thread, signal.SIGHUP)
+
+    async with asyncio.timeout(30):
+        assert await process.stdout.readline() == b"SIGHUP\n"
+
+
 async def test_an_interrupt_is_not_repeated_on_a_terminal(url, token_file):
     """Ctrl-C reaches the command by itself. The test signals only the agent, so that a repetition is visible."""
     controller, terminal = os.openpty()
-    process = await create_subprocess_exec(
+    process = await asyncio.create_subprocess_exec(
         *(*COMMAND, url, "--token-file", token_file, *python(CLIENT + REPORT_SIGNALS)),
         stdin=terminal,
         stdout=subprocess.PIPE,
