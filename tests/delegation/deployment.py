@@ -27,6 +27,7 @@ class Deployment:
     """`say` receives each step and command."""
 
     init_options = "--dev"
+    spiffe_note = "with a local CA in place of SPIRE"
     delegation_launcher: tuple[str, ...] = ()
     glance_conf = ""
 
@@ -95,7 +96,7 @@ class Deployment:
 
     def deploy_delegation(self) -> None:
         self.add_endpoint(self.cloud.create("service", type="delegation"), f"http://{self.public_address}")
-        self.report_progress("Start the delegation service with a local CA in place of SPIRE")
+        self.report_progress(f"Start the delegation service {self.spiffe_note}")
         (self.folder / "password").write_text(PASSWORD)
         self.run(
             f"moorage delegation init delegation {self.init_options} --auth-url {self.cloud.url} "

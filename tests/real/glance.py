@@ -75,10 +75,10 @@ class OpenStackClient:
 
 
 @contextmanager
-def glance(folder: Path, authtoken: Mapping[str, object], conf: str = "") -> Iterator[str]:
+def glance(folder: Path, authtoken: Mapping[str, object], conf: str = "", **variables: str) -> Iterator[str]:
     """Serve Glance with its stock pipeline and these `[keystone_authtoken]` options, and yield its URL.
 
-    `conf` adds lines to glance-api.conf, including section headers.
+    `conf` adds lines to glance-api.conf, including section headers. `variables` are added to the environment.
     """
     venv, port = environment(), free_port()
     folder.mkdir(parents=True, exist_ok=True)
@@ -86,6 +86,6 @@ def glance(folder: Path, authtoken: Mapping[str, object], conf: str = "") -> Ite
     options = "".join(f"{name} = {value}\n" for name, value in authtoken.items())
     (folder / "glance-api.conf").write_text((DATABASE + CONF).format(folder=folder, venv=venv) + options + conf)
     argv = [str(venv / "bin" / "gunicorn"), "--bind", f"127.0.0.1:{port}", "--preload", "glance.wsgi.api:application"]
-    env = {"PATH": os.defpath, "HOME": str(folder), "OS_GLANCE_CONFIG_DIR": str(folder)}
+    env = {"PATH": os.defpath, "HOME": str(folder), "OS_GLANCE_CONFIG_DIR": str(folder), **variables}
     with running(Command("glance", argv, folder, env, signal.SIGINT), port=port, limit=180):
         yield f"http://127.0.0.1:{port}"
