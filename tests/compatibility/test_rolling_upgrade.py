@@ -168,6 +168,7 @@ async def test_older_nodes_never_read_a_workloads_grant(nodes, earlier):
 async def test_an_older_restore_does_not_revive_a_workloads_grant(nodes, earlier, tmp_path):
     first, second = nodes
     cluster = workloads.Issuer()
+    await second.grant(ALICE)  # release 0.2.0 starts its audit log only with an event, and a restore needs that log
     second.process.close()
     first.switch(ROOT)
     revoked = await workloads.grant(first, ALICE, cluster.grantee())
