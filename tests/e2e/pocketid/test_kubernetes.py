@@ -20,7 +20,7 @@ from tests.real.process import Command, Process
 from .deployment import RESYNC, connect, pocketid
 from .stages import Open, Restart, full_lifecycle, namespace_deletion
 
-pytestmark = [pytest.mark.conformance, pytest.mark.e2e, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.conformance, pytest.mark.e2e, pytest.mark.acceptance, pytest.mark.timeout(900)]
 
 
 @dataclass
