@@ -16,6 +16,8 @@ not_in_nav: /adr/0*.md
 nav:  # tools/mkdocs_hooks.py adds the section Examples
   - Overview: index.md
   - Get started:
+      - guides/install.md
+      - concepts.md
       - guides/demo.md
       - guides/one-machine.md
       - guides/kubernetes.md
@@ -83,17 +85,19 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - delegation/glance.md
       - delegation/compatibility.md
       - delegation/storage.md
-      - delegation/rotate-and-upgrade.md
+      - delegation/rotate-secrets.md
       - delegation/security.md
       - delegation/api.md
   - Operate:
       - guides/not-ready.md
       - guides/operations.md
       - guides/backup.md
+      - guides/upgrade.md
       - guides/pods.md
       - guides/other-operators.md
       - guides/target-clusters.md
   - Reference:
+      - supported.md
       - reference/commands.md
       - reference/helm-values.md
       - reference/keystone.md

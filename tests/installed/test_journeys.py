@@ -8,8 +8,9 @@ from tests.docs.commands import ONE_MACHINE, blocks
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
-START, STOP = blocks("README.md", "Run your own", "text")
-UP, LOGIN = START.splitlines()[0], START[START.index("curl ") :]
+START, STOP = blocks("README.md", "Run your own", "shell")
+UP = START[: START.index("\nexport ")]
+LOGIN = START[START.index("curl ") :]
 
 
 def user_of(output):

@@ -69,7 +69,7 @@ def test_curl_redeems_with_both_kinds_of_svid(cloud, tmp_path):
             # The test has only one Unix user, so it tells the workloads apart by their executables.
             "DELEGATION_SELECTOR": f"unix:path:{Path(sys.executable).resolve()}",
             "HEAT_SELECTOR": f"unix:path:{BIN.resolve()}/spire-agent",
-            "MAGNUM_SELECTOR": f"unix:path:{BIN.resolve()}/spire-agent",
+            "REPORTS_SELECTOR": f"unix:path:{BIN.resolve()}/spire-agent",
             "KEYSTONE_URL": cloud.url,
             "KEYSTONE_USER": account.name,
             "PUBLIC_PORT": str(free_port()),
@@ -88,5 +88,5 @@ def test_curl_redeems_with_both_kinds_of_svid(cloud, tmp_path):
                 tokens.append(json.loads(jws.extract_compact(json.loads(output)["access_token"].encode()).payload))
 
         assert [token["sub"] for token in tokens] == [cloud.alice.id] * 2
-        assert [token["act"]["sub"] for token in tokens] == [spiffe_id("heat"), spiffe_id("magnum")]
+        assert [token["act"]["sub"] for token in tokens] == [spiffe_id("heat"), spiffe_id("reports")]
         assert json.loads(shell.run(steps[-1][0]))["error"] == "invalid_client"
