@@ -50,7 +50,7 @@ class Panel:
         )
 
     async def messages(self, level):
-        """`level` is `success` or `danger`."""
+        """`level` is `success`, `info`, `warning` or `danger`."""
         return " ".join(await self.page.locator(f".alert-{level}").all_text_contents())
 
     async def filter(self, field, text):
@@ -73,6 +73,12 @@ class Panel:
     @property
     def submit_button(self):
         return self.page.locator(".modal input[type=submit]")
+
+    async def controls(self, grant_id):
+        """The numbers of Revoke buttons and of checkboxes in a grant's row."""
+        row = self.page.locator(f'tr[data-object-id="{grant_id}"]')
+        buttons = await row.get_by_role("button", name="Revoke Grant").count()
+        return buttons, await row.locator("input[type=checkbox]").count()
 
     async def revoke(self, grant_id):
         """Return the text of the confirmation."""

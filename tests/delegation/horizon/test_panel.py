@@ -19,8 +19,8 @@ from tests.real.keystone import PASSWORD
 
 pytestmark = pytest.mark.e2e
 OLDEST = LOCK.with_name("horizon-oldest.txt")
-MARKUP = "<b>bold</b> &amp; {$ 6*7 $}"
-AS_TEXT = "<b>bold</b> &amp; {% 6*7 %}"
+MARKUP = "<b>bold</b> &amp; {$ 6+7 $}"
+AS_TEXT = "<b>bold</b> &amp; {% 6+7 %}"
 """Horizon replaces the delimiters of AngularJS expressions."""
 PAGE_SIZE = 5
 SETTINGS = """\
@@ -114,19 +114,60 @@ async def test_the_status_explains_why_a_grant_does_not_work(service, cloud, log
     assert "lost these roles" in rows[lost["id"]]["Status"]
 
 
-@pytest.mark.acceptance
-@pytest.mark.parametrize("lock", [LOCK], ids=["newest"])
-async def test_a_member_sees_the_workload_grants_of_the_project(start, cloud, log_in):
+@on_releases()
+async def test_members_see_all_workload_grants_and_revoke_their_own(start, cloud, log_in):
     grantor = cloud.user("member")
     member = cloud.user("member", project_id=grantor.project_id)
+    manager = cloud.user("manager", project_id=grantor.project_id)
     # Horizon calls another node on the same store, on which workloads are turned off.
     node = await start(workloads=workloads.CEILING)
-    grant = await workloads.grant(node, grantor, workloads.Issuer().grantee())
+    grantee = workloads.Issuer(subject=MARKUP).grantee()
+    other = (await workloads.grant(node, grantor, grantee))["id"]
+    own = (await workloads.grant(node, member, grantee))["id"]
 
-    row = (await (await log_in(member)).rows())[grant["id"]]
+    panel = await log_in(member)
 
+    row = (await panel.rows())[other]
+    assert row["Description and ID"] == f"{other}\nIssuer: {workloads.CLUSTER}\nSubject: {AS_TEXT}"
     assert (row["Service"], row["Acts For"]) == ("Workload csi", grantor.name)
     assert row["Status"] == "Paused: grants to workloads are turned off"
+    assert await panel.controls(other) == (0, 0)
+    assert await panel.controls(own) == (1, 1)
+    table = await panel.page.locator("table").bounding_box()
+    assert table["x"] + table["width"] <= 1280
+
+    await panel.revoke(own)
+    assert f"remain: {other} from {grantor.name} (Paused" in await panel.messages("warning")
+    assert own not in await panel.messages("warning")
+
+    panel = await log_in(manager)
+    await panel.revoke(other)
+    assert "No grant of the workload csi remains" in await panel.messages("info")
+    assert await node.ctx.grants.get_many([own, other]) == []
+
+
+@on_releases()
+async def test_a_partial_view_never_reports_that_a_workload_has_no_grant(start, cloud, api, log_in):
+    async def fail_the_next_list():
+        api.respond("/v4/service-grants", 503, {})
+        return web.Response(status=204)
+
+    grantor = cloud.user("member")
+    former_member = cloud.user("member", "reader", project_id=grantor.project_id)
+    node = await start(workloads=workloads.CEILING)
+    grantee = workloads.Issuer().grantee()
+    await workloads.grant(node, grantor, grantee)
+    shared = (await workloads.grant(node, former_member, grantee))["id"]
+    single = (await workloads.grant(node, former_member, grantee | {"name": "deploy"}))["id"]
+    former_member.unassign("member")
+    panel = await log_in(former_member)
+
+    await panel.revoke(shared)
+    assert "csi may have grants from other users" in await panel.messages("warning")
+
+    api.hooks[single] = fail_the_next_list
+    await panel.revoke(single)
+    assert "deploy may have other grants" in await panel.messages("warning")
 
 
 @on_releases()

@@ -18,10 +18,11 @@ from keystoneauth1.session import Session
 from keystoneauth1.token_endpoint import Token
 from openstack_dashboard.api.base import url_for
 
-from moorage_auth.osc.client import Client
+from moorage_auth.osc.client import Client, Workload
+from moorage_auth.transport import Json
 
 _TIMEOUT: Final = 15
-_DOMAIN_ROLES: Final = frozenset({"admin", "manager"})
+_ADMIN_ROLES: Final = frozenset({"admin", "manager"})
 _FIELD_LABELS: Final = {
     "expires_at": gettext_lazy("Expiration Date"),
     "grantee_client_id": gettext_lazy("Service"),
@@ -49,7 +50,29 @@ def endpoint(request: HttpRequest) -> str:
 def domain_token(request: HttpRequest) -> str:
     """Return the domain-scoped token that Horizon obtained at login, or "" unless the user administers the domain."""
     access = request.session.get("domain_token")
-    return str(access.auth_token) if access and _DOMAIN_ROLES & {name.lower() for name in access.role_names} else ""
+    return str(access.auth_token) if access and _ADMIN_ROLES & {name.lower() for name in access.role_names} else ""
+
+
+def may_revoke(request: HttpRequest, grant: Json) -> bool:
+    """Whether the default policy lets the session's token delete a grant that it can see. The service decides."""
+    if request.user.id in (grant["grantor_user_id"], grant["grantee"].get("user_id")):
+        return True
+    if request.user.system_scoped:
+        return "admin" in _roles(request)
+
+    # Members see each other's grants to workloads. Other grants are visible only to users who may delete them.
+    return Workload.of(grant) is None or bool(_ADMIN_ROLES & _roles(request))
+
+
+def sees_all_grants(request: HttpRequest, workload: Workload) -> bool:
+    """Whether the default policy shows every grant of the workload to the session's token."""
+    if request.user.system_scoped:
+        return bool({"admin", "reader"} & _roles(request))
+    return request.user.project_id == workload.project_id and bool({"member", *_ADMIN_ROLES} & _roles(request))
+
+
+def _roles(request: HttpRequest) -> set[str]:
+    return {role["name"].lower() for role in request.user.roles}
 
 
 @contextmanager

@@ -11,6 +11,7 @@ from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 from django.utils.translation import gettext_lazy as _
 
+from moorage_auth.osc.client import Workload
 from moorage_auth.transport import Json
 
 _DISABLED: Final = {
@@ -45,9 +46,13 @@ class GrantRow:
     last_used_at: datetime | None
     status: str
     created_at: datetime | None = None
+    workload: Workload | None = None
+    issuer: str | None = None
+    subject: str | None = None
+    revocable: bool = True
 
     @classmethod
-    def of(cls, grant: Json, names: Mapping[str, str]) -> GrantRow:
+    def of(cls, grant: Json, names: Mapping[str, str], *, revocable: bool = True) -> GrantRow:
         """`names` has the names that the session knows, which are more current than those in the grant."""
         grantee, project = grant["grantee"], grant["target"]["project_id"]
         expires_at = parse_datetime(grant["expires_at"] or "")
@@ -68,6 +73,10 @@ class GrantRow:
             last_used_at=parse_datetime(grant["last_redeemed_at"] or ""),
             status=_status(grant, expires_at),
             created_at=parse_datetime(grant["created_at"]),
+            workload=Workload.of(grant),
+            issuer=grantee.get("issuer"),
+            subject=grantee.get("subject"),
+            revocable=revocable,
         )
 
     @property

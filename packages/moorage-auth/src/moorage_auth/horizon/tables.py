@@ -5,12 +5,14 @@ from __future__ import annotations
 from datetime import datetime
 from urllib.parse import quote_plus
 
-from django.http import HttpRequest
+from django.http import HttpRequest, HttpResponse
 from django.utils import timezone
-from django.utils.html import format_html
+from django.utils.html import format_html, format_html_join
 from django.utils.translation import gettext_lazy as _
 from django.utils.translation import ngettext_lazy
 from horizon import messages, tables
+
+from moorage_auth.osc.client import Workload
 
 from . import api
 from .rows import GrantRow
@@ -77,6 +79,17 @@ class RevokeGrant(tables.DeleteAction):
     def action_past(count: int) -> object:
         return ngettext_lazy("Revoked Grant", "Revoked Grants", count)
 
+    def allowed(self, _request: HttpRequest, row: GrantRow | None) -> bool:
+        return row is None or row.revocable
+
+    def handle(self, table: GrantsTable, request: HttpRequest, obj_ids: list[str]) -> HttpResponse:
+        response = super().handle(table, request, obj_ids)
+
+        selected = [row for row in table.data if row.id in obj_ids]
+        for workload in sorted({row.workload for row in selected if row.workload}):
+            _report_remaining(request, workload, for_domain=table.for_domain)
+        return response
+
     def delete(self, request: HttpRequest, grant_id: str) -> None:
         try:
             with api.client(request, for_domain=self.table.for_domain) as delegation:
@@ -89,6 +102,27 @@ class RevokeGrant(tables.DeleteAction):
         return str(request.path)  # the first page, because the current one may now be empty
 
 
+def _report_remaining(request: HttpRequest, workload: Workload, *, for_domain: bool) -> None:
+    """A workload keeps its access until its last grant is revoked."""
+    values = {"name": workload.name}
+    try:
+        with api.client(request, for_domain=for_domain) as delegation:
+            rows = [GrantRow.of(grant, {}) for grant in delegation.enabled_grants(workload)]
+    except api.RequestFailed as error:
+        values["error"] = str(error)
+        messages.warning(request, _("The workload %(name)s may have other grants. %(error)s") % values)
+        return
+
+    if rows:
+        values["grants"] = ", ".join(_("%(id)s from %(user)s (%(status)s)") % vars(row) for row in rows)
+        messages.warning(request, _("These grants of the workload %(name)s remain: %(grants)s") % values)
+    elif not for_domain and api.sees_all_grants(request, workload):
+        messages.info(request, _("No grant of the workload %(name)s remains, so it can no longer log in.") % values)
+    else:
+        text = _("The workload %(name)s may have grants from other users. Members of its project can see them.")
+        messages.warning(request, text % values)
+
+
 def _time(moment: datetime | None) -> str:
     if moment is None:
         return str(_("Never"))
@@ -97,7 +131,15 @@ def _time(moment: datetime | None) -> str:
 
 
 def _description_and_id(row: GrantRow) -> str:
-    return str(format_html('{}<div class="grant-id">{}</div>', row.description or "", row.id))
+    """A workload's issuer and subject follow the ID, because only this column is wide enough for them."""
+    identity = [(_("Issuer"), row.issuer), (_("Subject"), row.subject)] if row.workload else []
+    lines = format_html_join("", '<div class="grant-identity">{}: {}</div>', identity)
+    return str(format_html('{}<div class="grant-id">{}</div>{}', row.description or "", row.id, lines))
+
+
+class SelectableRow(tables.Row):
+    def can_be_selected(self, row: GrantRow) -> bool:
+        return row.revocable
 
 
 class GrantsTable(tables.DataTable):
@@ -132,6 +174,7 @@ class GrantsTable(tables.DataTable):
         name = "grants"
         verbose_name = _("Service Grants")
         table_actions = (FilterGrants, CreateGrant, EndOperations, ShowDomainGrants, RevokeGrant)
+        row_class = SelectableRow
         row_actions = (RevokeGrant,)
 
 

@@ -35,7 +35,10 @@ class GrantsView(tables.DataTableView):
                 page = delegation.grant_page(**self._query())
                 names |= api.service_names(delegation)
                 table.previous, table.following = (_marker(page["links"][name]) for name in ("previous", "next"))
-                return [GrantRow.of(grant, names) for grant in page["service_grants"]]
+                return [
+                    GrantRow.of(grant, names, revocable=table.for_domain or api.may_revoke(self.request, grant))
+                    for grant in page["service_grants"]
+                ]
         except api.RequestFailed as error:
             messages.error(self.request, str(error))
             table.failed = True
