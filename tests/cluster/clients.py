@@ -11,11 +11,11 @@ ADMIN_PROJECT = {"project": {"name": "admin", "domain": {"id": "default"}}}
 SYSTEM_SCOPE = {"system": {"all": True}}
 
 
-def call(method, url, token="", **options):
+def call(method, url, token="", client=requests, **options):
     """Send a request on a new connection, and assert that it succeeds."""
     headers = {"X-Auth-Token": token} if token else {}
     try:
-        response = requests.request(method, url, headers=headers | options.pop("headers", {}), timeout=60, **options)
+        response = client.request(method, url, headers=headers | options.pop("headers", {}), timeout=60, **options)
     except requests.RequestException as error:
         raise AssertionError(f"{method} {url}: {error}") from None
     assert response.ok, f"{method} {url}: {response.status_code} {response.text[:500]}"

@@ -3,6 +3,7 @@
 import pytest
 from tests.cluster.clients import Keystone
 from tests.cluster.cluster import Cluster
+from tests.cluster.delegation import Delegation
 from tests.real.directory import slapd
 
 ORDER = (
@@ -13,6 +14,7 @@ ORDER = (
     "pocketid",
     "cinder",
     "delegation",
+    "agent",
     "causes",
     "uninstall",
 )
@@ -62,3 +64,8 @@ def keystone(cluster, operator, directory):
     cluster.follow("3. Deploy a Keystone", LDAP_URL=directory.url)
     cluster.wait("openstack", "keystoneidentitybackend/planetexpress")
     return Keystone(cluster.url("openstack", "keystone", 5000))
+
+
+@pytest.fixture(scope="module")
+def delegation(cluster, keystone, tmp_path_factory):
+    return Delegation.prepare(cluster, keystone, tmp_path_factory.mktemp("delegation"))

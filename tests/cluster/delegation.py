@@ -1,5 +1,6 @@
 """Set up and call the delegation service that the chart runs."""
 
+import json
 import shutil
 from dataclasses import dataclass
 from pathlib import Path
@@ -27,6 +28,12 @@ class _ServiceName(requests.adapters.HTTPAdapter):
         super().init_poolmanager(*args, assert_hostname=HOST, **kwargs)
 
 
+def _session():
+    session = requests.Session()
+    session.mount("https://", _ServiceName())
+    return session
+
+
 @dataclass
 class Delegation:
     """The service as seen by Keystone's administrator, who grants, and by Heat, which redeems."""
@@ -37,6 +44,7 @@ class Delegation:
     """The contents of the service's Secret."""
     ca_file: str
     heat: tuple
+    public_scheme: str = "http"
 
     @classmethod
     def prepare(cls, cluster, keystone, folder):
@@ -69,15 +77,25 @@ class Delegation:
     def grant(self, client):
         token, login = self.keystone.login(scope=ADMIN_PROJECT)
         wanted = {"grantee_client_id": client, "project_id": login["project"]["id"], "roles": [{"name": "member"}]}
-        return call("POST", self._grants(), token, json={"service_grant": wanted}).json()["service_grant"]["id"]
+        return self._call("POST", "", token, json={"service_grant": wanted}).json()["service_grant"]["id"]
+
+    def grant_to_service_account(self, namespace, name):
+        """Grant to a workload of the same name, with this cluster's issuer and keys, and return the grant."""
+        discovery = json.loads(self.cluster.kubectl("get", "--raw", "/.well-known/openid-configuration"))
+        keys = json.loads(self.cluster.kubectl("get", "--raw", "/openid/v1/jwks"))["keys"]
+        subject = f"system:serviceaccount:{namespace}:{name}"
+        workload = {"name": name, "issuer": discovery["issuer"], "subject": subject, "keys": keys}
+
+        token, login = self.keystone.login(scope=ADMIN_PROJECT)
+        wanted = {"grantee_workload": workload, "project_id": login["project"]["id"], "roles": [{"name": "member"}]}
+        return self._call("POST", "", token, json={"service_grant": wanted}).json()["service_grant"]
 
     def revoke(self, grant):
-        call("DELETE", f"{self._grants()}/{grant}", self.keystone.login(scope=ADMIN_PROJECT)[0])
+        self._call("DELETE", f"/{grant}", self.keystone.login(scope=ADMIN_PROJECT)[0])
 
     def redeem(self, ip, grant):
         form = {"grant_type": "urn:openstack:params:oauth:grant-type:service-grant", "grant_id": grant}
-        with requests.Session() as session:
-            session.mount("https://", _ServiceName())
+        with _session() as session:
             url = f"{address(ip, 8444, 'https')}/v4/oauth2/default/token"
             try:
                 return session.post(url, data=form, cert=self.heat, verify=self.ca_file, timeout=60).json()
@@ -89,8 +107,10 @@ class Delegation:
         program = ("/opt/moorage/bin/moorage", "delegation")
         return self.cluster.kubectl("--namespace", SYSTEM, "exec", pod["metadata"]["name"], "--", *program, *words)
 
-    def _grants(self):
-        return f"{address(self.service_ip, 8443)}/v4/service-grants"
+    def _call(self, method, path, token, **options):
+        url = f"{address(self.service_ip, 8443, self.public_scheme)}/v4/service-grants{path}"
+        with _session() as session:
+            return call(method, url, token, client=session, verify=self.ca_file, **options)
 
 
 def _create_account(keystone):

@@ -6,16 +6,11 @@ import pytest
 import yaml
 from tests.cluster.clients import continuously
 from tests.cluster.cluster import SYSTEM
-from tests.cluster.delegation import GUIDE, SPIFFE_FILES, WORKLOAD, Delegation
+from tests.cluster.delegation import GUIDE, SPIFFE_FILES, WORKLOAD
 from tests.docs.commands import ROOT
 from tests.real.certificates import Authority
 from tests.real.etcd import Tls, etcd
 from tests.real.process import Command, running
-
-
-@pytest.fixture(scope="module")
-def delegation(cluster, keystone, tmp_path_factory):
-    return Delegation.prepare(cluster, keystone, tmp_path_factory.mktemp("delegation"))
 
 
 @pytest.fixture(scope="module")
