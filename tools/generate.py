@@ -19,6 +19,8 @@ VERSION_COPIES = {
     "deploy/Chart.yaml": r"^(version: |appVersion: ).+",
     "docs/guides/kubernetes.md": r"^(\| `moorage(?:/agent)?:)[^`]+",
     "docs/delegation/clusters.md": r"(/moorage/agent:)\S+",
+    "examples/workloads/cinder-csi-patch.yaml": r"(/moorage/agent:)\S+",
+    "examples/workloads/cloud-controller-values.yaml": r"(/moorage/agent:)\S+",
 }
 """For each file, a pattern for the version. Its group is the text before the number."""
 
