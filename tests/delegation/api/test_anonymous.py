@@ -2,13 +2,15 @@
 
 import asyncio
 import contextlib
-from unittest.mock import Mock
+from unittest.mock import Mock, patch
 
 import pytest
 from tests.delegation.harness import running_service
 from tests.delegation.static_keystone import STATIC_CLOUD, StaticKeystone, static_user
+from tests.delegation.workloads import harness as workloads
 from tests.waiting import until
 
+from moorage.delegation.api import anonymous
 from moorage.delegation.api.anonymous import AnonymousLimits
 
 GRANTS = "/v4/service-grants"
@@ -51,6 +53,34 @@ async def test_junk_tokens_get_two_keystone_calls_and_delay_no_known_caller(tmp_
         assert keystone.junk_calls == 2
         keystone.release.set()
         assert {response.status for response in await flood} == {401}
+
+
+async def test_forged_workload_logins_are_paced_and_valid_ones_are_not(tmp_path):
+    alice = static_user("alice")
+    cluster = workloads.Issuer()
+    forger = workloads.Issuer(kid=cluster.kid)
+
+    async with started(tmp_path, workloads=workloads.CEILING) as (service, _):
+        await workloads.grant(service, alice, cluster.grantee())
+
+        with patch.object(AnonymousLimits, "workload_refused", autospec=True) as refused:
+            assert (await workloads.log_in(service, alice.project_id, cluster)).status == 201
+            assert refused.call_count == 0
+            assert (await workloads.log_in(service, alice.project_id, forger)).status == 401
+            assert refused.call_count == 1
+
+
+async def test_a_workload_login_that_waits_too_long_is_asked_to_retry(tmp_path, monkeypatch):
+    monkeypatch.setattr(anonymous, "_WORKLOAD_PAUSE", 2)
+    alice = static_user("alice")
+    cluster = workloads.Issuer()
+
+    async with started(tmp_path, workloads=workloads.CEILING, keystone={"timeout": 0.2}) as (service, _):
+        await workloads.grant(service, alice, cluster.grantee())
+        assert (await workloads.log_in(service, alice.project_id, workloads.Issuer())).status == 401
+
+        assert (await workloads.log_in(service, alice.project_id, cluster)).status == 429
+        assert (await workloads.log_in(service, alice.project_id, cluster)).status == 201
 
 
 async def test_a_caller_that_gets_no_slot_is_asked_to_retry(tmp_path):

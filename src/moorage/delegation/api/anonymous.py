@@ -22,6 +22,8 @@ _REMEMBER_SECONDS: Final = 600
 _PAUSE_FACTOR: Final = 4
 """After a refusal, a slot stays unused for this many times the call's duration, so junk gets a fifth of its capacity."""
 _MAX_PAUSE: Final = 2.0
+_WORKLOAD_PAUSE: Final = 0.02
+"""Seconds by which a refused workload login delays the next one. That is several times the cost of the worst forgery."""
 
 
 @dataclass(slots=True)
@@ -37,6 +39,8 @@ class AnonymousLimits:
     def __init__(self, keystone_calls: int, timeout: float) -> None:
         self._slots, self._timeout = asyncio.Semaphore(keystone_calls), timeout
         self._turn = asyncio.Lock()
+        self._workload_turn = asyncio.Lock()
+        self._workload_pause = 0.0
         self._valid_until: OrderedDict[bytes, float] = OrderedDict()
         self._credited: WeakSet[asyncio.BaseProtocol] = WeakSet()
 
@@ -67,6 +71,22 @@ class AnonymousLimits:
             async with self._turn:
                 await asyncio.sleep(0)
 
+    async def wait_for_workload_login(self) -> None:
+        """Serve the pauses of earlier refusals. Raise a 429 error if that takes too long.
+
+        A forged token never reaches Keystone, so `keystone_call` does not limit the signature checks that it causes.
+        """
+        try:
+            async with asyncio.timeout(self._timeout), self._workload_turn:
+                pause = self._workload_pause
+                self._workload_pause = 0.0
+                await asyncio.sleep(pause)
+        except TimeoutError:
+            raise _too_many_requests() from None
+
+    def workload_refused(self) -> None:
+        self._workload_pause = min(self._workload_pause + _WORKLOAD_PAUSE, _MAX_PAUSE)
+
     @asynccontextmanager
     async def keystone_call(self, token: str) -> AsyncIterator[Attempt]:
         """Hold a slot for a call on behalf of the token's holder. Raise a 429 error if none becomes free in time."""
@@ -87,12 +107,15 @@ class AnonymousLimits:
             async with asyncio.timeout(self._timeout):
                 await self._slots.acquire()
         except TimeoutError:
-            message = "too many requests without a valid token; retry later"
-            raise ApiError(429, "rate_limited", message, retry_after=1) from None
+            raise _too_many_requests() from None
         if self.knows(token):
             self._slots.release()
             return False
         return True
+
+
+def _too_many_requests() -> ApiError:
+    return ApiError(429, "rate_limited", "too many requests without a valid token; retry later", retry_after=1)
 
 
 def _digest(token: str) -> bytes:

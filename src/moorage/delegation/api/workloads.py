@@ -42,18 +42,23 @@ def is_workload_login(body: Any, content: bytes) -> bool:
 
 async def log_in(ctx: Context, request: web.Request, body: Any) -> IssuedToken:
     """Issue a token for a login that `is_workload_login` has recognized."""
+    limits = anonymous_limits(request)
     workload = None
     try:
+        if limits:
+            await limits.wait_for_workload_login()
         workload, secret = _read_login(body)
         token = await login.log_in(ctx, workload, secret)
     except ApiError as error:
         metrics.WORKLOAD_LOGINS.labels(error.code).inc()
         if error.status == 401:
             _log_refusal(ctx, workload, error)
+            if limits:
+                limits.workload_refused()
         raise
 
     metrics.WORKLOAD_LOGINS.labels("ok").inc()
-    if limits := anonymous_limits(request):
+    if limits:
         limits.credit(request.protocol)
     return token
 
