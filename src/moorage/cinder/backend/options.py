@@ -18,7 +18,7 @@ _EVERY_TYPE: Final = {
     "backend_host": _IDENTITY,
     "cluster": "would enable active/active operation, which is not supported",
 }
-_DENIED: Final[dict[BackendType, dict[str, str]]] = {
+DENIED: Final[dict[BackendType, dict[str, str]]] = {
     "NFS": {
         **_EVERY_TYPE,
         "nfs_shares_config": "is set by spec.nfs.server and spec.nfs.path",
@@ -50,5 +50,5 @@ def denial(backend_type: BackendType, key: str) -> str | None:
     """Return why an option is refused, in any letter case, or None if it is allowed."""
     name = key.lower()
     if backend_type == "NFS" and name.startswith("nas_"):
-        return _DENIED["NFS"].get(name, "configures another way to reach the export; use spec.nfs")
-    return _DENIED[backend_type].get(name)
+        return DENIED["NFS"].get(name, "configures another way to reach the export; use spec.nfs")
+    return DENIED[backend_type].get(name)

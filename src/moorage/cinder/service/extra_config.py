@@ -21,7 +21,7 @@ _SECTION: Final = re.compile(r"[A-Za-z0-9_.-]+")
 _CREDENTIAL: Final = re.compile(r"(.*_)?(password|secret|secret_key|transport_url|connection)")
 _USE_SERVICE_USER: Final = "is a secret; use spec.serviceUser.secretRef"
 _NO_CAPABILITIES: Final = "must stay empty, because the pods have no capabilities to keep"
-_DENIED: Final = {
+DENIED: Final = {
     ("default", "transport_url"): "is a secret; use spec.messaging",
     ("default", "enabled_backends"): "is set for each volume pod; attach a CinderBackend instead",
     ("default", "cluster"): "would enable active/active operation, which is not supported",
@@ -40,7 +40,7 @@ def denial(section: str, key: str) -> str | None:
     # Every backend inherits [backend_defaults], which would bypass the rules for extraOptions.
     if section.lower() == "backend_defaults" and (why := options.denial("NFS", key) or options.denial("RBD", key)):
         return f"in a CinderBackend, this option {why}"
-    return _DENIED.get((section.lower(), key.lower()))
+    return DENIED.get((section.lower(), key.lower()))
 
 
 def check(cinder: Cinder, old: JsonObject | None = None) -> Iterator[Finding]:
