@@ -4,8 +4,10 @@ theme:
   name: material
   font: false  # the site loads nothing from other hosts
   features: [content.code.copy, navigation.footer, search.highlight]
+extra_css: [style.css]
 markdown_extensions:
   - sane_lists
+  - pymdownx.highlight: {pygments_lang_class: true}
   - pymdownx.superfences
   - toc: {permalink: true, toc_depth: 3}
 validation:
@@ -21,30 +23,23 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/demo.md
       - guides/one-machine.md
       - guides/kubernetes.md
-      - guides/gitops.md
       - guides/everyday-commands.md
-      - guides/check-manifests.md
-      - guides/risky-edits.md
-      - guides/extra-options.md
+      - supported.md
   - Existing clouds:
       - guides/audit.md
-      - guides/preview.md
       - guides/existing-cloud.md
       - guides/existing-federation.md
       - guides/export.md
+      - guides/import-keystone.md
       - guides/keystone-existing-database.md
+      - guides/switch-operators.md
   - Keystone:
       - guides/keystone.md
       - guides/ldap.md
       - guides/active-directory.md
-      - guides/ldap-change.md
-      - guides/ldap-detach.md
       - guides/oidc.md
       - guides/saml.md
       - guides/horizon.md
-      - guides/providers.md
-      - guides/import-keystone.md
-      - guides/keystone-switch.md
       - guides/keystone-maintenance.md
       - guides/cannot-log-in.md
   - Cinder:
@@ -52,72 +47,85 @@ nav:  # tools/mkdocs_hooks.py adds the section Examples
       - guides/cinder-rbd.md
       - guides/cinder-nfs.md
       - guides/cinder-backups.md
-      - guides/cinder-move.md
       - guides/cinder-neighbours.md
-      - guides/cinder-broker.md
-      - guides/cinder-rotate-key.md
-      - guides/cinder-detach.md
+      - guides/cinder-maintenance.md
       - guides/cinder-troubleshooting.md
   - Pocket-ID:
       - guides/pocketid-client.md
       - guides/pocketid-rotation.md
-      - guides/pocketid-machine-tokens.md
       - guides/pocketid-instance.md
       - guides/pocketid-adopt.md
-      - guides/pocketid-switch.md
-      - guides/pocketid-versions.md
       - guides/pocketid-keystone.md
-      - guides/pocketid-not-ready.md
   - Service delegation:
-      - delegation/quick-start.md
-      - delegation/deployment.md
-      - delegation/horizon.md
-      - delegation/clusters.md
-      - delegation/ci.md
-      - delegation/helm.md
-      - delegation/spire.md
-      - delegation/kubernetes.md
-      - delegation/integrate-a-service.md
-      - delegation/migrate-from-trusts.md
-      - delegation/heat.md
-      - delegation/aodh.md
-      - delegation/mistral.md
-      - delegation/glance.md
-      - delegation/compatibility.md
-      - delegation/storage.md
-      - delegation/rotate-secrets.md
-      - delegation/security.md
-      - delegation/api.md
+      - Try:
+          - delegation/quick-start.md
+      - Deploy:
+          - delegation/deployment.md
+          - delegation/helm.md
+          - delegation/spire.md
+          - delegation/horizon.md
+          - delegation/integrate-a-service.md
+      - Clusters and CI jobs:
+          - delegation/clusters.md
+          - delegation/ci.md
+      - Migrate:
+          - delegation/migrate-from-trusts.md
+          - delegation/heat.md
+          - delegation/aodh-mistral.md
+          - delegation/glance.md
+      - Operate:
+          - delegation/storage.md
+          - delegation/audit-log.md
+          - delegation/rotate-secrets.md
   - Operate:
       - guides/not-ready.md
       - guides/operations.md
       - guides/backup.md
       - guides/upgrade.md
-      - guides/pods.md
-      - guides/other-operators.md
+      - guides/gitops.md
       - guides/target-clusters.md
   - Reference:
-      - supported.md
       - reference/commands.md
       - reference/helm-values.md
-      - reference/keystone.md
-      - keystone-objects.md
-      - reference/externalkeystone.md
-      - reference/keystoneidentitybackend.md
-      - reference/cinder.md
-      - reference/cinderbackend.md
-      - reference/cinderbackupbackend.md
-      - reference/pocketidinstance.md
-      - reference/pocketidoidcclient.md
-      - reference/pocketiduser.md
-      - reference/pocketidusergroup.md
-      - reference/pocketidapi.md
-      - reference/delegatableservice.md
-      - reference/delegation-configuration.md
-      - reference/delegation-endpoints.md
-      - reference/metrics.md
-      - reference/one-machine.md
-      - reference/node-events.md
+      - Resources:
+          - reference/keystone.md
+          - reference/externalkeystone.md
+          - reference/keystoneidentitybackend.md
+          - reference/cinder.md
+          - reference/cinderbackend.md
+          - reference/cinderbackupbackend.md
+          - reference/pocketidinstance.md
+          - reference/pocketidoidcclient.md
+          - reference/pocketiduser.md
+          - reference/pocketidusergroup.md
+          - reference/pocketidapi.md
+          - reference/delegatableservice.md
+      - Settings:
+          - reference/risky-edits.md
+          - reference/extra-options.md
+          - reference/reserved-options.md
+          - reference/pods.md
+          - reference/other-operators.md
+          - reference/manifests.md
+      - Systems:
+          - reference/ldap.md
+          - reference/providers.md
+          - reference/cinder-operations.md
+          - reference/pocketid.md
+          - reference/audit.md
+          - reference/export.md
+          - reference/switch-operators.md
+      - Delegation:
+          - delegation/security.md
+          - delegation/api.md
+          - delegation/compatibility.md
+          - reference/delegation-configuration.md
+          - reference/delegation-endpoints.md
+      - Operations:
+          - reference/metrics.md
+          - reference/alerts.md
+          - reference/one-machine.md
+          - reference/node-events.md
   - Project:
       - architecture.md
       - adr/README.md

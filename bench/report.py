@@ -86,7 +86,7 @@ def _manual_page(sections: Sequence[str]) -> str:
     command = " ".join(["python -m bench", *sys.argv[1:]]) if sys.argv[1:] else "make bench"
     return f"""# Benchmarks
 
-Use these figures to size a deployment. For Keystone's and Cinder's own pods, see [Size pods](guides/pods.md).
+Use these figures to size a deployment. For Keystone's and Cinder's own pods, see [Size pods](reference/pods.md).
 
 {"".join(sections)}## Method
 

@@ -58,7 +58,7 @@ operator:
   # Server image for instances without spec.image. A running server keeps its minor version until you set spec.image.
   defaultPocketIdImage: "ghcr.io/pocket-id/pocket-id:v2.19.3-distroless"
 
-# Further environment variables of the operator: RESYNC_INTERVAL, TZ and others (docs/guides/pocketid-client.md, "Operator settings"), SSL_CERT_FILE.
+# Further environment variables of the operator: RESYNC_INTERVAL, TZ and others (docs/reference/pocketid.md, "Operator settings"), SSL_CERT_FILE.
 # Proxies are not used, whatever is set.
 env: []
 

@@ -1,13 +1,17 @@
 """MkDocs hooks that build the site from the pages as they are written for a Git host.
 
 The README becomes the home page, and the other top-level pages join the site, as do the examples and the chart's
-values. Links to other source files, which the site does not contain, become their paths.
+values. The files in DOWNLOADS are copied. Links to other source files, which the site does not contain, become their
+paths.
 """
 
 from __future__ import annotations
 
+import html
+import os
 import posixpath
 import re
+import tomllib
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +26,7 @@ TOP_LEVEL = {
     "SECURITY.md": "security.md",
 }
 """The site's name for each page outside docs/."""
+DOWNLOADS = ("deploy/monitoring/alerts.yaml", "deploy/monitoring/dashboard.json", "deploy/systemd/moorage.service")
 VALUES = "deploy/values.yaml"
 VALUES_PAGE = "reference/helm-values.md"
 EXAMPLES = {f"examples/{folder.name}.md": folder for folder in sorted((ROOT / "examples").iterdir()) if folder.is_dir()}
@@ -34,6 +39,13 @@ _CODE_OR_LINK = re.compile(
 
 
 def on_config(config: Any) -> Any:
+    version = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["version"]
+    config.site_name = f"Moorage {version}"
+
+    # With `repo_url`, the theme would load the repository's statistics from its host.
+    if repository := html.escape(os.environ.get("REPOSITORY_URL", "")):
+        config.copyright = f'Source: <a href="{repository}">{repository}</a>'
+
     section = {"Examples": [{folder.name: name} for name, folder in EXAMPLES.items()]}
     position = next(index for index, entry in enumerate(config.nav) if "Reference" in entry)
     config.nav.insert(position, section)
@@ -43,6 +55,8 @@ def on_config(config: Any) -> Any:
 def on_files(files: Any, config: Any) -> Any:
     for path, name in TOP_LEVEL.items():
         files.append(File.generated(config, name, abs_src_path=str(ROOT / path)))
+    for path in DOWNLOADS:
+        files.append(File.generated(config, path, abs_src_path=str(ROOT / path)))
     for name, folder in EXAMPLES.items():
         files.append(File.generated(config, name, content=_example_page(folder)))
     values = f"# Helm values\n\nThe chart's defaults, from `{VALUES}`.\n\n{_listing(ROOT / VALUES)}"

@@ -1,4 +1,4 @@
-"""Generate the reference pages from the code: kinds, commands, metrics and the delegation service."""
+"""Generate the reference pages from the code: kinds, commands, metrics, options and the delegation service."""
 
 from __future__ import annotations
 
@@ -12,12 +12,14 @@ def pages() -> dict[str, str]:
     """Return the content of each page by file name."""
     import reference_delegation as delegation
     import reference_kinds as kinds
+    import reference_options as options
 
     from moorage.app.systems import KINDS
 
     contents = {f"{kind.kind.lower()}.md": kinds.page(kind) for kind in KINDS}
     contents["commands.md"] = _commands()
     contents["metrics.md"] = _metrics()
+    contents["reserved-options.md"] = options.page()
     contents["delegation-configuration.md"] = delegation.configuration()
     contents["delegation-endpoints.md"] = delegation.endpoints()
     # MkDocs takes a page's title from its heading only if nothing precedes that.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 from moorage.app.explain import type_name
@@ -13,6 +14,8 @@ from moorage.app.systems import SYSTEMS
 from moorage.core.pause import PAUSED
 from moorage.runtime.reconciler import OUTDATED, UNPARSEABLE
 
+NOTES = Path(__file__).with_name("reference_notes")
+"""Handwritten sections that end the page of the same name. Their links are relative to docs/reference."""
 _BOUNDS = {
     "minLength": "minimum length",
     "maxLength": "maximum length",
@@ -43,6 +46,10 @@ def page(kind: Any) -> Iterator[str]:
     yield from _reasons_and_events(system.module(kind.kind, "report"))
     yield "## Printed columns\n"
     yield from (f"- {column.name}: `{column.json_path}`" for column in kind.columns)
+
+    notes = NOTES / f"{kind.kind.lower()}.md"
+    if notes.exists():
+        yield f"\n{notes.read_text()}"
 
 
 def _example(kind: Any) -> str:

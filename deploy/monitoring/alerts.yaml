@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/guides/operations.md explains each alert. Scrape Moorage with `honor_labels: true`.
+# Alert rules for Prometheus. docs/reference/alerts.md explains each alert. Scrape Moorage with `honor_labels: true`.
 #
 # Three patterns recur:
 # - `and on (instance) moorage_operator_info`: other Kubernetes controllers export metrics with the same names.
@@ -14,6 +14,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragenoleader
           summary: The operator has no leader, so nothing is reconciled.
           description: >-
             Running services are unaffected. Check that the operator's pods run and reach the API server, and who
@@ -24,6 +25,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragereconcileerrors
           summary: Reconciles of controller {{ $labels.controller }} are failing.
           description: >-
             They are retried with backoff. Run moorage status -A for the affected resources, and read the leader's
@@ -33,6 +35,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragequeuegrows
           summary: The work queue of controller {{ $labels.name }} has stayed above 20 resources.
           description: >-
             Changes take effect late. Check the reconcile duration and the latency of Keystone and the API server, or
@@ -42,6 +45,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#moorageworkerstuck
           summary: A reconcile of controller {{ $labels.name }} has run for more than five minutes.
           description: Read the leader's log. Restarting the replica is safe.
       - alert: MoorageAPIServerRefuses
@@ -52,6 +56,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#moorageapiserverrefuses
           summary: The operator's requests to the API server fail with {{ $labels.code }}.
           description: >-
             For 401 or 403, apply this version's RBAC rules (moorage crds). Otherwise check the API server and the
@@ -64,6 +69,7 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragewebhookfails
           summary: The admission webhook {{ $labels.webhook }} fails, so resources of its kind cannot be changed.
           description: >-
             Read the leader's log. In an emergency, delete both webhook configurations named moorage, and apply them
@@ -73,6 +79,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragetargetclusterunavailable
           summary: Resources in {{ $labels.namespace }} cannot use target cluster {{ $labels.target_cluster }}.
           description: >-
             Changes and key rotations wait, and the metrics of these resources show their last known state. Run moorage status for the
@@ -82,6 +89,7 @@ groups:
         for: 30m
         labels: {severity: info}
         annotations:
+          runbook_url: docs/reference/alerts.md#moorageeventsdropped
           summary: Events were not written ({{ $labels.cause }}).
           description: >-
             Conditions are unaffected. For the cause refused, apply this version's RBAC rules (moorage crds). For full
@@ -94,6 +102,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#keystonesteprefused
           summary: Step {{ $labels.sub_reconciler }} of a Keystone is refused ({{ $labels.condition_type }}).
           description: >-
             Run moorage status -A. With ForeignObject, rename or delete the object that has the same name. With
@@ -104,6 +113,7 @@ groups:
           or (keystone_operator_db_sync_total{result="failure"} unless keystone_operator_db_sync_total{result="failure"} offset 1h)
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/reference/alerts.md#keystonedbsyncfailed
           summary: The database migration of Keystone {{ $labels.namespace }}/{{ $labels.keystone }} failed.
           description: >-
             Existing pods keep running, and an upgrade waits. The DatabaseReady condition has the Job's last output
@@ -114,6 +124,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#keystonekeysnotrotated
           summary: The {{ $labels.key_type }} keys of Keystone {{ $labels.namespace }}/{{ $labels.keystone }} have missed two weekly rotations.
           description: >-
             Check FernetKeysReady, CredentialKeysReady and suspend. Raise this threshold if rotationSchedule is less
@@ -125,6 +136,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#keystonesamlcertificateends
           summary: >-
             The SAML certificate of Keystone {{ $labels.namespace }}/{{ $labels.keystone }} expires in {{ $value |
             humanizeDuration }}.
@@ -139,6 +151,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#identitybackendnotready
           summary: Identity backend {{ $labels.namespace }}/{{ $labels.backend }} has not been ready for 15 minutes.
           description: Run moorage status -n {{ $labels.namespace }} for the cause, and see docs/guides/not-ready.md.
       - alert: ExternalKeystoneNotReady
@@ -146,6 +159,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#externalkeystonenotready
           summary: ExternalKeystone {{ $labels.namespace }}/{{ $labels.keystone }} has not been ready for 15 minutes.
           description: >-
             Its backends are neither changed nor checked. Run moorage status -n {{ $labels.namespace }} for the cause, and see
@@ -155,6 +169,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#identitybackenddirectoryprobefailing
           summary: The LDAP probe of backend {{ $labels.namespace }}/{{ $labels.backend }} is failing.
           description: >-
             Run moorage status -n {{ $labels.namespace }} for the cause. With reason ChangeHeldBack, Keystone still uses the previous
@@ -164,6 +179,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#identitybackendmetadatastale
           summary: The provider's metadata of backend {{ $labels.namespace }}/{{ $labels.backend }} is {{ $value | humanizeDuration }} old.
           description: >-
             The hourly fetch is failing. Logins use the last good document until the provider changes its signing key
@@ -176,6 +192,7 @@ groups:
         for: 1h
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/reference/alerts.md#identitybackendcertificateends
           summary: >-
             The SAML certificate of backend {{ $labels.namespace }}/{{ $labels.backend }} expires in {{ $value |
             humanizeDuration }}.
@@ -188,6 +205,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#identitybackendaskstoomuch
           summary: Backend {{ $labels.namespace }}/{{ $labels.backend }} keeps writing to Keystone.
           description: >-
             Another operator or script probably changes the same objects. See the backend's events (moorage tree).
@@ -201,6 +219,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/reference/alerts.md#pocketidinstancenotready
           summary: Pocket-ID {{ $labels.namespace }}/{{ $labels.name }} cannot be used by the operator.
           description: >-
             Rotations, repairs and new clients wait. Logins continue while the server runs. Run moorage status -n {{
@@ -212,9 +231,10 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#pocketidresourcenotready
           summary: "{{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} has not been ready for 15 minutes."
           description: >-
-            Run moorage status -n {{ $labels.namespace }} for the cause, and see docs/guides/pocketid-not-ready.md.
+            Run moorage status -n {{ $labels.namespace }} for the cause, and see docs/guides/not-ready.md.
       - alert: PocketIDRequestsFail
         expr: >-
           sum by (operation) (rate(pocketid_operator_pocketid_api_requests_total{result="error"}[10m])) > 0.01
@@ -223,6 +243,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#pocketidrequestsfail
           summary: More than 10% of {{ $labels.operation }} requests to Pocket-ID fail.
           description: >-
             Run moorage status -A for the server's response. 401 means a changed API key, 403 a missing scope, and 429
@@ -233,6 +254,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#pocketidslow
           summary: >-
             More than 5% of {{ $labels.operation }} requests to Pocket-ID take over {{ $value | humanizeDuration }}.
           description: >-
@@ -242,6 +264,7 @@ groups:
         expr: sum by (kind) (increase(pocketid_operator_external_deletions_total[1h])) > 0
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#pocketiddeletedelsewhere
           summary: Declared objects of kind {{ $labels.kind }} were deleted in Pocket-ID.
           description: >-
             They are recreated. A client gets a new secret and, without clientID, a new ID, so its application must
@@ -251,6 +274,7 @@ groups:
         for: 30m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/reference/alerts.md#pocketidrotationfails
           summary: >-
             The secret of client {{ $labels.namespace }}/{{ $labels.name }} cannot be generated or stored ({{
             $labels.trigger }}).
@@ -265,6 +289,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#pocketidrotationoverdue
           summary: The secret of client {{ $labels.namespace }}/{{ $labels.name }} should have been replaced {{ $value | humanizeDuration }} ago.
           description: >-
             See the event RotationDeferred, and check the window and minSpacing. Raise this threshold if windows are
@@ -278,6 +303,7 @@ groups:
           ) > 0
         labels: {severity: info}
         annotations:
+          runbook_url: docs/reference/alerts.md#pocketidrotationwindowmissed
           summary: Client {{ $labels.namespace }}/{{ $labels.name }} missed its rotation window.
           description: >-
             The operator was down, or minSpacing left no time for this client. Lengthen the window, or rotate now
@@ -291,6 +317,7 @@ groups:
           ) > 0
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#pocketidrotationwindowunreadable
           summary: The rotation window of client {{ $labels.namespace }}/{{ $labels.name }} cannot be used, so its secret is never replaced.
           description: Fix spec.clientSecretRotation.window as the Ready condition describes.
       - alert: PocketIDClientSecretsPileUp
@@ -298,6 +325,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#pocketidclientsecretspileup
           summary: Client {{ $labels.namespace }}/{{ $labels.name }} has {{ $value }} of its 20 possible secrets.
           description: >-
             Shorten clientSecretOverlap. With storeClientSecret false, delete old secrets in Pocket-ID yourself.
@@ -306,6 +334,7 @@ groups:
         for: 24h
         labels: {severity: info}
         annotations:
+          runbook_url: docs/reference/alerts.md#pocketidclientcouldrequirepkce
           summary: Client {{ $labels.namespace }}/{{ $labels.name }} uses PKCE, and nothing requires it.
           description: Set spec.pkceEnabled, so that a request without it is refused.
 
@@ -316,6 +345,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragedelegationdependencydown
           summary: Delegation node {{ $labels.instance }} cannot use {{ $labels.dependency }}.
           description: Run `moorage delegation check` on the node.
       - alert: MoorageDelegationManyGrantsPaused
@@ -323,6 +353,7 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragedelegationmanygrantspaused
           summary: A change in Keystone paused many grants.
           description: If it was a mistake, revert it before grace_period ends. `moorage delegation grant list` shows the reasons.
       - alert: MoorageDelegationManyGrantsDisabled
@@ -330,6 +361,7 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragedelegationmanygrantsdisabled
           summary: A change in Keystone disabled many grants permanently.
           description: List them with `moorage delegation grant list --disabled`. Their owners must create new ones.
       - alert: MoorageDelegationAuditEventsLost
@@ -337,6 +369,7 @@ groups:
         for: 0m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragedelegationauditeventslost
           summary: Delegation node {{ $labels.instance }} could not write audit events.
           description: Check the free space and permissions of the audit directory.
       - alert: MoorageDelegationDiskAlmostFull
@@ -344,6 +377,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragedelegationdiskalmostfull
           summary: The {{ $labels.volume }} volume of delegation node {{ $labels.instance }} has less than 15% free.
           description: >-
             The node stops issuing tokens shortly before it is full. Enlarge the volume, or set or lower
@@ -353,6 +387,7 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragedelegationauditcopieslost
           summary: Delegation node {{ $labels.instance }} could not copy audit events to standard output.
           description: Check the log collector. The events are still in the audit directory.
       - alert: MoorageDelegationManyRefusals
@@ -360,6 +395,7 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragedelegationmanyrefusals
           summary: A caller was refused so many changes that not all of them were audited.
           description: Find the caller with `moorage delegation audit --since 1h` on node {{ $labels.instance }}.
       - alert: MoorageDelegationAssertionReplayed
@@ -367,6 +403,7 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragedelegationassertionreplayed
           summary: A JWT-SVID was replayed at delegation node {{ $labels.instance }}.
           description: Check `moorage delegation audit` for a service that reuses its SVIDs, or for a stolen one.
       - alert: MoorageDelegationSlow
@@ -374,6 +411,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#mooragedelegationslow
           summary: More than 5% of token requests take over two seconds.
           description: Check the latency of Keystone, the store and the audit disk.
 
@@ -384,6 +422,7 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/reference/alerts.md#cinderbackenddown
           summary: The volume service of Cinder backend {{ $labels.namespace }}/{{ $labels.backend }} is down.
           description: >-
             Volumes on it cannot be created, attached or deleted. Run moorage status -n {{ $labels.namespace }} for the cause. The
@@ -395,6 +434,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#cinderbackendalmostfull
           summary: Cinder backend {{ $labels.namespace }}/{{ $labels.backend }} has less than 10% of its capacity free.
           description: >-
             Volumes are thin-provisioned, so writes to existing volumes fail when the pool or export is full. Add capacity, or
@@ -404,6 +444,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#cinderbackenddetachstuck
           summary: Cinder backend {{ $labels.namespace }}/{{ $labels.backend }} has been detaching for 15 minutes.
           description: >-
             Run moorage status -n {{ $labels.namespace }} to see what it waits for. If the service-remove Job failed, fix the
@@ -414,6 +455,7 @@ groups:
           or (cinder_operator_db_sync_total{result="failure"} unless cinder_operator_db_sync_total{result="failure"} offset 1h)
         labels: {severity: critical}
         annotations:
+          runbook_url: docs/reference/alerts.md#cinderdbsyncfailed
           summary: The database migration of Cinder {{ $labels.namespace }}/{{ $labels.cinder }} failed.
           description: >-
             Existing pods keep running, and the installation or upgrade waits. The DatabaseReady condition has the Job's last
@@ -423,6 +465,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#cinderdbpurgefailed
           summary: The last database purge of Cinder {{ $labels.namespace }}/{{ $labels.cinder }} failed.
           description: >-
             Rows of deleted resources accumulate. The DBPurgeReady condition has the Job's last output (moorage tree Cinder {{
@@ -432,6 +475,7 @@ groups:
         for: 30m
         labels: {severity: warning}
         annotations:
+          runbook_url: docs/reference/alerts.md#cindersteprefused
           summary: Step {{ $labels.sub_reconciler }} of a Cinder is refused ({{ $labels.condition_type }}).
           description: >-
             Run moorage status -A. With ForeignObject, rename or delete the object that has the same name. With WriteRefused,

@@ -1,4 +1,4 @@
-# Create the Secret delegation-admin first: see docs/delegation/kubernetes.md.
+# Create the Secret delegation-admin first: `moorage init DelegatableService` shows its keys.
 apiVersion: delegation.moorage.internal/v1alpha1
 kind: DelegatableService
 metadata:

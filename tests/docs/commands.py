@@ -1,4 +1,7 @@
-"""Extract commands from Markdown: fenced bash blocks whole and indented blocks line by line, without comments."""
+"""Extract commands from Markdown: fenced bash blocks whole and indented blocks line by line, without comments.
+
+A YAML block whose first line is a file name, as in `# rbd.yaml`, becomes a command that saves it under that name.
+"""
 
 from __future__ import annotations
 
@@ -23,9 +26,7 @@ FEDERATED = (
 POCKETID = (
     "docs/guides/pocketid-adopt.md",
     "docs/guides/pocketid-client.md",
-    "docs/guides/pocketid-not-ready.md",
     "docs/guides/pocketid-rotation.md",
-    "docs/guides/pocketid-machine-tokens.md",
     "examples/pocketid-client/README.md",
     "examples/pocketid-api/README.md",
 )
@@ -41,9 +42,7 @@ CINDER = (
     "docs/guides/cinder-nfs.md",
     "docs/guides/cinder-backups.md",
     "docs/guides/cinder-troubleshooting.md",
-    "docs/guides/cinder-rotate-key.md",
-    "docs/guides/cinder-move.md",
-    "docs/guides/cinder-detach.md",
+    "docs/guides/cinder-maintenance.md",
 )
 """Pages that need a Ceph cluster, in this order: each continues from the one before."""
 KUBERNETES = "docs/guides/kubernetes.md"
@@ -52,12 +51,13 @@ ONE_MACHINE = "docs/guides/one-machine.md"
 """The page whose commands tests/installed runs."""
 PROGRAMS = ("moorage", "kubectl", "make", "export", "KEEP=1")
 _FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+_FILE_NAME = re.compile(r"# ([\w-]+\.yaml)\n")
 
 
 def commands(page: str, heading: str = "") -> list[str]:
     """The commands of a page, or of the section under one heading, in their order."""
     text = _section(page, heading)
-    places = [(match.start(), list(_lines(match[2]))) for match in _FENCE.finditer(text) if match[1] in ("bash", "sh")]
+    places = [(match.start(), _block_commands(match[1], match[2])) for match in _FENCE.finditer(text)]
     plain = _FENCE.sub(lambda match: " " * len(match[0]), text)
     for match in re.finditer(r"^    (\S.*)$", plain, re.MULTILINE):
         if match[1].split()[0] in PROGRAMS:
@@ -68,6 +68,14 @@ def commands(page: str, heading: str = "") -> list[str]:
 def blocks(page: str, heading: str = "", language: str = "bash") -> list[str]:
     """The fenced blocks of a page or a section, exactly as a reader would paste them."""
     return [match[2] for match in _FENCE.finditer(_section(page, heading)) if match[1] == language]
+
+
+def _block_commands(language: str, block: str) -> list[str]:
+    if language in ("bash", "sh"):
+        return list(_lines(block))
+    if language == "yaml" and (name := _FILE_NAME.match(block)):
+        return [f"cat > {name[1]} <<'EOF'\n{block}EOF"]
+    return []
 
 
 def _section(page: str, heading: str) -> str:

@@ -7,17 +7,22 @@ Kubernetes that use it are skipped.
 from __future__ import annotations
 
 import asyncio
+import json
 import os
+import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+import yaml
 from tests.docs.commands import ROOT
 from tests.e2e.one_machine.machine import Machine
 from tests.real.kubectl import MACHINE
+
+from moorage.core.meta import JsonObject
 
 RUN_ELSEWHERE = {
     "make demo": "a machine of its own; its steps are those of tests/e2e/one_machine",
@@ -35,6 +40,10 @@ def copy(folder: Path) -> Path:
     return checkout
 
 
+def _identity(document: JsonObject) -> tuple[str, str]:
+    return document["kind"], document["metadata"]["name"]
+
+
 @dataclass(frozen=True)
 class BareMachine:
     """One-machine mode without a directory or other servers."""
@@ -48,12 +57,16 @@ class BareMachine:
 
 @dataclass
 class Reader:
-    """A shell whose exports persist. `environment` has the variables a page assumes, and `places` maps its addresses."""
+    """A shell whose exports persist. `environment` has the variables a page assumes, and `places` maps its addresses.
+
+    The files that `moorage init` writes are filled in from the folders of the checkout that `examples` names.
+    """
 
     up: Machine | BareMachine
     checkout: Path
     environment: Mapping[str, str] = field(default_factory=dict)
     places: Mapping[str, str] = field(default_factory=dict)
+    examples: Sequence[str] = ()
     has_kubectl: bool = MACHINE.exists()
     exported: list[str] = field(default_factory=list)
 
@@ -64,7 +77,23 @@ class Reader:
         if command.startswith("export "):
             self.exported.append(self._mapped(command))
             return ""
-        return await asyncio.to_thread(self._type, command)
+        output = await asyncio.to_thread(self._type, command)
+        if self.examples and "moorage init" in command:
+            for name in re.findall(r"^wrote (\S+)", output, re.MULTILINE):
+                self._fill_in(self.checkout / name)
+        return output
+
+    def _fill_in(self, starter: Path) -> None:
+        """Replace each resource by the example of the same kind and name, with the Secrets that the example names."""
+        files = [file for folder in self.examples for file in (self.checkout / folder).glob("*.yaml")]
+        examples = {_identity(item): item for file in files for item in yaml.safe_load_all(file.read_text())}
+
+        written = [item for item in yaml.safe_load_all(starter.read_text()) if item["kind"] != "Secret"]
+        resources = [examples[_identity(item)] for item in written]
+
+        text = json.dumps([item.get("spec") for item in resources])
+        secrets = [item for (kind, name), item in examples.items() if kind == "Secret" and f'"{name}"' in text]
+        starter.write_text(yaml.safe_dump_all([*secrets, *resources]))
 
     def _type(self, command: str) -> str:
         script = "; ".join(["set -euo pipefail", *self.exported, self._mapped(command)])

@@ -28,10 +28,8 @@ def test_page_commands_succeed(tmp_path):
         ceph(tmp_path / "ceph") as cluster,
         machine(tmp_path, "--nfs-mount", f"nfs.example.com:/volumes={export}") as up,
     ):
-        for name in ("cinder-backends/rbd.yaml", "cinder-backends/backup-rbd.yaml"):
-            file = checkout / "examples" / name
-            file.write_text(file.read_text().replace("ceph-mon.example.com", cluster.monitor))
-        reader = Reader(up, checkout, {"CEPH_CONF": str(cluster.conf), **openstack.client.variables})
+        variables = {"CEPH_CONF": str(cluster.conf), **openstack.client.variables}
+        reader = Reader(up, checkout, variables, {"ceph-mon.example.com": cluster.monitor}, ["examples/cinder"])
         reader.exported.append(f"export PATH=$PATH:{openstack.client.program.parent}")
         for command in (command for page in CINDER for command in commands(page)):
             if shown := re.match(r"openstack (volume (?:backup )?show \S+)", command):

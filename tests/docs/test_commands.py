@@ -32,9 +32,8 @@ from moorage.core.meta import JsonObject
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
-KEYSTONE_GUIDE, ATTACH, DETACH = FIRST_GUIDES = tuple(
-    f"docs/guides/{name}.md" for name in ("keystone", "ldap", "ldap-detach")
-)
+ATTACH = "docs/guides/ldap.md"
+FIRST_GUIDES = ("docs/guides/keystone.md", ATTACH)
 """A new user's pages. They start on an empty machine, and each continues from the one before."""
 
 

@@ -37,8 +37,9 @@ async def test_page_commands_succeed(page: str, reader: Reader) -> None:
         await reader.run(command)
     async with cloud(reader.up.kubeconfig) as api:
         found = Cloud(api.client, NAMESPACE)
-        await found.client.delete(CLIENT.resource, Key(NAMESPACE, "wiki"))
-        await found.gone(CLIENT.resource, "wiki")
+        if page != DEPLOYED[0]:  # only the example has a client
+            await found.client.delete(CLIENT.resource, Key(NAMESPACE, "wiki"))
+            await found.gone(CLIENT.resource, "wiki")
         await found.client.delete(KIND.resource, Key(NAMESPACE, "main"))
         await found.gone(KIND.resource, "main")
 

@@ -28,7 +28,8 @@ RULES = yaml.safe_load((ROOT / "deploy/monitoring/alerts.yaml").read_text())["gr
 ALERTS = {rule["alert"]: rule for group in RULES for rule in group["rules"]}
 DASHBOARD = json.loads((ROOT / "deploy/monitoring/dashboard.json").read_text())
 PANELS = [panel for panel in DASHBOARD["panels"] if panel["type"] != "row"]
-GUIDE = (ROOT / "docs/guides/operations.md").read_text()
+RUNBOOK = "docs/reference/alerts.md"
+GUIDE = (ROOT / RUNBOOK).read_text()
 METRIC_MODULES = (backends, cinders, external_keystones, keystones, pocketids, clients, KINDS)
 """Imported, so that their metrics are registered."""
 
@@ -97,7 +98,8 @@ def test_every_metric_is_in_a_panel_or_alert() -> None:
 def test_alert_is_complete_and_documented(name: str) -> None:
     rule = ALERTS[name]
     assert rule["labels"]["severity"] in {"critical", "warning", "info"}
-    texts = rule["annotations"]
+    texts = dict(rule["annotations"])
+    assert texts.pop("runbook_url") == f"{RUNBOOK}#{name.lower()}"
     assert set(texts) == {"summary", "description"}
     assert all(text.endswith(".") for text in texts.values())
     used = set(re.findall(r"\$labels\.(\w+)", " ".join(texts.values())))
@@ -105,15 +107,11 @@ def test_alert_is_complete_and_documented(name: str) -> None:
     known = registered()
     left = grouped or [known[metric] for metric in parts(rule["expr"])[0]]
     assert used <= set.union(*left) | (set() if grouped else {"instance"})
-    assert f"| {name} |" in GUIDE
+    assert f"### {name}\n\n**{rule['labels']['severity'].title()}.** " in GUIDE
 
 
 def test_guide_lists_exactly_the_alerts() -> None:
-    assert set(
-        re.findall(
-            r"^\| ((?:Moorage|Cinder|Keystone|ExternalKeystone|IdentityBackend|PocketID)\w+) \|", GUIDE, re.MULTILINE
-        )
-    ) == set(ALERTS)
+    assert set(re.findall(r"^### (.+)", GUIDE, re.MULTILINE)) == set(ALERTS)
 
 
 def test_panels_are_described_and_do_not_overlap() -> None:

@@ -28,7 +28,7 @@ from moorage.pocketid.usergroup import report as groups
 
 pytestmark = [pytest.mark.e2e, pytest.mark.timeout(900)]
 
-ADOPT, CLIENT, NOT_READY, ROTATE, TOKENS = POCKETID[:5]
+ADOPT, CLIENT, ROTATE = POCKETID[:3]
 WRITTEN = "https://id.example.org"
 """The server's address in the pages."""
 
@@ -52,13 +52,15 @@ def reader(fake: Fake, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Rea
             text = file.read_text().replace(WRITTEN, url)
             file.write_text(text.replace("change-me-to-an-api-key-of-your-server", API_KEY))
         (checkout / "key").write_text(API_KEY)
-        yield Reader(BareMachine(kubeconfig.parent), checkout, places={WRITTEN: url})
+        yield Reader(
+            BareMachine(kubeconfig.parent), checkout, places={WRITTEN: url, "<REPLACE with the API key>": API_KEY}
+        )
 
 
 @pytest.mark.parametrize("page", POCKETID)
 async def test_page_commands_succeed(page: str, reader: Reader, fake: Fake) -> None:
     """Afterwards, the server is in the state that the page describes."""
-    if page in (ROTATE, TOKENS):
+    if page == ROTATE:
         for command in commands("examples/pocketid-client/README.md"):
             await reader.run(command)
     before = await credentials(reader, "my-app") if page == ROTATE else {}
@@ -70,6 +72,8 @@ async def test_page_commands_succeed(page: str, reader: Reader, fake: Fake) -> N
         assert [f"{entry.method} {entry.path}" for entry in fake.journal.writes()] == []
         assert fake.authenticates("wiki", pocketid_harness.WIKI_SECRET)
     if page == CLIENT:
+        assert ("POST", "/api/oidc/token", 200) in [(item.method, item.path, item.status) for item in fake.journal]
+        assert any("wiki.example.com/scim/v2" in repr(provider) for provider in fake.store.providers.values())
         poll(
             lambda: all(item.settings["name"] != "my-app" for item in fake.store.clients.values()),
             what="gone",
@@ -77,8 +81,6 @@ async def test_page_commands_succeed(page: str, reader: Reader, fake: Fake) -> N
         )
     if page == ROTATE:
         assert before["client_secret"] != (await changed(reader, before))["client_secret"]
-    if page == TOKENS:
-        assert ("POST", "/api/oidc/token", 200) in [(item.method, item.path, item.status) for item in fake.journal]
 
 
 async def credentials(reader: Reader, name: str) -> dict[str, str]:
@@ -98,7 +100,7 @@ async def changed(reader: Reader, before: dict[str, str]) -> dict[str, str]:
 
 def test_guide_explains_every_reason() -> None:
     """Reasons for deployed instances are in their own guide."""
-    page = (ROOT / NOT_READY).read_text()
+    page = (ROOT / "docs/guides/not-ready.md").read_text().split("\n## Pocket-ID\n")[1].split("\n## ")[0]
     reasons = {reason for report in (clients, groups, apis, users) for reason in report.REASONS["Ready"]}
     lines = {
         word
@@ -109,9 +111,9 @@ def test_guide_explains_every_reason() -> None:
     assert reasons - {"Reconciled"} <= lines
 
 
-def test_guide_names_every_environment_variable() -> None:
+def test_reference_names_every_environment_variable() -> None:
     read = (ROOT / "src/moorage/pocketid/settings.py").read_text()
     names = {line.split('found.get("')[1].split('"')[0] for line in read.splitlines() if 'found.get("' in line}
-    page = (ROOT / CLIENT).read_text()
+    page = (ROOT / "docs/reference/pocketid.md").read_text()
     assert len(names) > 4
     assert [name for name in names if f"`{name}`" not in page] == []

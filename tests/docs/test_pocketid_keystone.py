@@ -82,7 +82,7 @@ def reader(servers: Servers, tmp_path_factory: pytest.TempPathFactory) -> Reader
     bundle = {"ca.crt": servers.machine.authority.pem.decode()}
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": meta, "stringData": bundle}
     (checkout / EXAMPLE / "15-authority.yaml").write_text(yaml.safe_dump(secret))
-    return Reader(servers.machine.up, checkout)
+    return Reader(servers.machine.up, checkout, places={WRITTEN: servers.issuer}, examples=[EXAMPLE])
 
 
 def _address(servers: Servers, name: str) -> str:

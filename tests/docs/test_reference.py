@@ -14,7 +14,11 @@ import pytest
 import yaml
 
 from moorage.app.systems import CONTROLLERS, KINDS
+from moorage.cinder.backend.options import denial as cinder_denial
 from moorage.cli import build
+from moorage.keystone.backend.ldap.options import KNOWN as LDAP_OPTIONS
+from moorage.keystone.backend.ldap.variant import denial as ldap_denial
+from moorage.pocketid.oidcclient.credentials.rotation import Deferral
 from moorage.runtime.metrics import Metrics
 
 ROOT = Path(__file__).parents[2]
@@ -39,7 +43,8 @@ def page(name: str) -> str:
 
 
 def everything() -> str:
-    return "\n".join(path.read_text() for path in (ROOT / "docs" / "reference").glob("*.md"))
+    """The pages that list reasons. Other pages only mention some."""
+    return "\n".join(page(name) for name in ("node-events.md", *(f"{kind.kind.lower()}.md" for kind in KINDS)))
 
 
 def _fields(node: dict[str, Any], path: str) -> Iterator[str]:
@@ -113,6 +118,23 @@ def test_every_declared_reason_is_listed(kind: Any) -> None:
     text = page(f"{kind.kind.lower()}.md")
     words = [*report.REASONS, *(reason for reasons in report.REASONS.values() for reason in reasons), *report.EVENTS]
     assert [word for word in words if word not in text] == []
+
+
+def test_every_reserved_option_is_listed() -> None:
+    """Ask admission's own functions about every LDAP option, and about a sample of Cinder's."""
+    refused = {name for name in LDAP_OPTIONS if ldap_denial(name, read_only=True)}
+    for name in ("cluster", "backend_host", "nas_host", "nfs_mount_options", "rbd_pool", "rbd_keyring_conf"):
+        assert cinder_denial("NFS", name) or cinder_denial("RBD", name)
+        refused.add(name)
+
+    text = page("reserved-options.md")
+    assert len(refused) > 20
+    assert [name for name in refused if f"| `{name}` |" not in text] == []
+
+
+def test_every_deferral_reason_is_explained() -> None:
+    text = page("pocketid.md")
+    assert [reason for reason in Deferral if f"| `{reason}` |" not in text] == []
 
 
 def test_every_command_and_option_is_described() -> None:

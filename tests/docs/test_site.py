@@ -10,13 +10,18 @@ from tests.real.chromium import chromium, profile
 from tests.real.ports import free_port
 from tests.real.process import Command, running
 
+from moorage import __version__
+
 pytestmark = pytest.mark.e2e
+
+REPOSITORY = "https://git.example.org/moorage"
 
 
 @pytest.fixture(scope="module")
 def site(tmp_path_factory):
     folder, port = tmp_path_factory.mktemp("docs"), free_port()
-    built = subprocess.run(["make", "docs", f"SITE={folder / 'site'}"], cwd=ROOT, capture_output=True, text=True)
+    make = ["make", "docs", f"SITE={folder / 'site'}", f"REPOSITORY_URL={REPOSITORY}"]
+    built = subprocess.run(make, cwd=ROOT, capture_output=True, text=True)
     assert built.returncode == 0, built.stderr
     argv = [sys.executable, "-m", "http.server", "--bind", "127.0.0.1", "--directory", "site", str(port)]
     with running(Command("site", argv, folder), port=port):
@@ -38,6 +43,23 @@ async def test_links_search_and_diagram_work(site):
         assert "Rotate a client's secret" in await page.locator("h1").inner_text()
 
     assert [url for url in requested if not url.startswith((site, "data:", "blob:"))] == []
+
+
+async def test_front_page_fits_and_monitoring_files_download(site):
+    async with chromium() as browser, profile(browser) as page:
+        await page.set_viewport_size({"width": 1366, "height": 768})
+        await page.goto(site)
+
+        assert __version__ in await page.locator(".md-header__title").inner_text()
+        assert await page.locator(f"footer a[href='{REPOSITORY}']").count() == 1
+        too_wide = "blocks => blocks.filter(code => code.scrollWidth > code.clientWidth).map(code => code.innerText)"
+        assert await page.locator("article pre > code").evaluate_all(too_wide) == []
+
+        await page.goto(f"{site}guides/operations/")
+        for name in ("alerts.yaml", "dashboard.json"):
+            url = await page.get_by_role("link", name=name).evaluate("link => link.href")
+            text = await page.evaluate("url => fetch(url).then(response => response.text())", url)
+            assert text == (ROOT / "deploy/monitoring" / name).read_text()
 
 
 async def test_menu_leads_to_the_reference_examples_and_values(site):

@@ -1,4 +1,4 @@
-"""Both delegation demos, each followed by the commands of the quick start."""
+"""Both delegation demos, each followed by the commands of its guide."""
 
 import os
 import re
@@ -14,24 +14,23 @@ from tests.real.process import Command, running
 @pytest.mark.e2e
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize(
-    ("arguments", "heading", "expected"),
+    ("arguments", "page", "heading", "expected"),
     [
         pytest.param(
             ["-m", "moorage.cli", "demo", "delegation", "--keep"],
+            "quick-start.md",
             "Run the demo\n",
             ("enabled", "access_token", "invalid_grant"),
             id="installed",
             marks=pytest.mark.acceptance,
         ),
         pytest.param(
-            [str(ROOT / "tools/demo_glance.py")], "Run the demo with Glance\n", ("Heat", "from-heat"), id="glance"
+            [str(ROOT / "tools/demo_glance.py")], "glance.md", "Try it in a demo\n", ("Heat", "from-heat"), id="glance"
         ),
     ],
 )
-def test_demo_and_quick_start(arguments, heading, expected, tmp_path):
-    demo_section, steps, *_ = (
-        (ROOT / "docs/delegation/quick-start.md").read_text().split(f"## {heading}")[1].split("\n## ")
-    )
+def test_demo_and_quick_start(arguments, page, heading, expected, tmp_path):
+    demo_section, steps, *_ = (ROOT / "docs/delegation" / page).read_text().split(f"## {heading}")[1].split("\n## ")
     with running(Command("demo", [sys.executable, *arguments], tmp_path, os.environ | {"KEEP": "1"})) as demo:
         demo.stop_limit = 120
         demo.wait_until(lambda: "Ctrl-C" in demo.tail(1), limit=800)

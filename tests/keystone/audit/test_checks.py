@@ -136,7 +136,7 @@ def test_identity_section_is_judged():
 
 
 def test_guide_and_command_list_every_kind():
-    guide = (Path(__file__).parents[3] / "docs/guides/audit.md").read_text()
+    guide = (Path(__file__).parents[3] / "docs/reference/audit.md").read_text()
     assert [id for id, kind in KINDS.items() if f"| `{id}` | {kind.severity} |" not in guide] == []
     (option,) = (option for option in command.params if option.name == "fail_on")
     assert option.type.choices == (*SEVERITIES, "never")

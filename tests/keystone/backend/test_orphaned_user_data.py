@@ -140,4 +140,4 @@ async def test_purged_ids_of_a_retained_domain_are_regenerated_unchanged(harness
 
 @pytest.mark.parametrize("sentence", ["keystone-manage mapping_purge --domain-name", "role assignments on projects of"])
 def test_guide_describes_the_orphaned_data(sentence: str) -> None:
-    assert sentence in (ROOT / "docs/guides/ldap-detach.md").read_text()
+    assert sentence in (ROOT / "docs/reference/ldap.md").read_text()
