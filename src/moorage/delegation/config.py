@@ -249,7 +249,7 @@ class WorkloadIssuer(Section):
     preset: Literal["github", "gitlab"] | None = None
     """Supplies `url` and `jwks_uri`, and makes every grant name the numeric IDs of a repository and of its owner."""
     url: HttpsUrl
-    """The `iss` of its tokens. With a preset, set it only for a server of your own."""
+    """The `iss` of its tokens. A preset supplies it, so then set it only for a server of your own."""
     jwks_uri: HttpsUrl
     """URL of its public keys, unless a preset supplies it. `HTTPS_PROXY` applies, and redirects are not followed."""
     ca_file: File | None = None

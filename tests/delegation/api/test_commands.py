@@ -67,7 +67,10 @@ async def test_a_workloads_grants_follow_keystone_and_appear_in_commands(start, 
 
     assert (await run("grant list --workload csi", second)).count("workload csi") == 3
     assert grants[2]["id"] in await run(f"grant delete {grants[1]['id']}", second, stream="stderr")
-    await node.events()
+    assert (await node.request("DELETE", f"/v4/workloads/{first.project_id}/gone", token=second.token)).status == 404
+    assert (await node.events("service_grant.revoke"))[-1]["target"]["id"] == f"{first.project_id}/gone"
+    by_name = CliRunner().invoke(command, ["audit", "--workload=csi", f"--config={node.directory}/delegation.conf"])
+    assert by_name.exit_code == 2
     log = await run(f"audit --workload {first.project_id}/csi --config {node.directory}/delegation.conf")
     assert log.count("service_grant.redeem") == 2
 

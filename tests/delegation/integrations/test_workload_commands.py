@@ -76,6 +76,11 @@ async def test_created_grant_is_shown_listed_and_usable(service, team, tmp_path)
     listed, _ = await run(service, team.second, "list --workload csi -f value -c ID -c Subject")
     assert shown == f"{cluster.url}\n"
     assert listed == f"{created['id']} {ACCOUNT}\n"
+    assert cluster.kid in (await run(service, team.second, "list --workload csi -f json"))[0]
+
+    assert "older grants" not in settings
+    _, advice = await run(service, team.first, f"create --workload csi {key_options(cluster, tmp_path)} --role reader")
+    assert f"{created['id']} from user {team.first.id}" in advice
 
 
 async def test_listed_issuers_get_their_settings_and_refuse_keys(start, team, tmp_path):

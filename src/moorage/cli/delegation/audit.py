@@ -86,6 +86,11 @@ def audit(
 
     if since and until and until <= since:
         raise click.BadParameter("must be later than --since", param_hint="--until")
+    if (workload := ids["workload"]) is not None and "/" not in workload:
+        raise click.BadParameter(
+            "must be PROJECT_ID/NAME, since projects can use the same name", param_hint="--workload"
+        )
+
     config = load_config(config_path)
     key = MasterKey(config.storage.master_key_file).audit_keys
     required = set(filter(None, ids.values()))

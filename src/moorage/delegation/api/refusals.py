@@ -12,6 +12,7 @@ from moorage.delegation.context import Context
 from moorage.delegation.errors import ApiError
 from moorage.delegation.grants.trusts import parse_reference
 from moorage.delegation.ratelimit import REFUSAL_LIMIT
+from moorage.delegation.workloads.models import WorkloadId
 
 from .requests import authenticated
 
@@ -33,7 +34,7 @@ EVENTS: Final = {
 }
 """The event of each handler that changes something."""
 LIMIT: Final = REFUSAL_LIMIT
-_TARGETS: Final = ("grant_id", "workload_name", "access", "provider_id", "domain_id")
+_TARGETS: Final = ("grant_id", "access", "provider_id", "domain_id")
 _MAX_MESSAGE: Final = 300
 
 
@@ -60,4 +61,6 @@ def _target(request: web.Request) -> str:
     path = request.match_info
     if reference := parse_reference(path.get("trust_id", "")):
         return reference.grant_id
+    if "workload_name" in path:
+        return str(WorkloadId(path["project_id"], path["workload_name"]))
     return next((path[name] for name in _TARGETS if name in path), "unknown")

@@ -17,7 +17,7 @@ from moorage.core.errors import ExternalError, InputError
 from moorage.delegation.config import WorkloadIssuer
 from moorage.delegation.errors import Unavailable
 from moorage.http.endpoint import read_response
-from moorage.http.errors import ResponseTooLarge
+from moorage.http.errors import HttpError, translate_errors
 from moorage.supervision import spawn
 
 from .keys import load_key
@@ -85,8 +85,9 @@ class IssuerKeys:
     async def refresh(self) -> int:
         """Fetch the keys and return their number. On failure, keep the previous ones and raise ExternalError."""
         try:
-            self._keys = parse_key_set(await self._download())
-        except (OSError, ValueError, aiohttp.ClientError, ResponseTooLarge) as error:
+            with translate_errors():
+                self._keys = parse_key_set(await self._download())
+        except (OSError, ValueError, HttpError) as error:
             reason = str(error).rstrip(".") or type(error).__name__
             raise ExternalError(f"{self._section}.jwks_uri", reason, "Check the URL, ca_file and the proxy") from None
 

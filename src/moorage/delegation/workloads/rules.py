@@ -73,7 +73,9 @@ def _issuer_problem(grantee: WorkloadGrantee, config: Config) -> str | None:
     listed = config.listed_issuer(grantee.issuer)
     if listed is None:
         names = [*config.workload_issuer, *([SPIFFE_ISSUER_NAME] if config.spiffe else [])]
-        fix = "send its public keys" if config.workloads.uploaded_keys else "ask an administrator to list it"
+        fix = "ask an administrator to list it"
+        if config.workloads.uploaded_keys:
+            fix += ", or send its public keys if it does not rotate them by itself"
         return f"issuer: is not one that this cloud lists ({', '.join(names) or 'none'}); {fix}"
 
     for name in listed.numeric_claims:

@@ -113,6 +113,7 @@ class CreateGrant(command.ShowOne):
     """Let a service, a workload or another user act for you on the current project"""
 
     _settings = ""
+    _grant: Json | None = None
 
     def get_parser(self, prog_name: str) -> argparse.ArgumentParser:
         parser = super().get_parser(prog_name)
@@ -164,6 +165,7 @@ class CreateGrant(command.ShowOne):
         fields = _fields(grant, names)
         if workload:
             self._settings = workload_advice.settings(fields, workload)
+            self._grant = grant
         return list(fields), list(fields.values())
 
     def run(self, parsed_args: argparse.Namespace) -> int:
@@ -173,6 +175,11 @@ class CreateGrant(command.ShowOne):
         if self._settings:
             self.app.stdout.flush()
             self.app.stderr.write(f"\n{self._settings}")
+
+        # This request comes last, so that its failure cannot hide the new grant.
+        if self._grant and (workload := Workload.of(self._grant)):
+            older = [item for item in _client(self.app).enabled_grants(workload) if item["id"] != self._grant["id"]]
+            self.app.stderr.write(workload_advice.older_grants(older))
         return status
 
 
@@ -219,6 +226,8 @@ class ListGrants(command.Lister):
             columns += ["Grantee Type", "Issuer", "Subject"]
         elif parsed_args.workload:
             columns += ["Grantor User ID", "Paused Reason", "Issuer", "Subject"]
+        if parsed_args.workload:
+            columns += ["Claims", "Key IDs", "Created At"]
 
         names = _service_names(client)
         return _table(columns, (_fields(grant, names) for grant in grants))

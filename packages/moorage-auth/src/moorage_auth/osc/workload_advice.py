@@ -61,6 +61,17 @@ def settings(fields: Json, grantee: Json) -> str:
     return _OTHER.format_map(fields)
 
 
+def older_grants(grants: list[Json]) -> str:
+    """A user who grants again with fewer roles must learn that this alone narrows nothing."""
+    if not grants:
+        return ""
+
+    lines = ["The workload has older grants. The new one is used only for tokens that none of them can serve:"]
+    lines += map(_describe, grants)
+    lines.append("To change the workload's roles, delete them.")
+    return "\n" + "\n".join(lines) + "\n"
+
+
 def after_refusal(message: str, grantee: Json) -> str | None:
     """Translate the API's fix into options of the command."""
     if "grantee_workload: unknown" in message:
