@@ -181,13 +181,13 @@ class _Simulation:
             return state
 
         self._cloud.installed_files.add(directory.domain)
-        return await with_directory_roles(ctx, state.after(external=replace(directory, lookup=UserLookup("Found"))))
+        return await with_directory_roles(ctx, replace(state, external=replace(directory, lookup=UserLookup("Found"))))
 
 
 def _after_manual_steps(state: BackendState) -> BackendState:
     """Assume that the cloud's owner has installed or removed the files, so that the later writes are listed too."""
     if not state.terminating:
-        return state.after(web_server_fault="")
+        return replace(state, web_server_fault="")
 
     directory = replace(state.external, lookup=UserLookup(IGNORED)) if state.external else None
-    return state.after(external=directory, deletion_age=CREATE_GRACE_SECONDS)
+    return replace(state, external=directory, deletion_age=CREATE_GRACE_SECONDS)

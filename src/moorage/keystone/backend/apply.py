@@ -37,7 +37,7 @@ async def apply(ctx: ReconcileContext, state: BackendState, plan: Plan) -> Backe
     try:
         done = await _perform(ctx, state, state.identity, plan)
     except IdentityError as error:
-        done = state.after(failure=Failure(plan, str(error), refused=error.status == 400))
+        done = replace(state, failure=Failure(plan, str(error), refused=error.status == 400))
     caches = caches_of(ctx)
     caches.objects.note(done)
     if done.failure is not None:
@@ -71,9 +71,10 @@ async def _create(state: BackendState, identity: Identity, plan: CreateDomain) -
     except Conflict as conflict:
         own, named = await identity.domain(plan.id), await identity.domain_named(plan.name)
         if own is None and named is None:
-            return state.after(failure=Failure(plan, str(conflict)))
-        return state.after(lookup=Lookup(own, named))
-    return state.after(
+            return replace(state, failure=Failure(plan, str(conflict)))
+        return replace(state, lookup=Lookup(own, named))
+    return replace(
+        state,
         lookup=Lookup(result, result),
         events=state.events_with(_normal("DomainCreated", f"created domain {plan.name!r}", result)),
     )
@@ -83,27 +84,27 @@ async def _update(state: BackendState, identity: Identity, plan: UpdateDomain) -
     try:
         changed = await identity.update_domain(plan.id, plan.changes)
     except NotFound:
-        return state.after(lookup=Lookup(None, None))
+        return replace(state, lookup=Lookup(None, None))
     except Conflict as conflict:
         named = await identity.domain_named(state.domain_name)
         if named is None or named.id == plan.id:
-            return state.after(failure=Failure(plan, str(conflict)))
-        return state.after(lookup=Lookup(state.found, named))
+            return replace(state, failure=Failure(plan, str(conflict)))
+        return replace(state, lookup=Lookup(state.found, named))
     ignored = [name for name, value in plan.changes.items() if getattr(changed, name) != value]
     if ignored:
         message = f"PATCH /domains/{plan.id}: Keystone did not apply {', '.join(ignored)}"
-        return state.after(failure=Failure(plan, message))
+        return replace(state, failure=Failure(plan, message))
     event = _normal("DomainUpdated", f"repaired {', '.join(plan.changes)} of domain {changed.name!r}", changed)
     if "enabled" in plan.changes:
         event = Event("Warning", event.reason, f"{event.message}; {apply_federation.PAUSE_HINT}")
-    return state.after(lookup=Lookup(changed, changed), events=state.events_with(event))
+    return replace(state, lookup=Lookup(changed, changed), events=state.events_with(event))
 
 
 async def _tag(state: BackendState, identity: Identity, plan: TagDomain) -> BackendState:
     changed = await identity.set_domain_tags(plan.id, plan.tags)
     if set(changed.tags) != set(plan.tags):
-        return state.after(failure=Failure(plan, f"PATCH /domains/{plan.id}: Keystone did not apply tags"))
-    return state.after(lookup=Lookup(changed, changed))
+        return replace(state, failure=Failure(plan, f"PATCH /domains/{plan.id}: Keystone did not apply tags"))
+    return replace(state, lookup=Lookup(changed, changed))
 
 
 async def _disable(state: BackendState, identity: Identity, plan: DisableDomain) -> BackendState:
@@ -112,9 +113,9 @@ async def _disable(state: BackendState, identity: Identity, plan: DisableDomain)
     except NotFound:
         return _gone(state)
     if changed.enabled:
-        return state.after(failure=Failure(plan, f"PATCH /domains/{plan.id}: Keystone did not disable the domain"))
+        return replace(state, failure=Failure(plan, f"PATCH /domains/{plan.id}: Keystone did not disable the domain"))
     event = _normal("DomainDisabled", f"disabled domain {changed.name!r}", changed)
-    return state.after(lookup=Lookup(changed, None), events=state.events_with(event))
+    return replace(state, lookup=Lookup(changed, None), events=state.events_with(event))
 
 
 async def _delete(state: BackendState, identity: Identity, plan: DeleteDomain) -> BackendState:
@@ -128,7 +129,7 @@ async def _delete(state: BackendState, identity: Identity, plan: DeleteDomain) -
 
 
 def _gone(state: BackendState) -> BackendState:
-    return state.after(lookup=Lookup(None, None))
+    return replace(state, lookup=Lookup(None, None))
 
 
 def _normal(reason: str, what: str, domain: Domain) -> Event:

@@ -63,7 +63,8 @@ async def observe(ctx: ReconcileContext, key: Key) -> BackendState | None:
     desired = project(backend, inputs)
     state = BackendState(backend, _keystone(ctx, backend), desired, mount_of(ctx, backend, desired))
     cloud = external_keystone(ctx, backend)
-    state = (external.with_keystone(ctx, state, cloud) if cloud else _with_identity(ctx, state)).after(
+    state = replace(
+        external.with_keystone(ctx, state, cloud) if cloud else _with_identity(ctx, state),
         held_edit=held_edit,
         other_kind_exists=state.keystone is None
         and not cloud
@@ -91,18 +92,18 @@ async def _query(ctx: ReconcileContext, state: BackendState, inputs: RenderInput
     """Query Keystone and, for an LDAP backend, the directory."""
     candidate = rollout_gate.candidate_of(ctx, state.backend, inputs, state.desired)
     if not isinstance(candidate, rollout_gate.Candidate):
-        return (await _query_keystone(ctx, state)).after(directory=candidate)
+        return replace(await _query_keystone(ctx, state), directory=candidate)
     target = await rollout_gate.start(ctx, candidate)  # the probe runs while Keystone is queried
     state = await _query_keystone(ctx, state)
     verdict = await rollout_gate.evaluate(ctx, candidate, target)
-    return state.after(directory=verdict.directory, rejection=verdict.rejection, hold=verdict.hold)
+    return replace(state, directory=verdict.directory, rejection=verdict.rejection, hold=verdict.hold)
 
 
 async def _with_draining(ctx: ReconcileContext, state: BackendState) -> BackendState:
     """This follows `_query`, because nothing may be awaited between reading the inputs and `candidate_of`."""
     mount = state.mount
     if mount.current and mount.rolled_out and await old_pods_remain(ctx, state.backend):
-        return state.after(mount=replace(mount, draining=True))
+        return replace(state, mount=replace(mount, draining=True))
     return state
 
 
@@ -117,8 +118,8 @@ async def _with_login_check(state: BackendState) -> BackendState:
     try:
         lookup = await find_user(state.identity, state.found.id, probe.user, may_list=False)
     except IdentityError as error:
-        return state.after(lookup=Unknown(_with_fix(state, error)))
-    return state.after(login_check=lookup)
+        return replace(state, lookup=Unknown(_with_fix(state, error)))
+    return replace(state, login_check=lookup)
 
 
 async def recheck_deletion(ctx: ReconcileContext, state: BackendState) -> BackendState | None:
@@ -204,11 +205,11 @@ def _with_identity(ctx: ReconcileContext, state: BackendState) -> BackendState:
     namespace = state.backend.metadata.namespace
     password, fault = _password(data_of(ctx, namespace, keystone.admin_secret), keystone.admin_secret)
     if fault:
-        return state.after(admin_fault=fault)
+        return replace(state, admin_fault=fault)
     url = internal_endpoint(keystone.name, namespace)
     login = Login(url, keystone.admin_user, SecretText(password), keystone.bootstrapped_at)
     counted = partial(metrics.called, state.backend.key)
-    return state.after(identity=Identity(ctx.workloads, login, caches_of(ctx).tokens, counted))
+    return replace(state, identity=Identity(ctx.workloads, login, caches_of(ctx).tokens, counted))
 
 
 def _password(data: Data | None, name: str) -> tuple[str, str]:
@@ -230,13 +231,13 @@ async def _query_keystone(ctx: ReconcileContext, state: BackendState) -> Backend
     if state.desired_objects is not None and not state.terminating and (known := cache.get(state, ctx.now())):
         return known
     try:
-        state = state.after(lookup=await _domains(state, identity))
+        state = replace(state, lookup=await _domains(state, identity))
         if state.desired_objects is not None:
             state = await with_objects(state, identity, caches_of(ctx).names, ctx.now())
             cache.keep(state, ctx.now())
     except IdentityError as error:
         cache.forget(state.backend.key)
-        return state.after(lookup=Unknown(_with_fix(state, error)), objects=None)
+        return replace(state, lookup=Unknown(_with_fix(state, error)), objects=None)
     return state
 
 

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Final, TypeAlias
 
 from moorage.core import conditions
 from moorage.core.conditions import Condition
-from moorage.core.snapshot import Snapshot
 from moorage.keystone.types.backend import DOMAIN_READY, FINALIZER, DirectoryRejection, KeystoneIdentityBackend
 from moorage.runtime.rules import Unknown
 from moorage.runtime.spec import Event
@@ -172,7 +171,7 @@ class StatusDetails:
 
 
 @dataclass(frozen=True)
-class BackendState(Snapshot):
+class BackendState:
     """The state of one reconcile. Only `observe.recheck_deletion` replaces `backend`.
 
     Args:

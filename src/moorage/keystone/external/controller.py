@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 from typing import Final
 
 from moorage.core.meta import JsonObject, Key, key_of
@@ -33,8 +34,8 @@ async def _apply(ctx: ReconcileContext, state: ExternalState, action: Ensure | C
         if isinstance(action, Create):  # the files that need the new passphrase follow
             ctx.enqueue(KIND.resource, state.keystone.key)
     except REFUSED_WRITES as error:
-        state = state.after(refusal=state.refusal or refusal_for("Secrets", error))
-    return state.after(writes=state.writes[1:])
+        state = replace(state, refusal=state.refusal or refusal_for("Secrets", error))
+    return replace(state, writes=state.writes[1:])
 
 
 def _report_and_measure(state: ExternalState, outcome: Outcome) -> Report:

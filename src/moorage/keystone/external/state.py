@@ -5,14 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 
 from moorage.core.conditions import Condition
-from moorage.core.snapshot import Snapshot
 from moorage.keystone.service.backends import ExcludedBackend
 from moorage.keystone.types.external import ExternalKeystone
 from moorage.runtime.children import Create, Ensure, Refusal
 
 
 @dataclass(frozen=True)
-class ExternalState(Snapshot):
+class ExternalState:
     """The state of one reconcile.
 
     Args:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from moorage.kube.errors import ApiError, Conflict
@@ -32,7 +33,7 @@ PERMANENT: Final = (Refused, Forbidden, Unauthorized, InvalidResponse)
 async def apply(ctx: ReconcileContext, state: ClientState, plan: Plan) -> ClientState:
     if not isinstance(plan, FetchClient | FindAtInstance | LockRotation):
         ctx.wrote()
-    state = state.after(done=(*state.done, plan))
+    state = replace(state, done=(*state.done, plan))
     try:
         return await _perform(ctx, state, plan)
     except PocketIDError as error:
@@ -50,7 +51,7 @@ async def apply(ctx: ReconcileContext, state: ClientState, plan: Plan) -> Client
 
 
 def failed(state: ClientState, plan: Plan, message: str, after: float | None) -> ClientState:
-    return state.after(failures={**state.failures, plan.part: Failure(message, after)})
+    return replace(state, failures={**state.failures, plan.part: Failure(message, after)})
 
 
 def _error_message(state: ClientState, plan: Plan, error: PocketIDError) -> str:

@@ -5,6 +5,8 @@ In steady state, Pocket-ID is asked only for details that the shared list omits.
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from moorage.core.meta import Key
 from moorage.pocketid.lifecycle.binding import bind_instance
 from moorage.pocketid.lifecycle.client_factory import ServerCache, server_cache
@@ -38,11 +40,11 @@ async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
     state = ClientState(client, settings(), ctx.now(), binding, annotations=client.metadata.annotations)
     instance, remote = binding.info, binding.client
     if instance is not None and instance.ready:
-        state = state.after(
-            unsupported=server_cache(ctx, instance.url).unsupported_features(instance.version, state.now)
+        state = replace(
+            state, unsupported=server_cache(ctx, instance.url).unsupported_features(instance.version, state.now)
         )
     state = with_claims(ctx, state, obj)
-    state = state.after(groups=listing_groups(ctx, state))
+    state = replace(state, groups=listing_groups(ctx, state))
     if state.terminating or state.held_back or remote is None or instance is None or not instance.ready:
         return state
     if client.spec.is_path_traversal or excess(client.spec):
@@ -53,30 +55,31 @@ async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
 
 async def _observe_server(ctx: ReconcileContext, state: ClientState, remote: PocketID) -> ClientState:
     cache = server_cache(ctx, remote.url)
-    state = state.after(
+    state = replace(
+        state,
         refused_logos=frozenset(url for url, until in cache.refused.items() if until > state.now),
         groups=await groups_of(ctx, state, cache),
     )
     lookup = await find_client(state, remote, cache)
-    state = state.after(lookup=lookup, list_age=cache.clients.age(remote.reader, state.now))
+    state = replace(state, lookup=lookup, list_age=cache.clients.age(remote.reader, state.now))
     if isinstance(lookup, Unknown) and lookup.after is None and state.instance is not None:
         # The instance polls an unreachable server for all clients. Its recovery enqueues them again.
         ctx.enqueue(INSTANCE.resource, state.instance.key)
     if (found := state.found) is None:
         return state
     if (owner := state.claimed(found.id)) is not None:
-        return state.after(conflict=owner, held_back=True)
+        return replace(state, conflict=owner, held_back=True)
     if was_replaced(state):
         if not state.is_unproven:
             EXTERNAL_DELETIONS.labels(KIND.kind).inc()
-        state = state.after(replaced=True)
+        state = replace(state, replaced=True)
     if denial_reason(state):
         return state
     _reserve_until_recorded(state, found, cache)
     if state.groups.desired_for(found) not in (None, found.group_ids):
-        state = state.after(groups=await groups_of(ctx, state, cache, fresh=True))  # a write follows
+        state = replace(state, groups=await groups_of(ctx, state, cache, fresh=True))  # a write follows
     state = await with_features(ctx, state, remote, cache)
-    state = state.after(last_pushed=cache.pushed.get(state.client.metadata.uid, ""))
+    state = replace(state, last_pushed=cache.pushed.get(state.client.metadata.uid, ""))
     return with_secrets(state, found, cache.clock(remote, state.now))
 
 

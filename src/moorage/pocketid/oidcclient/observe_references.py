@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 
 from moorage.core import conditions
 from moorage.core.meta import JsonObject, Key
@@ -27,7 +28,8 @@ from .state import Apis, ClientState, CredentialsSecrets, Declared, DesiredGrant
 async def with_references(ctx: ReconcileContext, state: ClientState) -> ClientState:
     client = state.client
     apis, audiences = _apis(ctx, state)
-    return state.after(
+    return replace(
+        state,
         credentials=_credentials_secrets(ctx, client),
         declared=await _declared(ctx, client),
         identities=await _identities(ctx, client),

@@ -12,7 +12,6 @@ from moorage.core import conditions
 from moorage.core.conditions import Condition
 from moorage.core.meta import JsonObject, Key
 from moorage.core.secret import SecretText
-from moorage.core.snapshot import Snapshot
 from moorage.pocketid.rest.models import CIMD, Access, Client, Grant, ScimProvider
 from moorage.pocketid.rest.version import Feature
 from moorage.pocketid.settings import Settings
@@ -230,7 +229,7 @@ class Failure:
 
 
 @dataclass(frozen=True)
-class ClientState(Snapshot):
+class ClientState:
     """State of one reconcile.
 
     Args:
@@ -243,8 +242,6 @@ class ClientState(Snapshot):
         done: plans attempted in this reconcile.
         other_clients: REST clients for `registrations`.
     """
-
-    derived = ("rule_results",)
 
     client: PocketIDOIDCClient
     settings: Settings
@@ -462,10 +459,10 @@ class ClientState(Snapshot):
         return {}
 
     def with_events(self, *events: Event) -> ClientState:
-        return self.after(events=(*self.events, *events))
+        return replace(self, events=(*self.events, *events))
 
     def with_client(self, client: Client, *, fresh: bool = True, dirty: bool = False) -> ClientState:
         secrets = self.secrets
         if secrets is not None:
-            secrets = secrets.after(server_secrets=client.secrets)
-        return self.after(lookup=Found(client, fresh, dirty), secrets=secrets)
+            secrets = replace(secrets, server_secrets=client.secrets)
+        return replace(self, lookup=Found(client, fresh, dirty), secrets=secrets)

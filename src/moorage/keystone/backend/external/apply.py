@@ -29,26 +29,26 @@ async def perform(state: BackendState, identity: Identity, plan: ConfigPlan) -> 
     assert directory is not None, "decide plans nothing without a lookup"
     match plan:
         case TryConfig():
-            return state.after(external=await try_config(state, identity, directory))
+            return replace(state, external=await try_config(state, identity, directory))
         case DeleteTrialDomain(id):
             with suppress(NotFound):
                 await identity.directory.delete_config(id)
             with suppress(NotFound):
                 await identity.delete_domain(id)
-            return state.after(external=replace(directory, trial_domain=""))
+            return replace(state, external=replace(directory, trial_domain=""))
         case WriteConfig(domain):
             written = await _write(state, identity, directory)
             event = Event("Normal", "DomainConfigWritten", f"stored the LDAP configuration of domain {domain}")
-            return state.after(external=written, events=state.events_with(event))
+            return replace(state, external=written, events=state.events_with(event))
         case RestoreConfig(domain, original):
             await _restore(identity, directory, original)
             event = Event("Normal", "DomainConfigWritten", f"restored the LDAP configuration of domain {domain}")
-            return state.after(external=replace(directory, stored=original), events=state.events_with(event))
+            return replace(state, external=replace(directory, stored=original), events=state.events_with(event))
         case DeleteConfig(domain):
             with suppress(NotFound):
                 await identity.directory.delete_config(domain)
             event = Event("Normal", "DomainConfigDeleted", f"deleted the LDAP configuration of domain {domain}")
-            return state.after(external=replace(directory, stored=None), events=state.events_with(event))
+            return replace(state, external=replace(directory, stored=None), events=state.events_with(event))
 
 
 async def _write(state: BackendState, identity: Identity, directory: DirectoryState) -> DirectoryState:

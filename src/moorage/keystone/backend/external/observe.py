@@ -49,7 +49,8 @@ def with_keystone(ctx: ReconcileContext, state: BackendState, keystone: External
         skip_message=next((item.message for item in skipped), ""),
         domain_config=keystone.spec.domain_config,
     )
-    return state.after(
+    return replace(
+        state,
         keystone=facts,
         identity=None if isinstance(identity, Fault) else identity,
         awaits_file_release=state.terminating and _awaits_file_release(ctx, state, keystone),
@@ -78,8 +79,8 @@ async def with_web_server(ctx: ReconcileContext, state: BackendState, keystone: 
         return state
     tls = tls_of(ctx, keystone)
     if isinstance(tls, Fault):
-        return state.after(web_server_fault=tls.message)
-    return state.after(web_server_fault=await web_server.fault(ctx.http.guarded, keystone, tls, desired, document))
+        return replace(state, web_server_fault=tls.message)
+    return replace(state, web_server_fault=await web_server.fault(ctx.http.guarded, keystone, tls, desired, document))
 
 
 def declared_directory(ctx: ReconcileContext, state: BackendState, inputs: RenderInputs) -> DirectoryState:
@@ -108,8 +109,8 @@ async def with_directory(ctx: ReconcileContext, state: BackendState, declared: D
     try:
         directory = await _read(ctx, state, state.identity, replace(declared, domain=domain, inputs=inputs))
     except IdentityError as error:
-        return state.after(lookup=Unknown(str(error)))
-    return state.after(external=directory)
+        return replace(state, lookup=Unknown(str(error)))
+    return replace(state, external=directory)
 
 
 def _merged(state: BackendState, directory: DirectoryState) -> DirectoryState:
@@ -117,7 +118,7 @@ def _merged(state: BackendState, directory: DirectoryState) -> DirectoryState:
     if directory.desired is None:
         return directory
 
-    adoption = adoption_after(state.after(external=directory))
+    adoption = adoption_after(replace(state, external=directory))
     stored = directory.stored or (adoption.original if adoption else None) or {}
     config = merge.with_other_sections(directory.desired.config, stored)
     if adoption and stored:

@@ -6,6 +6,7 @@ A missing object counts as deleted, and a conflict triggers a lookup. Only `Enab
 from __future__ import annotations
 
 from collections.abc import Awaitable
+from dataclasses import replace
 from typing import Any, Final
 
 from moorage.keystone.backend import markers
@@ -75,7 +76,7 @@ async def _provider(
     except Conflict:
         return await _resolve_conflict(state, identity, plan, id)
     if ignored := _ignored(plan, result):
-        return state.after(failure=Failure(plan, f"identity provider {id}: Keystone did not apply {ignored}"))
+        return replace(state, failure=Failure(plan, f"identity provider {id}: Keystone did not apply {ignored}"))
 
     event = _provider_event(plan, result)
     before = state.stored(FEDERATION_OBJECTS_READY)
@@ -91,7 +92,7 @@ async def _release(state: BackendState, identity: Identity, id: str) -> BackendS
         await identity.federation.update_provider(id, {"description": markers.unmarked_description(provider)})
 
     event = _normal("IdentityProviderReleased", f"identity provider {id} stays in Keystone, and is no longer managed")
-    return _updated(state, objects.without_provider(id).after(released=(*objects.released, id)), event)
+    return _updated(state, replace(objects.without_provider(id), released=(*objects.released, id)), event)
 
 
 async def _write_provider(
@@ -127,12 +128,15 @@ async def _resolve_conflict(state: BackendState, identity: Identity, plan: Objec
     present = await identity.federation.provider(id)
     if present is not None and isinstance(plan, CreateProvider):
         protocols = {**objects.protocols, id: await identity.federation.protocols(id)}
-        return _updated(state, objects.with_provider(present).after(protocols=protocols))
+        return _updated(state, replace(objects.with_provider(present), protocols=protocols))
     taken_by = await remote_id_owner(state, desired, identity) if desired else ""
     if taken_by:
-        return _updated(state, objects.after(taken_by=taken_by))
-    return state.after(
-        failure=Failure(plan, f"identity provider {id}: Keystone answered 409, but no other provider has the remote id")
+        return _updated(state, replace(objects, taken_by=taken_by))
+    return replace(
+        state,
+        failure=Failure(
+            plan, f"identity provider {id}: Keystone answered 409, but no other provider has the remote id"
+        ),
     )
 
 
@@ -186,7 +190,7 @@ async def _protocol(state: BackendState, identity: Identity, plan: CreateProtoco
         return _updated(state, _objects(state).without_protocol(plan.provider, plan.protocol.id))
     except Conflict:
         found = {**_objects(state).protocols, plan.provider: await identity.federation.protocols(plan.provider)}
-        return _updated(state, _objects(state).after(protocols=found))
+        return _updated(state, replace(_objects(state), protocols=found))
     event = _normal("ProtocolCreated", f"created {name}") if created else _normal("ProtocolUpdated", f"updated {name}")
     return _updated(state, _objects(state).with_protocol(plan.provider, result), event)
 
@@ -247,7 +251,7 @@ async def _groups(state: BackendState, identity: Identity, plan: CreateGroups) -
     error = await for_each(plan.groups, create)
     ordered = {name: result[name] for name, _ in plan.groups if result.get(name)}
     events.sort(key=lambda event: event.message)
-    state = state.after(roles=state.roles.with_groups(ordered), events=state.events_with(*events))
+    state = replace(state, roles=state.roles.with_groups(ordered), events=state.events_with(*events))
     return with_error(state, plan, error)
 
 
@@ -259,7 +263,7 @@ def _objects(state: BackendState) -> FederationObjects:
 
 
 def _updated(state: BackendState, objects: FederationObjects, *events: Event) -> BackendState:
-    return state.after(objects=objects, events=state.events_with(*events))
+    return replace(state, objects=objects, events=state.events_with(*events))
 
 
 def _normal(reason: str, message: str) -> Event:

@@ -5,7 +5,7 @@ A failure, a spec change or an annotation change invalidates the cached objects.
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Final, NamedTuple, TypeAlias
 
@@ -55,7 +55,7 @@ class ObjectCache:
         kept = self._entries.get(state.backend.key)
         if kept is None or kept.fingerprint != fingerprint_of(state) or now - kept.since > OBJECT_TTL:
             return None
-        return state.after(lookup=kept.lookup, objects=kept.objects, roles=kept.roles)
+        return replace(state, lookup=kept.lookup, objects=kept.objects, roles=kept.roles)
 
     def keep(self, state: BackendState, now: datetime) -> None:
         """Cache a complete lookup, unless the backend is waiting for a change in Keystone."""

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from datetime import datetime
 
 from moorage.core.meta import JsonObject
@@ -35,15 +36,15 @@ async def with_objects(state: BackendState, identity: Identity, names: NameCache
     )
     protocols = await _protocols(providers, identity)
     found = FederationObjects(providers, protocols, mappings)
-    found = found.after(original=await _original(state, desired, found, identity))
-    found = found.after(users=await _users(state.after(objects=found), desired, mappings, identity))
+    found = replace(found, original=await _original(state, desired, found, identity))
+    found = replace(found, users=await _users(replace(state, objects=found), desired, mappings, identity))
     if state.terminating:
-        return state.after(objects=found)
+        return replace(state, objects=found)
 
     groups = await _groups(state, desired, identity)
     roles = await observe_roles(state, identity, state.assignments, groups, names, now)
     taken_by = await _recheck_remote_id(state, desired, identity)
-    return state.after(objects=found.after(taken_by=taken_by), roles=roles)
+    return replace(state, objects=replace(found, taken_by=taken_by), roles=roles)
 
 
 async def _providers(

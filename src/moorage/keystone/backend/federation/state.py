@@ -34,30 +34,27 @@ class FederationObjects:
     original: MappingRules | None = None
     released: tuple[str, ...] = ()
 
-    def after(self, **changes: Any) -> FederationObjects:
-        return replace(self, **changes)
-
     def with_provider(self, provider: IdentityProvider) -> FederationObjects:
         protocols = {provider.id: (), **self.protocols}
-        return self.after(providers={**self.providers, provider.id: provider}, protocols=protocols, taken_by="")
+        return replace(self, providers={**self.providers, provider.id: provider}, protocols=protocols, taken_by="")
 
     def without_provider(self, id: str) -> FederationObjects:
-        return self.after(providers=_without(self.providers, id), protocols=_without(self.protocols, id))
+        return replace(self, providers=_without(self.providers, id), protocols=_without(self.protocols, id))
 
     def with_protocol(self, provider: str, protocol: Protocol) -> FederationObjects:
         others = [item for item in self.protocols.get(provider, ()) if item.id != protocol.id]
-        return self.after(protocols={**self.protocols, provider: (*others, protocol)})
+        return replace(self, protocols={**self.protocols, provider: (*others, protocol)})
 
     def without_protocol(self, provider: str, id: str) -> FederationObjects:
         left = tuple(item for item in self.protocols.get(provider, ()) if item.id != id)
-        return self.after(protocols={**self.protocols, provider: left})
+        return replace(self, protocols={**self.protocols, provider: left})
 
     def with_mapping(self, id: str, rules: Sequence[JsonObject]) -> FederationObjects:
         original = MappingRules(id, rules) if self.original and self.original.id == id else self.original
-        return self.after(mappings={**self.mappings, id: rules}, original=original)
+        return replace(self, mappings={**self.mappings, id: rules}, original=original)
 
     def without_mapping(self, id: str) -> FederationObjects:
-        return self.after(mappings=_without(self.mappings, id))
+        return replace(self, mappings=_without(self.mappings, id))
 
     def protocol(self, provider: str, id: str) -> Protocol | None:
         return next((item for item in self.protocols.get(provider, ()) if item.id == id), None)

@@ -38,7 +38,7 @@ async def _grant(ctx: ReconcileContext, state: BackendState, identity: Identity,
 
     events = [Event("Normal", "RolesGranted", f"granted {len(done)} role assignments to groups")] if done else []
     roles = replace(state.roles, grants=state.roles.grants | done)
-    return with_error(state.after(roles=roles, events=state.events_with(*events)), plan, error)
+    return with_error(replace(state, roles=roles, events=state.events_with(*events)), plan, error)
 
 
 async def _revoke(ctx: ReconcileContext, state: BackendState, identity: Identity, plan: RevokeRoles) -> BackendState:
@@ -57,7 +57,7 @@ async def _revoke(ctx: ReconcileContext, state: BackendState, identity: Identity
     why = "the backend is being deleted" if state.terminating else "it is no longer declared"
     events = [Event("Normal", "RoleRevoked", f"revoked {what}: {why}") for what in sorted(revoked)]
     roles = replace(state.roles, grants=state.roles.grants - done, revoked=state.roles.revoked | done)
-    return with_error(state.after(roles=roles, events=state.events_with(*events)), plan, error)
+    return with_error(replace(state, roles=roles, events=state.events_with(*events)), plan, error)
 
 
 async def _send(
@@ -92,4 +92,4 @@ async def for_each(items: Iterable[Item], request: Callable[[Item], Awaitable[No
 def with_error(state: BackendState, plan: Plan, error: IdentityError | None) -> BackendState:
     if error is None:
         return state
-    return state.after(failure=Failure(plan, str(error), refused=error.status == 400))
+    return replace(state, failure=Failure(plan, str(error), refused=error.status == 400))

@@ -5,6 +5,8 @@ A backend without `spec.groups` and without recorded assignments sends no reques
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from moorage.keystone.backend.caches import caches_of
 from moorage.keystone.backend.state import BackendState
 from moorage.openstack.identity.client import Identity, IdentityError
@@ -24,7 +26,7 @@ async def with_directory_roles(ctx: ReconcileContext, state: BackendState) -> Ba
         return state
 
     caches = caches_of(ctx)
-    state = state.after(group_lookup=GroupLookup(backoff=caches.role_backoffs.reason(state, ctx.now())))
+    state = replace(state, group_lookup=GroupLookup(backoff=caches.role_backoffs.reason(state, ctx.now())))
     if state.identity is None or state.terminating or not spec.groups or not may_look_up_groups(state):
         return state
 
@@ -35,10 +37,10 @@ async def with_directory_roles(ctx: ReconcileContext, state: BackendState) -> Ba
         roles = await observe_roles(state, state.identity, assignments, unique, caches.names, ctx.now())
     except IdentityError as error:
         caches.role_backoffs.note(state, error, ctx.now())
-        return state.after(group_lookup=GroupLookup(error=str(error)))
+        return replace(state, group_lookup=GroupLookup(error=str(error)))
 
     ambiguous = tuple(name for name, ids in found.items() if len(ids) > 1)
-    state = state.after(roles=roles, group_lookup=GroupLookup(done=True, ambiguous=ambiguous))
+    state = replace(state, roles=roles, group_lookup=GroupLookup(done=True, ambiguous=ambiguous))
     if roles.grants.issuperset(roles.resolved.values()) and not undeclared(state):
         caches.role_backoffs.forget(state.backend.key)
     return state

@@ -48,14 +48,14 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: SecretPlan) -
             return await _delete_credentials(ctx, state, plan.name)
         case AcceptRequest(text):
             await _annotate(ctx, state, REGENERATE, text)
-            return state.after(annotations={**state.annotations, REGENERATE: text})
+            return replace(state, annotations={**state.annotations, REGENERATE: text})
         case LockRotation():
             return await recheck_rotation(ctx, state)
         case RecordRotation():
             assert state.instance is not None
             body = {"status": {"lastRotatedClientSecret": format_timestamp(plan.at)}}
             await ctx.patch(INSTANCE.resource, state.instance.key, body, subresource="status")
-            return state.after(instance_rotated=plan.at)
+            return replace(state, instance_rotated=plan.at)
         case RemoveAnnotation():
             return await _remove_request(ctx, state, plan)
 
@@ -73,13 +73,13 @@ async def _change_server_secrets(ctx: ReconcileContext, state: ClientState, plan
         _cache_push(cache, state, plan)
     except NotFound:
         cache.clients.forget(id)
-        return state.after(lookup=Absent(lost=True), secrets=None)
+        return replace(state, lookup=Absent(lost=True), secrets=None)
     assert state.secrets is not None
     assert state.found is not None
-    secrets = state.secrets.after(server_now=cache.clock(remote, state.now))
+    secrets = replace(state.secrets, server_now=cache.clock(remote, state.now))
     client = replace(state.found, secrets=secrets.server_secrets)
     cache.clients.note(client)
-    return state.with_client(client, dirty=True).after(secrets=secrets)
+    return replace(state.with_client(client, dirty=True), secrets=secrets)
 
 
 def _cache_push(cache: ServerCache, state: ClientState, plan: ChangeSecrets) -> None:
@@ -95,23 +95,23 @@ async def _perform_step(state: ClientState, remote: PocketID, id: str, plan: Cha
     match plan.step:
         case Generate(trigger):
             created = await remote.create_oidc_client_secret(id)
-            return state.after(secrets=secrets.with_created(NewSecret(created, trigger)))
+            return replace(state, secrets=secrets.with_created(NewSecret(created, trigger)))
         case Push(value):
             created = await remote.create_oidc_client_secret(id, value)
             version = state.declared.version if state.declared else ""
-            state = state.after(
-                secrets=secrets.with_created(NewSecret(created, Trigger.DECLARED)), pushed_version=version
+            state = replace(
+                state, secrets=secrets.with_created(NewSecret(created, Trigger.DECLARED)), pushed_version=version
             )
             return state.with_events(Event("Normal", "SecretPushed", "sent the declared client secret to Pocket-ID"))
         case Discard(secret):
             await _delete_secret(remote, id, secret)
-            return state.after(secrets=secrets.without([secret]))
+            return replace(state, secrets=secrets.without([secret]))
         case Delete(ids, reason):
             for secret in ids:
                 await _delete_secret(remote, id, secret)
                 metrics.retired(state.key, reason)
             message = f"deleted {len(ids)} client secrets ({reason})"
-            return state.after(secrets=secrets.without(ids)).with_events(Event("Normal", "SecretRetired", message))
+            return replace(state, secrets=secrets.without(ids)).with_events(Event("Normal", "SecretRetired", message))
 
 
 async def _delete_secret(remote: PocketID, id: str, secret: str) -> None:
@@ -139,11 +139,13 @@ async def _write_credentials(ctx: ReconcileContext, state: ClientState, manifest
         ctx.enqueue(KIND.resource, state.key)  # changed concurrently
     before = state.secrets
     created = before.new_secret if before is not None else None
-    state = state.after(credentials=replace(state.credentials, live=result))
+    state = replace(state, credentials=replace(state.credentials, live=result))
     if before is None:
         return state
     found = stored(state.client, result)
-    state = state.after(secrets=before.after(stored=found.value, stored_value_edited=False), history=found.history)
+    state = replace(
+        state, secrets=replace(before, stored=found.value, stored_value_edited=False), history=found.history
+    )
     return _record_rotation(state, before, created)
 
 
@@ -168,7 +170,7 @@ async def _delete_credentials(ctx: ReconcileContext, state: ClientState, name: s
         else credentials.former
     )
     message = Event("Normal", "SecretDeleted", f"deleted credentials Secret {name}, which is no longer needed")
-    return state.after(credentials=replace(credentials, live=live, former=former)).with_events(message)
+    return replace(state, credentials=replace(credentials, live=live, former=former)).with_events(message)
 
 
 async def _annotate(ctx: ReconcileContext, state: ClientState, name: str, text: str | None) -> None:
@@ -182,9 +184,9 @@ async def _annotate(ctx: ReconcileContext, state: ClientState, name: str, text: 
 async def _remove_request(ctx: ReconcileContext, state: ClientState, plan: RemoveAnnotation) -> ClientState:
     await _annotate(ctx, state, plan.name, None)
     remaining = {name: text for name, text in state.annotations.items() if name != plan.name}
-    state = state.after(annotations=remaining, refreshing=plan.name == REFRESH and not plan.why)
+    state = replace(state, annotations=remaining, refreshing=plan.name == REFRESH and not plan.why)
     if state.secrets is not None and plan.name != REFRESH:
-        state = state.after(secrets=state.secrets.after(regeneration_requested=False))
+        state = replace(state, secrets=replace(state.secrets, regeneration_requested=False))
     if not plan.why:
         return state
     return state.with_events(Event("Warning", "RequestIgnored", f"annotation {plan.name} has no effect: {plan.why}"))

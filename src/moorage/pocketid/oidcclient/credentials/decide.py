@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from moorage.core.outcome import Waiting
@@ -87,7 +88,7 @@ def next_secret_step(state: ClientState) -> Decision:
             return ChangeSecrets(found, Part.DECLARED if isinstance(found, Push) else Part.SECRET)
         case Store(value, reason):
             history = state.history.after(reason, state.now)
-            return _plan_write(state, client, secrets.after(stored=value, stored_value_edited=False), history)
+            return _plan_write(state, client, replace(secrets, stored=value, stored_value_edited=False), history)
         case Blocked(message):
             return Waiting(Part.SECRET.reason, message, after=state.settings.resync)
     return None

@@ -59,7 +59,7 @@ def with_secrets(state: ClientState, client: Client, server_now: datetime) -> Cl
         rotation=rotation_of(state, found.history, state.instance.last_rotated if state.instance else None),
         overlap=ZERO if pending else span_of(resource.spec.client_secret_overlap),
     )
-    return state.after(secrets=secrets, history=found.history)
+    return replace(state, secrets=secrets, history=found.history)
 
 
 def rotation_of(state: ClientState, history: History, last: str | None, *, older_is_due: bool = False) -> Verdict:

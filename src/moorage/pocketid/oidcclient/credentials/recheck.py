@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Sequence
+from dataclasses import replace
 from datetime import datetime
 
 from moorage.core import conditions
@@ -38,11 +39,11 @@ async def recheck_rotation(ctx: ReconcileContext, state: ClientState) -> ClientS
     instance, secrets = state.instance.key, state.secrets
     await ctx.locks.acquire((INSTANCE.resource, instance))
     last = await _last_rotation(ctx, instance)
-    state = state.after(now=ctx.now())  # the window may have closed meanwhile
+    state = replace(state, now=ctx.now())  # the window may have closed meanwhile
     rotation = rotation_of(
         state, state.history, last, older_is_due=_older_secret_is_due(state, _clients_of(ctx, instance))
     )
-    return state.after(secrets=secrets.after(rotation=rotation))
+    return replace(state, secrets=replace(secrets, rotation=rotation))
 
 
 async def _last_rotation(ctx: ReconcileContext, instance: Key) -> str | None:

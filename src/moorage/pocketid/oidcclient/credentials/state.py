@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from enum import Enum, auto
 from functools import cached_property
 
 from moorage.core.secret import SecretText
-from moorage.core.snapshot import Snapshot
 from moorage.pocketid.rest.models import ClientSecret
 from moorage.pocketid.types.oidcclient import PocketIDOIDCClient
 
@@ -49,7 +48,7 @@ def stores(client: PocketIDOIDCClient) -> bool:
 
 
 @dataclass(frozen=True)
-class Secrets(Snapshot):
+class Secrets:
     """The input to `steps.step`.
 
     Args:
@@ -69,8 +68,6 @@ class Secrets(Snapshot):
         verified_id: same as `recorded_id`, if it certainly holds the valid value.
         overwritten_by_move: a move that was later reverted replaced the stored value.
     """
-
-    derived = ("new_secret", "valid_value", "value_to_store", "current", "first_pushed")
 
     mode: Mode
     server_secrets: tuple[ClientSecret, ...]
@@ -151,12 +148,13 @@ class Secrets(Snapshot):
 
     def with_created(self, created: NewSecret) -> Secrets:
         others = tuple(item for item in self.server_secrets if item.id != created.id)
-        return self.after(server_secrets=(*others, created.response.secret), created=created, verified_id="")
+        return replace(self, server_secrets=(*others, created.response.secret), created=created, verified_id="")
 
     def without(self, ids: Iterable[str]) -> Secrets:
         gone = set(ids)
         dropped = self.created is not None and self.created.id in gone
-        return self.after(
+        return replace(
+            self,
             server_secrets=tuple(item for item in self.server_secrets if item.id not in gone),
             created=None if dropped else self.created,
             collisions=self.collisions + dropped,
@@ -164,4 +162,4 @@ class Secrets(Snapshot):
 
     def written(self) -> Secrets:
         """The state after the credentials Secret was written."""
-        return self.after(stored=self.value_to_store, stored_value_edited=False)
+        return replace(self, stored=self.value_to_store, stored_value_edited=False)

@@ -44,19 +44,19 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: FeaturePlan) 
         case CreateScim(endpoint, token):
             result = await remote.create_scim_service_provider(id, endpoint, token)
             event = Event("Normal", "ScimProviderCreated", f"created the SCIM provider {result.id}")
-            return state.after(scim=replace(state.scim, provider=result)).with_events(event)
+            return replace(state, scim=replace(state.scim, provider=result)).with_events(event)
         case UpdateScim(provider, endpoint, token):
             result = await remote.update_scim_service_provider(provider, id, endpoint, token)
             event = Event(
                 "Normal", "ScimProviderUpdated", f"updated the endpoint and token of the SCIM provider {result.id}"
             )
-            return state.after(scim=replace(state.scim, provider=result)).with_events(event)
+            return replace(state, scim=replace(state.scim, provider=result)).with_events(event)
         case DeleteScim(provider):
             with contextlib.suppress(NotFound):
                 await remote.delete_scim_service_provider(provider)
             left = await remote.get_oidc_client_scim_service_provider(id)
             event = Event("Normal", "ScimProviderDeleted", f"deleted the SCIM provider {provider}")
-            return state.after(scim=replace(state.scim, provider=left)).with_events(event)
+            return replace(state, scim=replace(state.scim, provider=left)).with_events(event)
         case SetGrant() | RemoveGrant():
             return await _grant(ctx, state, remote, plan)
 
@@ -73,7 +73,7 @@ async def _push(ctx: ReconcileContext, state: ClientState, remote: PocketID, pla
         event = Event(
             "Warning", "LogoRefused", f"the {plan.side} logo {plan.url} will not be retried for a day: {error}"
         )
-        return state.after(refused_logos=state.refused_logos | {plan.url}).with_events(event)
+        return replace(state, refused_logos=state.refused_logos | {plan.url}).with_events(event)
     cache.clients.note(client)
     return _logo(state.with_client(client, dirty=True), plan.side, plan.url)
 
@@ -83,8 +83,8 @@ def _logo(state: ClientState, side: str, url: str | None) -> ClientState:
     assert isinstance(found, Found)
     flag = "has_logo" if side == "light" else "has_dark_logo"
     client = replace(found.client, **{flag: url is not None})  # type: ignore[arg-type]
-    return state.after(
-        lookup=replace(found, client=client, dirty=True), applied_logos={**state.applied_logos, side: url}
+    return replace(
+        state, lookup=replace(found, client=client, dirty=True), applied_logos={**state.applied_logos, side: url}
     )
 
 
@@ -115,4 +115,4 @@ async def _grant(
     before = known.get(plan.api_id) or _first_grant(state, plan.api_id)
     known[plan.api_id] = replace(before, access=applied)
     kept: tuple[Grant, ...] | Unknown = tuple(known.values())
-    return state.after(apis=replace(state.apis, grants=kept)).with_events(event)
+    return replace(state, apis=replace(state.apis, grants=kept)).with_events(event)

@@ -17,7 +17,7 @@ from moorage.runtime.context import ReconcileContext
 
 async def with_features(ctx: ReconcileContext, state: ClientState, remote: PocketID, cache: ServerCache) -> ClientState:
     """Read the SCIM provider and grants, if the client uses them and is not new."""
-    return state.after(scim=await _scim(ctx, state, remote), apis=await _apis(state, remote, cache))
+    return replace(state, scim=await _scim(ctx, state, remote), apis=await _apis(state, remote, cache))
 
 
 async def _apis(state: ClientState, remote: PocketID, cache: ServerCache) -> Apis:

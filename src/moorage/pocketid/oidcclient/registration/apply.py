@@ -77,14 +77,14 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: ClientPlan) -
             case RefreshMetadata():
                 client = await remote.refresh_oidc_client_metadata(_id(state))
                 cache.clients.note(client)
-                return state.after(refreshing=False, lookup=Found(client, True, True)).with_events(
+                return replace(state, refreshing=False, lookup=Found(client, True, True)).with_events(
                     Event("Normal", "MetadataRefreshed", "Pocket-ID fetched the metadata document again")
                 )
     except NotFound:
         if state.found is None:
             raise
         cache.clients.forget(_id(state))
-        return state.after(lookup=Absent(lost=True), secrets=None)
+        return replace(state, lookup=Absent(lost=True), secrets=None)
 
 
 def _id(state: ClientState) -> str:
@@ -107,7 +107,7 @@ async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, p
     uid = state.client.metadata.uid
     claim = state.client.spec.client_id or f"name:{state.display_name}"
     if (other := state.claimed(claim)) is not None:
-        return state.after(conflict=other, held_back=True)
+        return replace(state, conflict=other, held_back=True)
     if lost:
         state = _lost(state, remote)
     cache.reserve(claim, uid, state.key)
@@ -119,7 +119,7 @@ async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, p
         client = await fetch(remote, cache, id)
         if client.client_type == CIMD:
             raise
-        state = state.after(lookup=Found(client, fresh=True))
+        state = replace(state, lookup=Found(client, fresh=True))
         if denial_reason(state):
             del cache.pending_owners[claim]
             return state
@@ -132,7 +132,7 @@ async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, p
     cache.reserve(created.client.id, uid, state.key)
     metrics.record_operation(KIND.kind, "created")
     state = _record_unsupported(state, cache, plan, created.client)
-    state = state.after(created=True, lookup=Found(created.client, fresh=True, dirty=True))
+    state = replace(state, created=True, lookup=Found(created.client, fresh=True, dirty=True))
     state = await with_features(ctx, state, remote, server_cache(ctx, remote.url))
     state = state.with_events(
         Event("Normal", "ClientCreated", f"created client {created.client.name!r} (id {created.client.id})")
@@ -157,7 +157,7 @@ def _with_first_secret(state: ClientState, created: CreatedSecret | None) -> Cli
     """Use the secret that newer servers create along with the client."""
     if created is None or state.secrets is None:
         return state
-    return state.after(secrets=state.secrets.with_created(NewSecret(created, Trigger.INITIAL)))
+    return replace(state, secrets=state.secrets.with_created(NewSecret(created, Trigger.INITIAL)))
 
 
 async def _update(state: ClientState, remote: PocketID, cache: ServerCache, plan: UpdateClient) -> ClientState:
@@ -180,7 +180,7 @@ def _record_unsupported(
     ends = {path.rpartition(".")[2] for path in missing}
     found = dict.fromkeys((item for item in Feature if item.member in ends), state.now)
     cache.unsupported |= found
-    return state.after(unsupported={**state.unsupported, **found})
+    return replace(state, unsupported={**state.unsupported, **found})
 
 
 async def _groups(state: ClientState, remote: PocketID, cache: ServerCache, plan: SetGroups) -> ClientState:
@@ -199,12 +199,12 @@ async def _delete(state: ClientState, remote: PocketID, cache: ServerCache, plan
         await remote.delete_oidc_client(plan.id)
     except NotFound:
         cache.clients.forget(plan.id)
-        return state.after(gone=True)
+        return replace(state, gone=True)
     cache.clients.forget(plan.id)
     cache.pushed.pop(state.client.metadata.uid, None)
     cache.restricted.pop(state.client.metadata.uid, None)
     metrics.record_operation(KIND.kind, "deleted")
-    return state.after(gone=True).with_events(Event("Normal", "ClientDeleted", f"deleted client {plan.id}"))
+    return replace(state, gone=True).with_events(Event("Normal", "ClientDeleted", f"deleted client {plan.id}"))
 
 
 async def _perform_at_instance(
@@ -217,16 +217,16 @@ async def _perform_at_instance(
             f"cannot delete the client at PocketIDInstance {plan.instance}, which cannot be reached; set"
             " deletionPolicy to Retain to leave it"
         )
-        return state.after(failures={**state.failures, plan.part: Failure(message, state.settings.resync)})
+        return replace(state, failures={**state.failures, plan.part: Failure(message, state.settings.resync)})
     cache = server_cache(ctx, remote.url)
     if isinstance(plan, LeaveInstance):
         return await _leave(state, remote, cache, plan)
     registration = next((item for item in state.registrations if item.key == plan.instance), None)
     existing = await find_at_instance(state, registration, remote, cache)
     if registration is None:
-        return state.after(lookup=existing)
+        return replace(state, lookup=existing)
     looked = registration.with_lookup(existing)
-    return state.after(registrations=tuple(looked if item is registration else item for item in state.registrations))
+    return replace(state, registrations=tuple(looked if item is registration else item for item in state.registrations))
 
 
 async def _leave(state: ClientState, remote: PocketID, cache: ServerCache, plan: LeaveInstance) -> ClientState:
@@ -246,4 +246,4 @@ async def _set_group_finalizer(ctx: ReconcileContext, state: ClientState, *, pre
     metadata = state.client.metadata.model_copy(
         update={"finalizers": tuple(result["metadata"].get("finalizers") or ())}
     )
-    return state.after(client=state.client.model_copy(update={"metadata": metadata}))
+    return replace(state, client=state.client.model_copy(update={"metadata": metadata}))

@@ -5,6 +5,7 @@ A recorded client missing from the shared list is fetched directly before it cou
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
 from moorage.core.cron import moment
@@ -40,7 +41,7 @@ async def find_client(state: ClientState, remote: PocketID, cache: ServerCache) 
 
 def _must_be_fresh(state: ClientState, client: Client) -> bool:
     """Lists omit groups, and are too stale for ownership decisions or a pending readback."""
-    unrecognized = was_replaced(state.after(lookup=Found(client)))
+    unrecognized = was_replaced(replace(state, lookup=Found(client)))
     readback_pending = any(item.reason == Part.LOOKUP.reason for item in state.client.status.conditions)
     return (
         unrecognized or readback_pending or state.groups.restricted is not False or has_ownership_marker(state, client)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from functools import partial
 
 from moorage.core.meta import JsonObject, Key, is_terminating, key_of
@@ -51,7 +52,7 @@ def _with_other_registrations(ctx: ReconcileContext, state: ClientState, target:
         )
         if obj is not None and not isinstance(remote := build_client(ctx, obj), ClientUnavailable):
             other_clients[registrations[-1].key] = remote
-    return state.after(registrations=tuple(registrations), other_clients=other_clients)
+    return replace(state, registrations=tuple(registrations), other_clients=other_clients)
 
 
 def _with_conflict(ctx: ReconcileContext, state: ClientState, obj: JsonObject) -> ClientState:
@@ -61,13 +62,13 @@ def _with_conflict(ctx: ReconcileContext, state: ClientState, obj: JsonObject) -
         for item in ctx.cache.list(KIND.resource, index=BY_CLAIM, value=claim)
     }
     conflict = find_conflict(obj, others.values(), state.binding.instances)
-    state = state.after(claimed=partial(_claimant, ctx, state, obj))
+    state = replace(state, claimed=partial(_claimant, ctx, state, obj))
     if conflict is None:
         waiting = ctx.cache.list(KIND.resource, index=BY_HOLDER, value=str(state.key))
-        return state.after(conflict=str(min(map(key_of, waiting)))) if waiting else state
+        return replace(state, conflict=str(min(map(key_of, waiting)))) if waiting else state
     if conflict.first and state.instance is not None:
         server_cache(ctx, state.instance.url).release(state.client.metadata.uid)
-    return state.after(conflict=str(conflict.key), held_back=conflict.first)
+    return replace(state, conflict=str(conflict.key), held_back=conflict.first)
 
 
 def _claimant(ctx: ReconcileContext, state: ClientState, obj: JsonObject, id: str, at: Key | None = None) -> str | None:
