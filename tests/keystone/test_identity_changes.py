@@ -92,7 +92,7 @@ async def test_true_forces_one_edit_until_it_is_set_again(env):
 async def test_an_edit_is_held_while_the_backend_is_not_mounted(env):
     await env.backend()
     await roll_out(env)
-    await env.attach()
+    await env.detach_all()
     await env.edit(ldap=BY_MAIL)
     assert await projected(env) == HELD
 

@@ -30,7 +30,7 @@ class ApiError(TransportError):
         return tuple(self.details.get("causes") or ())
 
     @property
-    def namespace_ends(self) -> bool:
+    def namespace_terminating(self) -> bool:
         """Whether the request was rejected because its namespace is terminating."""
         return any(cause.get("reason") == "NamespaceTerminating" for cause in self.causes)
 

@@ -108,7 +108,7 @@ def refusal_for(step: Step, error: ForeignObject | Forbidden | Invalid | BadRequ
     """Describe a refused write. Return None if the namespace is terminating, which is not a failure."""
     if isinstance(error, ForeignObject):
         return Refusal(step, "ForeignObject", str(error))
-    return None if error.namespace_ends else Refusal(step, "WriteRefused", error.message)
+    return None if error.namespace_terminating else Refusal(step, "WriteRefused", error.message)
 
 
 @dataclass(frozen=True, slots=True)

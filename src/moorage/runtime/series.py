@@ -20,8 +20,8 @@ class Series(Collector):
 
     Args:
         name: without `_total`.
-        of: the labels that identify an object. Each method takes their values first.
-        more: further labels, whose values come last.
+        object_labels: the labels that identify an object. Each method takes their values first.
+        extra_labels: further labels, whose values come last.
     """
 
     def __init__(
@@ -29,29 +29,32 @@ class Series(Collector):
         kind: Literal["gauge", "counter"],
         name: str,
         doc: str,
-        of: Labels,
-        more: Labels = (),
+        object_labels: Labels,
+        extra_labels: Labels = (),
         *,
         registry: CollectorRegistry = REGISTRY,
     ) -> None:
-        self._kind, self._name, self._doc, self.labels = kind, name, doc, (*of, *more)
+        self._kind = kind
+        self._name = name
+        self._doc = doc
+        self.labels = (*object_labels, *extra_labels)
         self._values: dict[Labels, dict[Labels, float]] = {}
         registry.register(self)
 
-    def set(self, of: Labels, value: float, *more: str) -> None:
-        self._values.setdefault(of, {})[more] = value
+    def set(self, object_values: Labels, value: float, *extra_values: str) -> None:
+        self._values.setdefault(object_values, {})[extra_values] = value
 
-    def inc(self, of: Labels, *more: str, by: float = 1.0) -> None:
-        found = self._values.setdefault(of, {})
-        found[more] = found.get(more, 0.0) + by
+    def inc(self, object_values: Labels, *extra_values: str, by: float = 1.0) -> None:
+        samples = self._values.setdefault(object_values, {})
+        samples[extra_values] = samples.get(extra_values, 0.0) + by
 
-    def begin(self, of: Labels, *more: str) -> None:
+    def begin(self, object_values: Labels, *extra_values: str) -> None:
         """Create a sample at zero unless it exists."""
-        self._values.setdefault(of, {}).setdefault(more, 0.0)
+        self._values.setdefault(object_values, {}).setdefault(extra_values, 0.0)
 
-    def drop(self, of: Labels) -> None:
+    def drop(self, object_values: Labels) -> None:
         """Remove all samples of an object."""
-        self._values.pop(of, None)
+        self._values.pop(object_values, None)
 
     def describe(self) -> Iterator[CounterMetricFamily | GaugeMetricFamily]:
         family = CounterMetricFamily if self._kind == "counter" else GaugeMetricFamily
@@ -59,7 +62,7 @@ class Series(Collector):
 
     def collect(self) -> Iterator[CounterMetricFamily | GaugeMetricFamily]:
         for family in self.describe():
-            for of, found in self._values.items():
-                for more, value in found.items():
-                    family.add_metric((*of, *more), value)
+            for object_values, samples in self._values.items():
+                for extra_values, value in samples.items():
+                    family.add_metric((*object_values, *extra_values), value)
             yield family

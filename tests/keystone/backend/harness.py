@@ -145,6 +145,9 @@ class Harness:
         await self.project(*backends)
         await self.rolled_out()
 
+    async def detach_all(self) -> None:
+        await self.attach()
+
 
 def backend(name: str, domain: str, **fields: Any) -> JsonObject:
     """A backend whose directory refuses connections at once."""

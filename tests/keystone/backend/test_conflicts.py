@@ -85,7 +85,7 @@ async def test_served_backend_waits_for_unmount_despite_a_conflict(env: Harness)
     await env.client.delete(BACKENDS, KEY)
     obj, _ = await reconcile_and_get(env, KEY)
     assert "no longer mounts keystone.corp.conf" in condition_message(obj, "Ready")
-    await env.attach()
+    await env.detach_all()
     obj, _ = await reconcile_and_get(env, KEY)
     assert obj is None
 

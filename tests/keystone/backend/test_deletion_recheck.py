@@ -31,7 +31,7 @@ async def env(tmp_path: Path) -> AsyncIterator[Harness]:
 async def test_edit_during_deletion_keeps_the_domain(env: Harness, edit: JsonObject) -> None:
     """The reconcile started under policy Delete."""
     await deleted(env, deletionPolicy="Delete")
-    await env.attach()
+    await env.detach_all()
     async with env.context() as ctx:
         state = await observed(CONTROLLER, ctx, KEY)
         assert state is not None
@@ -46,7 +46,7 @@ async def test_edit_during_deletion_keeps_the_domain(env: Harness, edit: JsonObj
 async def test_retain_after_a_crash_reports_the_disabled_domain(env: Harness) -> None:
     await deleted(env, deletionPolicy="Delete")
     await settle(env)
-    await env.attach()
+    await env.detach_all()
     next(item for item in env.stub.domains.values() if item["name"] == "corp")["enabled"] = False
     await env.client.patch(BACKENDS, KEY, RETAIN)
     events: list[Event] = []
@@ -70,7 +70,7 @@ async def test_mounted_domain_is_not_deleted_early_for_a_successor(env: Harness)
     await reconcile_and_get(env)
     await settle(env)
     assert [item["enabled"] for item in env.stub.domains.values()] == [True, True]
-    await env.attach()
+    await env.detach_all()
     await settle(env)
     assert conditions((await reconcile_and_get(env))[0])["DomainReady"] == "True/DomainProvisioned"
 

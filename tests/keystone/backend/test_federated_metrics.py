@@ -35,7 +35,7 @@ async def test_backend_metrics_are_removed_with_the_backend(tmp_path: Path) -> N
         assert (value("requests_total", method="PUT") or 0) >= 3
         await env.client.delete(BACKENDS, KEY)
         await settle(env)
-        await env.attach()
+        await env.detach_all()
         await settle(env)
         await settle(env)
         assert await env.stored() is None

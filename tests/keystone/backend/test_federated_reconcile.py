@@ -549,7 +549,7 @@ async def test_foreign_object_is_reported_and_left_alone(env: Harness, what: str
     assert ADOPT in condition_message(stored, "FederationObjectsReady")
     assert env.stub.writes() == []
     await env.client.delete(BACKENDS, KEY)
-    await env.attach()
+    await env.detach_all()
     await settle(env)
     assert await env.stored() is None
     assert env.stub.writes() == []
@@ -727,7 +727,7 @@ async def test_a_retained_domain_keeps_its_groups(env: Harness) -> None:
     await attached(env)
     await env.client.delete(BACKENDS, KEY)
     await settle(env)
-    await env.attach()
+    await env.detach_all()
     await settle(env)
     assert await env.stored() is None
     assert (env.stub.federated.providers, env.stub.federated.mappings, env.stub.federated.protocols) == ({}, {}, {})
@@ -739,7 +739,7 @@ async def test_deletion_tolerates_missing_objects(env: Harness) -> None:
     env.stub.federated.providers.clear()
     env.stub.federated.protocols.clear()
     await env.client.delete(BACKENDS, KEY)
-    await env.attach()
+    await env.detach_all()
     await settle(env)
     assert await env.stored() is None
     assert env.stub.federated.mappings == {}
@@ -756,7 +756,7 @@ async def test_backend_is_released_with_warnings_when_its_keystone_is_torn_down(
         await env.client.delete(SECRETS, Key(NAMESPACE, "keystone-admin"))
         await settle(env)
         assert conditions(await env.stored())["FederationObjectsReady"] == "False/AdminSecretUnavailable"
-        await env.attach()
+        await env.detach_all()
     else:
         await env.client.delete(KEYSTONE.resource, KEYSTONE_KEY)
     events: list[Event] = []
@@ -775,7 +775,7 @@ async def test_failing_teardown_suggests_removing_the_finalizer_only_later(env: 
     await attached(env)
     await env.client.delete(BACKENDS, KEY)
     await settle(env)
-    await env.attach()
+    await env.detach_all()
     env.stub.fail("DELETE /v3/OS-FEDERATION/mappings", 500, times=2)
     async with env.context() as ctx:
         reconciler = Reconciler(CONTROLLER, ctx)

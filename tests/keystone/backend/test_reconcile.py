@@ -137,7 +137,7 @@ async def test_adopted_domain_is_never_written(env: Harness) -> None:
     assert stored["status"]["domainID"] == theirs["id"]
     assert [event.reason for event in events if event.type == "Normal"] == ["DomainAdopted"]
     await env.client.delete(BACKENDS, KEY)
-    await env.attach()
+    await env.detach_all()
     await settle(env)
     assert await env.stored() is None
     assert env.stub.writes() == []
@@ -243,7 +243,7 @@ async def test_deletion_also_waits_for_the_saml_pod(env: Harness) -> None:
     meta = {"name": "keystone-saml", "namespace": NAMESPACE, "ownerReferences": [owner]}
     await env.client.create(DEPLOYMENTS, {"metadata": meta, "spec": main["spec"]})
     await env.client.delete(BACKENDS, KEY)
-    await env.attach()
+    await env.detach_all()
     env.stub.requests.clear()
     await settle(env)
     assert await env.stored() is not None
@@ -256,7 +256,7 @@ async def test_deletion_also_waits_for_the_saml_pod(env: Harness) -> None:
 
 async def test_retain_makes_no_request_to_keystone(env: Harness) -> None:
     await deleted(env)
-    await env.attach()
+    await env.detach_all()
     await settle(env)
     assert await env.stored() is None
     assert env.stub.requests == []
@@ -267,7 +267,7 @@ async def test_retain_makes_no_request_to_keystone(env: Harness) -> None:
 async def test_failing_deletion_warns_once_and_never_enables(env: Harness, status: int) -> None:
     """LP#1801873: the finalizer stays and the domain stays disabled until a retry succeeds."""
     await deleted(env, deletionPolicy="Delete")
-    await env.attach()
+    await env.detach_all()
     env.stub.fail("DELETE", status, "shadow users", times=3)
     events: list[Event] = []
     async with env.context() as ctx:
@@ -287,7 +287,7 @@ async def test_failing_deletion_warns_once_and_never_enables(env: Harness, statu
 @pytest.mark.case("B11")
 async def test_retain_unblocks_a_failing_deletion(env: Harness) -> None:
     await deleted(env, deletionPolicy="Delete")
-    await env.attach()
+    await env.detach_all()
     env.stub.fail("DELETE", 500, times=99)
     async with env.context() as ctx:
         await Reconciler(CONTROLLER, ctx)(KEY)
@@ -303,7 +303,7 @@ async def test_backend_is_released_with_a_warning_when_its_keystone_is_torn_down
     if gone == "terminating":
         await env.client.patch(KEYSTONE.resource, KEYSTONE_KEY, {"metadata": {"finalizers": ["example.org/hold"]}})
     if gone == "admin secret":
-        await env.attach()
+        await env.detach_all()
         await env.client.delete(SECRETS, Key(NAMESPACE, "keystone-admin"))
     else:
         await env.client.delete(KEYSTONE.resource, KEYSTONE_KEY)
@@ -320,7 +320,7 @@ async def test_other_finalizers_are_kept(env: Harness) -> None:
     await attached(env, deletionPolicy="Delete")
     await env.client.patch(BACKENDS, KEY, {"metadata": {"finalizers": [FINALIZER, "example.org/other"]}})
     await env.client.delete(BACKENDS, KEY)
-    await env.attach()
+    await env.detach_all()
     await settle(env)
     stored = await env.stored()
     assert stored is not None
@@ -426,7 +426,7 @@ async def test_every_crash_point_of_attach_and_detach_converges(tmp_path: Path, 
                 await env.client.delete(BACKENDS, KEY)
                 await sync_cache(env, ctx)
                 await reconcile_until_stable(CONTROLLER, ctx, KEY)
-            await env.attach()
+            await env.detach_all()
             await sync_cache(env, ctx)
             await reconcile_until_stable(CONTROLLER, ctx, KEY)
 

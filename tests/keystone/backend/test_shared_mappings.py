@@ -43,7 +43,7 @@ async def test_teardown_keeps_a_foreign_provider_that_took_the_recorded_name(env
     theirs = dict(env.stub.federated.providers["acme"])
 
     await env.client.delete(BACKENDS, KEY)
-    await env.attach()
+    await env.detach_all()
     await settle(env)
 
     assert await env.stored() is None
@@ -93,7 +93,7 @@ async def test_shared_mapping_is_adopted_unchanged_and_retained_on_deletion(env:
     await env.client.delete(BACKENDS, KEY)
     events: list[Event] = []
     await settle(env, events)
-    await env.attach()
+    await env.detach_all()
     await settle(env, events)
     assert await env.stored() is None
     assert write_paths(env, "DELETE") == [

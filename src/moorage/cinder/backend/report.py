@@ -163,13 +163,22 @@ def _measurements(state: BackendState) -> JsonObject:
     diagnosis = state.pods.diagnosis
     if diagnosis is None:
         return {}
-    age, total, free = diagnosis.heartbeat_age, diagnosis.total_bytes, diagnosis.free_bytes
+
+    age = diagnosis.heartbeat_age
+    total = diagnosis.total_bytes
+    free = diagnosis.free_bytes
     return {
-        "heartbeatAgeSeconds": None if age is None else 30 * (1 << int(age // 30).bit_length() >> 1),
+        "heartbeatAgeSeconds": None if age is None else _age_bucket(age),
         "volumes": diagnosis.volumes,
         "totalGiB": None if total is None else round(total / _GIB),
         "freeGiB": None if free is None else round(free / _GIB),
     }
+
+
+def _age_bucket(seconds: float) -> int:
+    """Round down to 0, 30, 60, 120, 240 and so on."""
+    periods = int(seconds // 30)
+    return 30 * 2 ** (periods.bit_length() - 1) if periods else 0
 
 
 def _events(state: BackendState, phase: Phase, cause: str, service: Condition) -> Iterator[Event]:

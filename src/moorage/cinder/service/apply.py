@@ -26,7 +26,7 @@ async def apply(health: dict[Key, ApiHealth], ctx: ReconcileContext, state: Cind
     )
     state = result.state
     if result.namespace_terminating:
-        return replace(state, namespace_ends=True)
+        return replace(state, namespace_terminating=True)
     if result.refusal is not None:
         return replace(state, refusal=result.refusal)
     if state.health is not None:

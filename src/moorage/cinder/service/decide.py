@@ -323,7 +323,7 @@ GROUPS: Final[Groups[CinderState, Plan]] = (
 
 
 def decide(state: CinderState) -> Plan | Outcome:
-    if state.cinder.metadata.deletion_timestamp or state.namespace_ends:
+    if state.cinder.metadata.deletion_timestamp or state.namespace_terminating:
         return Done()  # garbage collection deletes the children
     if state.refusal is not None:
         return Failed(state.refusal.reason, state.refusal.message)

@@ -77,9 +77,12 @@ async def observe(
         monitors.forget(key)
         metrics.set_gauge(metrics.DB_PURGE_FAILED, key, None)
         return None
-    cinder, reported = parse_cinder(obj), conditions.from_wire((obj.get("status") or {}).get("conditions"))
+
+    cinder = parse_cinder(obj)
+    reported = conditions.from_wire((obj.get("status") or {}).get("conditions"))
     features = common_features(cinder.instance, cinder.spec)
     features["Messaging"] = messaging_feature(cinder.spec.messaging.cluster_ref)
+
     # The API comes first, because it runs only what the scheduler has proven.
     names = (key.name, f"{key.name}-{SCHEDULER}", f"{key.name}-{BACKUP}")
     volume_deployments = ctx.cache.list(DEPLOYMENT, index=indices.BACKEND_CHILDREN, value=cinder.metadata.uid)
@@ -87,11 +90,14 @@ async def observe(
         *filter(None, (ctx.cache.get(DEPLOYMENT, key._replace(name=name)) for name in names)),
         *volume_deployments,
     ]
+
     features["VPA"] = vertical_autoscalers(cinder, deployments)
     external = await observe_features(ctx, key.namespace, features.values(), reported)
     cinder = cinder.resolved(referenced(external, features, "DatabaseCluster"))
+
     stored = ctx.cache.list(BACKEND.resource, index=indices.BACKENDS_OF, value=str(key))
     backends = tuple(sorted(map(AttachedBackend, stored), key=lambda backend: backend.name))
+
     live = {
         (kind.kind, key.name + suffix): child
         for kind, suffixes in _CHILDREN
@@ -100,14 +106,19 @@ async def observe(
     }
     if key_job := ctx.cache.get(JOB, Key(key.namespace, key_check.job_name(f"{key.name}-{BACKUP}"))):
         live[JOB.kind, key_job["metadata"]["name"]] = key_job
+
     target = backup_target(
         cinder, ctx.cache.list(BACKUP_BACKEND.resource, index=indices.BACKUP_BACKENDS_OF, value=str(key))
     )
     migrates = bool(cinder.spec.volume.migrate_to)
     mounted = _mounted_files(ctx, cinder, backends) if target or migrates else {}
-    secrets, installed = _secrets(ctx, cinder, target), _installed_release(cinder, live)
-    release, running = installed or cinder.spec.open_stack_release, _running_config(ctx, key, live)
+    secrets = _secrets(ctx, cinder, target)
+
+    installed = _installed_release(cinder, live)
+    release = installed or cinder.spec.open_stack_release
+    running = _running_config(ctx, key, live)
     transport = ctx.cache.get(SECRET, key._replace(name=f"{key.name}-{TRANSPORT_SECRET}"))
+
     state = CinderState(
         cinder=cinder,
         now=ctx.now(),
@@ -130,10 +141,12 @@ async def observe(
         health=health.get(key),
     )
     _measure(state)
+
     if target and (deployment := state.owned(DEPLOYMENT, BACKUP)):
         labels = cinder.instance.selector(BACKUP)
         state = replace(state, backup_pod=await monitors.report(ctx, key, cinder, deployment, key.name, labels))
         state = _with_backup_key(ctx, state, deployment, mounted, secrets)
+
     return await _with_pods(ctx, state, secrets) if _is_unsettled(state) else state
 
 

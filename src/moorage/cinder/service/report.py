@@ -95,7 +95,7 @@ _STEPS: Final = {
 
 
 def report(state: CinderState, _outcome: Outcome) -> Report:
-    if state.cinder.metadata.deletion_timestamp or state.namespace_ends:
+    if state.cinder.metadata.deletion_timestamp or state.namespace_terminating:
         return Report(conditions=state.stored)
     found = rule_conditions(GROUPS, state, partial(find, state.stored))
     if refusal := state.refusal:

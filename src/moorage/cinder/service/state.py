@@ -83,7 +83,7 @@ class CinderState:
         pod_failures: messages by Job name or component.
         database_findings: what starting on the declared database would change, as its check reported.
         done: the steps already applied in this reconcile.
-        namespace_ends: the namespace is terminating, so nothing can be created.
+        namespace_terminating: the namespace is terminating, so nothing can be created.
     """
 
     cinder: Cinder
@@ -108,7 +108,7 @@ class CinderState:
     health: ApiHealth | None = None
     done: frozenset[Step] = frozenset()
     refusal: Refusal[Step] | None = None
-    namespace_ends: bool = False
+    namespace_terminating: bool = False
     features: Mapping[FeatureStep, Feature] = field(default_factory=dict, repr=False)
     unavailable: Mapping[ResourceType, str] = field(default_factory=dict)
 

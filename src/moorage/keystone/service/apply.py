@@ -66,7 +66,7 @@ async def apply(cache: observe.HealthCache, ctx: ReconcileContext, state: Keysto
         errors=metrics.ERRORS,
     )
     if result.namespace_terminating:
-        return replace(state, namespace_ends=True)
+        return replace(state, namespace_terminating=True)
     if result.refusal is not None:
         return replace(state, refusal=result.refusal)
     results = result.state

@@ -332,7 +332,7 @@ GROUPS: Final[Groups[KeystoneState, Plan]] = (
 
 
 def decide(state: KeystoneState) -> Plan | Outcome:
-    if state.namespace_ends:
+    if state.namespace_terminating:
         return Done()
     if state.refusal is not None:
         return Failed(state.refusal.reason, state.refusal.message)

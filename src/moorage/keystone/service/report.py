@@ -94,7 +94,7 @@ _STEPS: Final = {
 
 
 def report(state: KeystoneState, outcome: Outcome) -> Report:
-    if state.keystone.metadata.deletion_timestamp or state.namespace_ends:
+    if state.keystone.metadata.deletion_timestamp or state.namespace_terminating:
         return Report(conditions=state.stored)
     found = [*_parts(state, outcome), _extra_config(state)]
     ready = ready_condition(found, REQUIRED, OPTIONAL)

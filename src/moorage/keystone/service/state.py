@@ -39,7 +39,7 @@ class KeystoneState:
         live: objects that have a child's name, owned or not, by (kind, name).
         done: the steps already applied in this reconcile.
         refusal: a refused write, which ends the reconcile.
-        namespace_ends: the namespace is terminating, so nothing can be created.
+        namespace_terminating: the namespace is terminating, so nothing can be created.
         pod_failures: messages by Job name, or under `SERVING` for the API pods.
         database_findings: what starting on the declared database would overwrite, as its check reported.
         pods: the pods that have not finished, including those of Jobs. Listed only while a rule needs them.
@@ -55,7 +55,7 @@ class KeystoneState:
     health: Health | None = None
     refusal: Refusal[Step] | None = None
     events: tuple[Event, ...] = ()
-    namespace_ends: bool = False
+    namespace_terminating: bool = False
     pod_failures: Mapping[str, str] = field(default_factory=dict)
     database_findings: str = ""
     pods: tuple[JsonObject, ...] = field(default=(), repr=False)

@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from moorage.core.meta import JsonObject
+from moorage.pocketid.client_settings import SETTINGS
 from moorage.pocketid.rest.client import CIMD, Access, Client, Grant, GroupName, ScimProvider
 from moorage.pocketid.types.api import KIND as API
 from moorage.pocketid.types.usergroup import KIND as GROUP
@@ -18,8 +19,6 @@ from .drafts import Draft, Refs, RequiredSecret, Undeclarable, omit_empty
 from .inventory import Inventory
 
 TOKEN: Final = "token"  # noqa: S105 - name of a data key
-_DURATIONS: Final = {"accessTokenDurationMinutes": 60, "refreshTokenDurationMinutes": 43200}
-_SWITCHES: Final = ("requiresReauthentication", "requiresPushedAuthorizationRequests", "skipConsent")
 
 
 def client_draft(client: Client, name: str, inventory: Inventory, refs: Refs) -> Draft | Undeclarable:
@@ -50,11 +49,17 @@ def client_draft(client: Client, name: str, inventory: Inventory, refs: Refs) ->
 
 def _settings(client: Client) -> JsonObject:
     """Return the settings that also apply to metadata-document clients."""
-    raw = client.raw
-    lives = {key: raw.get(key) for key, default in _DURATIONS.items() if raw.get(key) not in (None, default)}
-    switches = {key: bool(raw.get(key)) for key in _SWITCHES}
-    result = omit_empty(description=raw.get("description"), launchUrl=raw.get("launchURL"), **switches)
-    return {**result, **lives}
+    return omit_empty(description=client.raw.get("description")) | _plain_settings(client, standard_only=False)
+
+
+def _plain_settings(client: Client, *, standard_only: bool) -> JsonObject:
+    """Leave out defaults. An invalid lifetime such as 0 is kept, so that the validation error names it."""
+    return {
+        setting.field: client.raw[setting.api_name]
+        for setting in SETTINGS
+        if setting.standard_only == standard_only
+        and client.raw.get(setting.api_name) not in (None, "", setting.default)
+    }
 
 
 def _own(client: Client, name: str) -> JsonObject:
@@ -64,7 +69,7 @@ def _own(client: Client, name: str) -> JsonObject:
         name=None if client.name == name else client.name,
         callbackUrls=list(raw.get("callbackURLs") or ()),
         logoutCallbackUrls=list(raw.get("logoutCallbackURLs") or ()),
-        backchannelLogoutUrl=raw.get("backchannelLogoutURL"),
+        **_plain_settings(client, standard_only=True),
         isPublic=public,
         pkceEnabled=bool(raw.get("pkceEnabled")) and not public,
         federatedIdentities=[_identity(item) for item in client.federated_identities],

@@ -64,7 +64,7 @@ async def apply(ctx: ReconcileContext, state: InstanceState, plan: Plan) -> Inst
     except children.REFUSED_WRITES as error:
         refusal = children.refusal_for(step, error)
         if refusal is None:
-            return replace(state, deployed=replace(deployed, namespace_ends=True))
+            return replace(state, deployed=replace(deployed, namespace_terminating=True))
     except NotFound as error:
         kind = plan.action.resource.kind if isinstance(plan, WriteChild) and isinstance(plan.action, Ensure) else ""
         if kind not in _UNSERVED or error.details.get("kind") == "namespaces":

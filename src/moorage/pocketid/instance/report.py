@@ -84,7 +84,7 @@ def _deployed(state: InstanceState, deployed: WorkloadState, outcome: Outcome, s
     status |= _children(state, deployed)
     if inherited := inherited_settings(state, deployed):
         status["inheritedSettings"] = list(inherited)
-    if isinstance(outcome, Done) and (state.instance.metadata.deletion_timestamp or deployed.namespace_ends):
+    if isinstance(outcome, Done) and (state.instance.metadata.deletion_timestamp or deployed.namespace_terminating):
         message = f"deleting the deployed objects{_retention_note(state)}"
         return Report((conditions.false(READY, "Deleting", message),), status)
     if isinstance(outcome, Done):

@@ -93,7 +93,7 @@ class WorkloadState:
         sources: referenced Secrets that exist, by name.
         failure: the message of a failing pod.
         done: steps already applied in this reconcile.
-        namespace_ends: whether the namespace is terminating.
+        namespace_terminating: whether the namespace is terminating.
         controlled_claims: volume claims that garbage collection would delete with the instance.
         missing_inputs: an error message for each Secret or ConfigMap without which a new pod could not start.
     """
@@ -104,7 +104,7 @@ class WorkloadState:
     failure: str = ""
     done: frozenset[Step] = frozenset()
     refusal: Refusal[Step] | None = None
-    namespace_ends: bool = False
+    namespace_terminating: bool = False
     events: tuple[Event, ...] = ()
     missing_inputs: tuple[str, ...] = ()
     controlled_claims: tuple[JsonObject, ...] = field(default=(), repr=False)

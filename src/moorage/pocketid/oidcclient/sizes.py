@@ -25,18 +25,18 @@ class Excess(NamedTuple):
 
 def excess(spec: Spec) -> Excess | None:
     identities = [item.to_wire() for item in spec.federated_identities or ()]
-    cache = {
+    fields = {
         "callbackUrls": spec.callback_urls,
         "logoutCallbackUrls": spec.logout_callback_urls,
         "federatedIdentities": identities,
     }
-    sizes = {name: len(wire.dumps(items)) for name, items in cache.items() if items}
+    sizes = {name: len(wire.dumps(items)) for name, items in fields.items() if items}
     if sum(sizes.values()) <= LIMIT:
         return None
-    most = max(sizes, key=lambda name: sizes[name])
+    largest = max(sizes, key=lambda name: sizes[name])
     return Excess(
-        f"spec.{most}",
-        f"has {sizes[most]} bytes as JSON; {', '.join(cache)} are limited to {LIMIT} in total but have"
+        f"spec.{largest}",
+        f"has {sizes[largest]} bytes as JSON; {', '.join(fields)} are limited to {LIMIT} in total but have"
         f" {sum(sizes.values())}: remove unused entries, use wildcards, or split the client",
     )
 

@@ -79,12 +79,6 @@ class ConfigMapKey(Model):
     optional: bool | None = field(None, doc="Whether the ConfigMap or the key may be missing.")
 
 
-class SecretSource(Model):
-    """A value that a Secret holds."""
-
-    secret_key_ref: SecretKey = field(doc="The key of a Secret in the same namespace.")
-
-
 class SecretName(Model):
     """A Secret in the namespace of the resource."""
 

@@ -50,7 +50,7 @@ Rule: TypeAlias = Callable[[InstanceState, WorkloadState], Decision]
 
 
 def stop_if_deleting(state: InstanceState, deployed: WorkloadState) -> Decision:
-    return Done() if state.instance.metadata.deletion_timestamp or deployed.namespace_ends else None
+    return Done() if state.instance.metadata.deletion_timestamp or deployed.namespace_terminating else None
 
 
 def stop_if_refused(_state: InstanceState, deployed: WorkloadState) -> Decision:

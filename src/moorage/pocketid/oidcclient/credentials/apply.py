@@ -28,8 +28,9 @@ from moorage.pocketid.types.oidcclient import KIND, REFRESH, REGENERATE
 from moorage.runtime.context import ReconcileContext
 from moorage.runtime.spec import Event
 
+from .fingerprint import SecretFingerprint
 from .recheck import confirm_stored, recheck_rotation
-from .render import mark_of, stored
+from .render import stored
 from .secrets import Delete, Discard, Generate, NewSecret, Push, Trigger
 from .state import Secrets
 
@@ -86,7 +87,7 @@ def _cache_push(cache: ServerCache, state: ClientState, plan: ChangeSecrets) -> 
     """Remember the pushed value's digest. If the value is not stored, nothing else can detect a repeated push."""
     created = state.secrets.created if state.secrets is not None else None
     if isinstance(plan.step, Push) and created is not None:
-        cache.pushed[state.client.metadata.uid] = mark_of(created.id, created.value)
+        cache.pushed[state.client.metadata.uid] = str(SecretFingerprint.of(created.id, created.value))
 
 
 async def _perform_step(state: ClientState, remote: PocketID, id: str, plan: ChangeSecrets) -> ClientState:

@@ -23,6 +23,7 @@ from moorage.pocketid.rest.models import Client
 from moorage.pocketid.types.oidcclient import REGENERATE
 
 from . import regeneration, render
+from .fingerprint import SecretFingerprint
 from .rotation import Deferral, Deferred, forward, past_time
 from .secrets import Blocked, Delete, Discard, Generate, Push, Store, Trigger
 from .state import Mode, Secrets, mode_of
@@ -118,16 +119,17 @@ def render_inputs(
 ) -> render.RenderInputs:
     value = secrets.value_to_store if secrets is not None else None
     return render.RenderInputs(
-        client.id, state.binding.issuer, value, history, state.audiences, _mark(secrets, value, history)
+        client.id, state.binding.issuer, value, history, state.audiences, _fingerprint(secrets, value, history)
     )
 
 
-def _mark(secrets: Secrets | None, value: SecretText | None, history: render.History) -> str:
-    """Return a generated value's mark, or the old one if its ID is unknown. Declared values may be weak and get none."""
+def _fingerprint(secrets: Secrets | None, value: SecretText | None, history: render.History) -> SecretFingerprint:
+    """Keep the old fingerprint if the value's ID is unknown. A declared value may be weak, so it gets none."""
     if secrets is None or not value or secrets.mode is Mode.DECLARED:
-        return ""
+        return SecretFingerprint()
+
     row = secrets.current if secrets.mode is Mode.MANAGED or secrets.new_secret is not None else None
-    return render.mark_of(row.id, value) if row is not None else history.mark
+    return SecretFingerprint.of(row.id, value) if row is not None else history.fingerprint
 
 
 def delete_former_secret(state: ClientState) -> Decision:

@@ -13,7 +13,8 @@ from moorage.pocketid.rest.models import Client
 from moorage.pocketid.types.client_status import ClientSecretMark
 
 from . import regeneration
-from .render import DIGEST, History, mark_of, stored
+from .fingerprint import SecretFingerprint
+from .render import History, stored
 from .rotation import ZERO, Verdict, anchor_of, due, spacing_of, span_of
 from .secrets import is_active, newest, prefix, present
 from .state import Mode, Secrets, mode_of, stores
@@ -31,14 +32,16 @@ def with_secrets(state: ClientState, client: Client, server_now: datetime) -> Cl
     value = None if of_other_client else found.value
     foreign = found.value if of_other_client and not state.moved else None
 
-    # A mark is a secret's ID and digest. The credentials Secret has one, and the status another.
+    # The credentials Secret has one fingerprint, and the status another.
     recorded = resource.status.client_secret or ClientSecretMark(id="")
-    recorded_mark = f"{recorded.id} {recorded.digest}" if recorded.digest else ""
-    marks = (found.history.mark, recorded_mark)
+    in_status = SecretFingerprint(recorded.id, recorded.digest or "")
+    fingerprints = (found.history.fingerprint, in_status)
+
     revision = declared.version if declared is not None else ""
     recorded_revision = recorded.source or resource.status.client_secret_source_version
-    verified = _is_verified(recorded, mode, revision, value_matches=_value_matches(value, recorded.id, marks, client))
-    overwritten = mode is Mode.INITIAL_ONLY and foreign is not None and recorded_mark == mark_of(recorded.id, foreign)
+    value_matches = _value_matches(value, recorded.id, fingerprints, client)
+    verified = _is_verified(recorded, mode, revision, value_matches=value_matches)
+    overwritten = mode is Mode.INITIAL_ONLY and foreign is not None and in_status.matches(foreign)
 
     secrets = Secrets(
         mode=mode,
@@ -46,7 +49,7 @@ def with_secrets(state: ClientState, client: Client, server_now: datetime) -> Cl
         server_now=server_now,
         stored=value,
         stores_value=stores(resource),
-        stored_value_edited=mode is Mode.MANAGED and _was_edited(value, marks, client, server_now),
+        stored_value_edited=mode is Mode.MANAGED and _was_edited(value, fingerprints, client, server_now),
         overwritten_by_move=overwritten,
         recorded_id=recorded.id,
         verified_id=recorded.id if verified else "",
@@ -97,18 +100,20 @@ def _is_repeated_push(state: ClientState, mark: ClientSecretMark, value: SecretT
     declared = state.declared.value if state.declared is not None else None
     if declared is None or mark.source is None:
         return False
-    if state.last_pushed == mark_of(mark.id, declared):
+    if state.last_pushed == str(SecretFingerprint.of(mark.id, declared)):
         return True
     recorded = mark.source == state.client.status.client_secret_source_version
     last = newest(client.secrets, mark.id)
     return recorded and value == declared and last is not None and last.prefix in ("", prefix(declared))
 
 
-def _was_edited(value: SecretText | None, marks: Iterable[str], client: Client, server_now: datetime) -> bool:
-    """Whether the stored value differs from the active secret that a mark identifies.
+def _was_edited(
+    value: SecretText | None, fingerprints: Iterable[SecretFingerprint], client: Client, server_now: datetime
+) -> bool:
+    """Whether the stored value differs from the active secret that a fingerprint identifies.
 
-    A value with another secret's prefix is the user's choice, unless the marked secret is newer and shares that prefix.
-    Both marks are checked, because a user who edits the Secret cannot edit the status.
+    A value with another secret's prefix is the user's choice, unless the identified secret is newer and shares that prefix.
+    Both fingerprints are checked, because a user who edits the Secret cannot edit the status.
     """
     if value is None:
         return False
@@ -122,8 +127,8 @@ def _was_edited(value: SecretText | None, marks: Iterable[str], client: Client, 
         )
 
     return any(
-        text.startswith(DIGEST) and id in active and f"{id} {text}" != mark_of(id, value) and replaces(id)
-        for id, _, text in (mark.partition(" ") for mark in marks)
+        item.has_digest and item.secret_id in active and not item.matches(value) and replaces(item.secret_id)
+        for item in fingerprints
     )
 
 
@@ -137,11 +142,14 @@ def _is_verified(recorded: ClientSecretMark, mode: Mode, version: str, *, value_
     return mode in (Mode.MANAGED, Mode.INITIAL_ONLY) and recorded.source is not None and value_matches
 
 
-def _value_matches(value: SecretText | None, id: str, marks: Iterable[str], client: Client) -> bool:
+def _value_matches(
+    value: SecretText | None, id: str, fingerprints: Iterable[SecretFingerprint], client: Client
+) -> bool:
     """Match the stored value to a secret by digest, or by prefix if no digest was recorded."""
     if value is None:
         return False
-    proofs = {mark for mark in marks if mark.startswith(f"{id} {DIGEST}")}
+
+    proofs = [item for item in fingerprints if item.secret_id == id and item.has_digest]
     if proofs:
-        return proofs == {mark_of(id, value)}
+        return all(item.matches(value) for item in proofs)
     return any(row.id == id and row.prefix == prefix(value) != "" for row in client.secrets)

@@ -33,12 +33,14 @@ def is_present(annotations: Mapping[str, str]) -> bool:
 
 def accepted(history: History) -> str:
     """Return the annotation value for an accepted request."""
-    return f"{REPLACING}{history.mark.partition(' ')[0] or 'the stored secret'}"
+    return f"{REPLACING}{history.fingerprint.secret_id or 'the stored secret'}"
 
 
 def is_open(annotations: Mapping[str, str], history: History) -> bool:
     """Whether the request still needs a new secret."""
-    return is_present(annotations) and (not history.mark or annotations[REGENERATE] in ("true", accepted(history)))
+    return is_present(annotations) and (
+        not history.fingerprint or annotations[REGENERATE] in ("true", accepted(history))
+    )
 
 
 def ignored_request(mode: Mode) -> str | None:

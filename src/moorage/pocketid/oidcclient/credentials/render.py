@@ -14,7 +14,6 @@ from typing import Final
 
 from moorage.core import json as wire
 from moorage.core.cron import EPOCH, moment
-from moorage.core.digest import concealed_digest
 from moorage.core.meta import JsonObject, Key, Ref, controlled_by, owner_reference, owners_of
 from moorage.core.secret import SecretText
 from moorage.core.secret_data import decode_value
@@ -24,6 +23,7 @@ from moorage.pocketid.types.client_status import Credentials
 from moorage.pocketid.types.oidcclient import KIND, PocketIDOIDCClient
 from moorage.pocketid.types.references import GROUP, MANAGED_BY, OPERATOR
 
+from .fingerprint import SecretFingerprint
 from .secrets import Trigger
 
 ROTATED_AT: Final = f"{GROUP}/last-rotated-at"
@@ -33,8 +33,7 @@ VALUE_KEY: Final = f"{GROUP}/client-secret-key"
 LABELS: Final = f"{GROUP}/additional-labels"
 """Lists the declared labels, so that they can be removed later."""
 MARK: Final = f"{GROUP}/client-secret-mark"
-"""Holds the secret's ID and digest. The server's four-character prefix cannot identify a value or detect edits."""
-DIGEST: Final = "digest:"
+"""Holds the `SecretFingerprint` of the stored value."""
 _RESERVED_ANNOTATIONS: Final = frozenset({ROTATED_AT, SCHEDULED_AT, VALUE_KEY, LABELS, MARK})
 _LONGEST_KEY: Final = 253
 _ENDPOINTS: Final = {
@@ -54,7 +53,7 @@ class History:
 
     rotated_at: str | None = None
     scheduled_at: str | None = None
-    mark: str = ""
+    fingerprint: SecretFingerprint = field(default_factory=SecretFingerprint)
 
     def after(self, trigger: Trigger, now: datetime) -> History:
         """Record a rotation. Pushing a declared value is not one."""
@@ -78,7 +77,7 @@ class RenderInputs:
     value: SecretText | None
     history: History = History()
     audiences: Mapping[Key, str] = field(default_factory=dict)
-    mark: str = ""
+    fingerprint: SecretFingerprint = field(default_factory=SecretFingerprint)
 
 
 @dataclass(frozen=True, slots=True)
@@ -136,12 +135,7 @@ def _value_key(secret: JsonObject, client: PocketIDOIDCClient) -> str:
 
 def _history(secret: JsonObject) -> History:
     found = _annotations(secret)
-    return History(found.get(ROTATED_AT), found.get(SCHEDULED_AT), found.get(MARK, ""))
-
-
-def mark_of(id: str, value: SecretText) -> str:
-    """Combine a secret's ID and digest. Persist this only for long random values."""
-    return f"{id} {DIGEST}{concealed_digest(value.reveal(), id.encode())}"
+    return History(found.get(ROTATED_AT), found.get(SCHEDULED_AT), SecretFingerprint.parse(found.get(MARK, "")))
 
 
 def _annotations(secret: JsonObject) -> Mapping[str, str]:
@@ -229,7 +223,7 @@ def _desired_annotations(client: PocketIDOIDCClient, inputs: RenderInputs) -> di
         SCHEDULED_AT: inputs.history.scheduled_at,
         VALUE_KEY: desired.key_names.client_secret if inputs.value else None,
         LABELS: ",".join(sorted(desired.additional_labels or {})),
-        MARK: inputs.mark,
+        MARK: str(inputs.fingerprint),
     }
     declared = {
         name: text for name, text in (desired.additional_annotations or {}).items() if name not in _RESERVED_ANNOTATIONS

@@ -10,7 +10,7 @@ from moorage.pocketid.oidcclient.state import ClientState
 from moorage.pocketid.rest.models import ClientSecret
 from moorage.pocketid.types.client_status import ClientSecretMark, SecretStatus
 
-from .render import mark_of
+from .fingerprint import SecretFingerprint
 from .secrets import NewSecret, is_active, oldest_first, retirements
 from .state import Mode, Secrets
 
@@ -44,7 +44,7 @@ def status_mark(state: ClientState) -> ClientSecretMark | None:
 
 def _digest(id: str, value: SecretText) -> str | None:
     """Digest only values as long as generated ones. Shorter ones could be guessed from the digest."""
-    return mark_of(id, value).partition(" ")[2] if len(value.reveal()) >= GENERATED_LENGTH else None
+    return SecretFingerprint.of(id, value).digest if len(value.reveal()) >= GENERATED_LENGTH else None
 
 
 def summary(secrets: Secrets) -> tuple[SecretStatus, ...]:

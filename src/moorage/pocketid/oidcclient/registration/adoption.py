@@ -3,20 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
 
+from moorage.pocketid.client_settings import SETTINGS
 from moorage.pocketid.oidcclient.state import ClientState
 from moorage.pocketid.rest.models import Client
-from moorage.pocketid.types.oidcclient import Spec
 from moorage.pocketid.types.references import ALLOW_WEAKER
 
 from .desired import has_ownership_marker, managed_fields, own_id
-
-_PROTECTIONS: Final = ("pkceEnabled", "requiresReauthentication", "requiresPushedAuthorizationRequests")
-_DEFAULT_LIFETIMES: Final = {
-    "accessTokenDurationMinutes": Spec().access_token_duration_minutes,
-    "refreshTokenDurationMinutes": Spec().refresh_token_duration_minutes,
-}
 
 
 def weakened_settings(state: ClientState) -> list[str]:
@@ -33,16 +26,23 @@ def weakened_settings(state: ClientState) -> list[str]:
 
 def _weakened(state: ClientState, client: Client) -> Iterator[str]:
     """The API server fills in defaults, so a field at its default value counts as omitted."""
-    desired, spec = managed_fields(state, client), state.client.spec
+    desired = managed_fields(state, client)
+    spec = state.client.spec
+
     if client.is_group_restricted and state.groups.restricted is False and spec.allowed_user_groups is None:
         yield "spec.allowedUserGroups: the groups allowed now"
-    for name in _PROTECTIONS:
-        if client.raw.get(name) and desired.get(name) is False:
-            yield f"spec.{name}: true"
-    for name, default in _DEFAULT_LIFETIMES.items():
-        current = client.raw.get(name)
-        if isinstance(current, int) and 0 < current < default and desired[name] == default:
-            yield f"spec.{name}: {current}"
+    if client.raw.get("pkceEnabled") and desired.get("pkceEnabled") is False:
+        yield "spec.pkceEnabled: true"
+
+    for setting in SETTINGS:
+        if not setting.protects or desired.get(setting.api_name) != setting.default:
+            continue
+        current = client.raw.get(setting.api_name)
+        if setting.default is False and current:
+            yield f"spec.{setting.field}: true"
+        elif isinstance(current, int) and 0 < current < setting.default:
+            yield f"spec.{setting.field}: {current}"
+
     protected = {
         (item.get("issuer"), item.get("subject") or "")
         for item in client.federated_identities

@@ -72,17 +72,18 @@ def is_proven(state: ClientState, client: Client, *, home: bool) -> bool:
 
     Times count only on the bound instance (`home`).
     """
-    status, mark = state.client.status, state.client.status.client_secret
     if has_ownership_marker(state, client):
         return True
+
+    status = state.client.status
+    mark = status.client_secret
     times = {row.created for row in status.secrets or ()} if home else set()
     ids = {mark.id, mark.first} if mark is not None else set()
     if any(row.id in ids or format_timestamp(row.created_at) in times for row in client.secrets):
         return True
-    marked = render.stored(state.client, state.credentials.live, state.credentials.former).history.mark.partition(" ")[
-        0
-    ]
-    return any(row.id == marked for row in client.secrets)
+
+    history = render.stored(state.client, state.credentials.live, state.credentials.former).history
+    return any(row.id == history.fingerprint.secret_id for row in client.secrets)
 
 
 def _had_secrets(state: ClientState, found: Client) -> bool:

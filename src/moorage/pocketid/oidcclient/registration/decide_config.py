@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Final
 
 from moorage.core.outcome import Waiting
+from moorage.pocketid.client_settings import SETTINGS
 from moorage.pocketid.oidcclient.plans import Part, SetGroups, UpdateClient
 from moorage.pocketid.oidcclient.rule import Decision, Rule, fault_outcome, stop_on_failure, unresolved_outcome
 from moorage.pocketid.oidcclient.state import ClientState, Found
@@ -91,8 +92,10 @@ def keys_are_public(state: ClientState) -> Decision:
 
 def server_has_the_features(state: ClientState) -> Decision:
     """Report fields that the server would silently drop."""
-    if state.client.spec.backchannel_logout_url and not supports(state, Feature.BACKCHANNEL_LOGOUT):
-        return _unsupported(state, "backchannelLogoutUrl", Feature.BACKCHANNEL_LOGOUT)
+    for setting in SETTINGS:
+        if setting.feature and setting.value(state.client.spec) and not supports(state, setting.feature):
+            return _unsupported(state, setting.field, setting.feature)
+
     if unsent(state):
         return _unsupported(state, "federatedIdentities[].publicKeys", Feature.PUBLIC_KEYS)
     return None

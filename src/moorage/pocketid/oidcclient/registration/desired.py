@@ -10,6 +10,7 @@ from typing import Any, Final
 from uuid import UUID, uuid5
 
 from moorage.core.meta import JsonObject, Key
+from moorage.pocketid.client_settings import SETTINGS
 from moorage.pocketid.oidcclient.credentials.state import Mode, mode_of
 from moorage.pocketid.oidcclient.state import ClientState
 from moorage.pocketid.rest.models import Client, nfc
@@ -24,8 +25,7 @@ _EMPTY: Final[Mapping[str, Any]] = {
     "description": "",
     "callbackURLs": [],
     "logoutCallbackURLs": [],
-    "backchannelLogoutURL": "",
-    "launchURL": None,
+    **{setting.api_name: setting.empty for setting in SETTINGS},
 }
 """Values implied by missing fields."""
 
@@ -35,18 +35,21 @@ def managed_fields(state: ClientState, client: Client | None = None) -> JsonObje
     spec = state.client.spec
     shared: JsonObject = {
         "description": nfc(spec.description or ""),
-        "launchURL": spec.launch_url,
-        "requiresReauthentication": spec.requires_reauthentication,
-        "requiresPushedAuthorizationRequests": spec.requires_pushed_authorization_requests,
-        "skipConsent": spec.skip_consent,
-        "accessTokenDurationMinutes": spec.access_token_duration_minutes,
-        "refreshTokenDurationMinutes": spec.refresh_token_duration_minutes,
+        **_plain_settings(state, standard_only=False),
     }
     if state.groups.restricted is not None:
         shared["isGroupRestricted"] = state.groups.restricted
     if state.is_document:
         return shared
     return shared | _standard_fields(state, client)
+
+
+def _plain_settings(state: ClientState, *, standard_only: bool) -> JsonObject:
+    return {
+        setting.api_name: setting.value(state.client.spec)
+        for setting in SETTINGS
+        if setting.standard_only == standard_only and (setting.feature is None or supports(state, setting.feature))
+    }
 
 
 def _standard_fields(state: ClientState, client: Client | None) -> JsonObject:
@@ -60,8 +63,7 @@ def _standard_fields(state: ClientState, client: Client | None) -> JsonObject:
         own["callbackURLs"] = list(spec.callback_urls)
     if spec.logout_callback_urls is not None:
         own["logoutCallbackURLs"] = list(spec.logout_callback_urls)
-    if supports(state, Feature.BACKCHANNEL_LOGOUT):
-        own["backchannelLogoutURL"] = spec.backchannel_logout_url or ""
+    own |= _plain_settings(state, standard_only=True)
     own["credentials"] = {"federatedIdentities": _identities(state, client)}
     return own
 
