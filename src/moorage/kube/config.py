@@ -70,7 +70,7 @@ def load_kubeconfig(
     unreadable, or lacks the context, cluster or user.
     """
     env = os.environ if environ is None else environ
-    merged, files = _merge(_paths(path, env), explicit=path is not None)
+    merged, files = _merge(kubeconfig_paths(path, env), explicit=path is not None)
     return _connection(merged, context, files, env)
 
 
@@ -136,7 +136,7 @@ class _Merged:
         return found
 
 
-def _paths(path: str | Path | None, environ: Mapping[str, str]) -> Sequence[Path]:
+def kubeconfig_paths(path: str | Path | None, environ: Mapping[str, str]) -> Sequence[Path]:
     if path is not None:
         return [Path(path).expanduser()]
     listed = [Path(item).expanduser() for item in environ.get("KUBECONFIG", "").split(os.pathsep) if item]
