@@ -10,14 +10,16 @@ from moorage.core.addresses import parse_networks
 from moorage.core.errors import InputError
 
 FLAG = "--federation-metadata-allow-cidrs"
+ALIAS = "--allow-private-networks"
 
 
 @pytest.mark.case("S6")
+@pytest.mark.parametrize("flag", [FLAG, ALIAS])
 @pytest.mark.parametrize("command", ["run", "up"])
-def test_invalid_network_exits_2_before_starting(moorage: Run, command: str) -> None:
-    done = moorage(command, FLAG, "10.0.0.0/8,0.0.0.0/0")
+def test_invalid_network_exits_2_before_starting(moorage: Run, command: str, flag: str) -> None:
+    done = moorage(command, flag, "10.0.0.0/8,0.0.0.0/0")
     assert (done.returncode, done.stdout) == (2, "")
-    assert done.stderr == f"error: {FLAG}: 0.0.0.0/0 matches every address; name the provider's network\n"
+    assert done.stderr == f"error: {ALIAS} / {FLAG}: 0.0.0.0/0 matches every address; name the provider's network\n"
 
 
 @pytest.mark.parametrize("text", ["10.0.0.0/8,", "nonsense", "10.0.0.1", "169.254.0.0/16"])

@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from moorage.app.machine import _until_stopped
+from moorage.app.machine import UpOptions, _until_stopped
 
 
 @pytest.mark.parametrize("failing", ["operator", "node"])
@@ -24,4 +24,4 @@ async def test_failure_during_shutdown_is_raised(failing: str) -> None:
     stop = asyncio.Event()
     stop.set()
     with pytest.raises(OSError, match="the disk is gone"):
-        await _until_stopped(stop, parts["operator"], parts["node"], Path())
+        await _until_stopped(stop, parts["operator"], parts["node"], UpOptions(Path(), 0, 0, "warning"))

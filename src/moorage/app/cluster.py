@@ -47,6 +47,7 @@ def with_client(target: Target, work: Callable[[Client, str], Awaitable[T]]) -> 
 
     from moorage.kube.client import Client
     from moorage.kube.config import load_kubeconfig
+    from moorage.kube.errors import ConnectionFailed
 
     connection = load_kubeconfig(target.kubeconfig, target.context)
     namespace = "" if target.everywhere else target.namespace or connection.namespace
@@ -55,7 +56,24 @@ def with_client(target: Target, work: Callable[[Client, str], Awaitable[T]]) -> 
         async with Client(connection) as client:
             return await work(client, namespace)
 
-    return asyncio.run(session())
+    try:
+        return asyncio.run(session())
+    except ConnectionFailed:
+        _require_running(target)
+        raise
+
+
+def _require_running(target: Target) -> None:
+    """Raise ConnectionFailed with the command that starts it, if the target is a stopped machine."""
+    from moorage.app.data_lock import data_flag
+    from moorage.app.machine_lookup import machine_of
+    from moorage.app.machine_state import State, process_in
+    from moorage.kube.errors import ConnectionFailed
+
+    data = machine_of(target.kubeconfig, target.context)
+    if data is not None and process_in(data, State.RUNNING) is None:
+        fix = f"Start it with `moorage up --detach {data_flag(data)}` and your usual options"
+        raise ConnectionFailed(str(data), "the machine is not running", fix)
 
 
 def kind_named(name: str) -> Kind[Any]:

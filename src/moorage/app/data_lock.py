@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import os
+import shlex
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -16,6 +17,11 @@ LOCK = "lock"
 
 class DataInUse(ExternalError):
     """Another process holds the lock."""
+
+
+def data_flag(data: Path) -> str:
+    """Return the option for a command that a message advises."""
+    return f"--data {shlex.quote(str(data))}"
 
 
 def prepare_data(data: Path) -> None:

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from moorage.app.data_lock import prepare_data
+from moorage.app.data_lock import data_flag, prepare_data
 from moorage.app.machine_state import State, process_in
 
 LOG = "up.log"
@@ -25,9 +25,8 @@ def start_detached(data: Path, argv: Sequence[str], relay: Callable[[str], None]
     prepare_data(data)
     while process_in(data, State.RUNNING) is not None:  # it may also be starting or stopping
         if process_in(data, State.READY) is not None:
-            relay(
-                "already running, with the options that it was started with. To change them, run `moorage down` first"
-            )
+            fix = f"To change them, run `moorage down {data_flag(data)}` first"
+            relay(f"already running, with the options that it was started with. {fix}")
             return 0
         time.sleep(_POLL_INTERVAL)
     with (

@@ -8,7 +8,7 @@ import errno
 import signal
 import sys
 from collections.abc import AsyncIterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 
@@ -19,12 +19,15 @@ from moorage.apiserver import Server
 from moorage.app.data_lock import lock_data
 from moorage.app.local_connection import local_connection
 from moorage.app.machine_state import State, in_state
+from moorage.app.published_ports import earlier_options, remember_publications, remembered_publications
+from moorage.app.systemd import notify_ready
 from moorage.app.systems import ADMISSIONS, CONTROLLERS, KINDS
 from moorage.cinder.backend import controller as cinder_backends
 from moorage.cinder.service import controller as cinder_service
 from moorage.core.addresses import Network
 from moorage.core.errors import ExternalError, InputError, StorageError
 from moorage.core.meta import JsonObject
+from moorage.core.printable import printable
 from moorage.kube import resources
 from moorage.kube.client import Client
 from moorage.node.images.recipe import load
@@ -64,6 +67,8 @@ class UpOptions:
     metrics_bind: str = ""
     nfs_mounts: Mapping[str, str] = field(default_factory=dict)
     publications: tuple[Publication, ...] = ()
+    keep_publications: bool = False
+    """Whether to use the publications of the previous start instead."""
 
 
 def run_machine(options: UpOptions) -> None:
@@ -72,6 +77,10 @@ def run_machine(options: UpOptions) -> None:
 
     logs.configure(level=options.log_level)
     with lock_data(options.data) as lock, in_state(lock, State.RUNNING):
+        if options.keep_publications and (kept := remembered_publications(options.data)):
+            click.echo("note: publishing the ports of the previous start; --no-publish forgets them", err=True)
+            options = replace(options, publications=kept)
+
         uvloop.run(_run(options, lock))
 
 
@@ -84,6 +93,9 @@ async def _run(options: UpOptions, lock: int) -> None:
     handlers = _Handlers()
     async with _server(options, kubeconfig, handlers) as server, Client(local_connection(server)) as client:
         await install(client)
+        if options.keep_publications and not options.publications:
+            await _warn_about_unpublished(client)
+
         operator_options = Options(
             local=True, metrics_bind=options.metrics_bind, admissions=ADMISSIONS, allowed=options.allowed
         )
@@ -95,7 +107,14 @@ async def _run(options: UpOptions, lock: int) -> None:
         node = Node(client, options.data, settings)
         readiness = restarting(partial(_hold_ready, lock, stop, operator, node))
         async with background(readiness, "readiness", endless=False):
-            await _until_stopped(stop, operator, node, kubeconfig)
+            await _until_stopped(stop, operator, node, options)
+
+
+async def _warn_about_unpublished(client: Client) -> None:
+    """Name the ports that a restored, copied or upgraded machine had, before the node removes their annotations."""
+    if earlier := earlier_options((await client.list(resources.SERVICES, "")).items):
+        warning = f"warning: no port is published. To publish the earlier ones, stop and start again with {earlier}"
+        click.echo(printable(warning), err=True)
 
 
 async def _hold_ready(lock: int, stop: asyncio.Event, operator: Operator, node: Node) -> None:
@@ -105,6 +124,7 @@ async def _hold_ready(lock: int, stop: asyncio.Event, operator: Operator, node: 
         click.echo(f"warning: not ready again yet: {', '.join(map(str, late))}. See `moorage status -A`", err=True)
     if not stop.is_set():
         with in_state(lock, State.READY):
+            notify_ready()
             await stop.wait()
 
 
@@ -207,15 +227,22 @@ async def install(client: Client, client_config: JsonObject | None = None) -> No
         await client.apply(resource, configuration)
 
 
-async def _until_stopped(stop: asyncio.Event, operator: Operator, node: Node, kubeconfig: Path) -> None:
+async def _until_stopped(stop: asyncio.Event, operator: Operator, node: Node, options: UpOptions) -> None:
     """Run the operator and the node, and stop them in that order.
 
     Controllers start, and the kubeconfig is announced, only once Services listen. Otherwise a running Keystone would
     appear to be down after a restart.
     """
-    stop_node, begin = asyncio.Event(), asyncio.Event()
+    kubeconfig = options.data / "kubeconfig"
+    stop_node = asyncio.Event()
+    begin = asyncio.Event()
 
     def announce() -> None:
+        try:
+            remember_publications(options.data, options.publications)  # only now, since they could be bound
+        except OSError as error:
+            click.echo(f"warning: the next start needs --publish again: {error.filename}: {error.strerror}", err=True)
+
         click.echo(f"kubeconfig: {kubeconfig}")
         for line in node.traffic.describe_publications():
             click.echo(line, err=True)

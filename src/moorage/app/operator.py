@@ -142,7 +142,7 @@ def allowed_networks(text: str) -> tuple[Network, ...]:
     try:
         return parse_networks(text)
     except UnusableNetwork as error:
-        raise InputError("--federation-metadata-allow-cidrs", str(error)) from error
+        raise InputError("--allow-private-networks / --federation-metadata-allow-cidrs", str(error)) from error
 
 
 async def _register(client: Client, url: str, systems: Sequence[str] = ()) -> None:

@@ -1,8 +1,11 @@
-"""Generate the systemd unit of one-machine mode."""
+"""Generate the systemd unit of one-machine mode, and report readiness to systemd."""
 
 from __future__ import annotations
 
+import contextlib
+import os
 import re
+import socket
 from collections.abc import Sequence
 
 _UNIT = """\
@@ -13,7 +16,9 @@ Wants=network-online.target
 After=network-online.target remote-fs.target
 
 [Service]
-Type=exec
+# `systemctl start` returns once the machine is ready, and fails if it stops before that.
+Type=notify
+TimeoutStartSec=600
 User={user}
 ExecStart={command}
 Restart=on-failure
@@ -35,6 +40,17 @@ WantedBy=multi-user.target
 
 def unit(argv: Sequence[str], user: str) -> str:
     return _UNIT.format(user=user, command=" ".join(map(_quote, argv)))
+
+
+def notify_ready() -> None:
+    """Send the message of sd_notify(3), if systemd waits for one. A leading `@` marks an abstract socket."""
+    address = os.environ.get("NOTIFY_SOCKET", "")
+    if not address.startswith(("/", "@")):
+        return
+
+    # The variable may be inherited from a service that has stopped, which is no reason to fail.
+    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        manager.sendto(b"READY=1", socket.MSG_DONTWAIT, re.sub("^@", "\0", address))
 
 
 def _quote(word: str) -> str:

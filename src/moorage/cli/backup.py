@@ -6,7 +6,8 @@ from pathlib import Path
 
 import click
 
-from moorage.cli.options import data_directory, data_option
+from moorage.cli.machine_data import choose_data
+from moorage.cli.options import data_option
 
 
 @click.command("backup")
@@ -18,10 +19,12 @@ def command(archive: Path, data: str) -> None:
     The archive has every object, key and volume, and is not encrypted. `moorage up` may keep running if the volumes
     contain only SQLite databases. Otherwise the command refuses until the machine is stopped.
 
+    Without --data, it uses the machine of the current kubeconfig, unless the default directory exists.
+
     Example:  moorage backup moorage.tar.gz --data /var/lib/moorage
     """
     from moorage.app.backup.create import create_backup
 
-    folder = data_directory(data)
+    folder = choose_data(data, follow_kubeconfig=True)
     create_backup(folder, archive)
     click.echo(f"backed up {folder} to {archive}")

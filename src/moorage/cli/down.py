@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import click
 
-from moorage.cli.options import data_directory, data_option, positive_seconds
+from moorage.cli.machine_data import choose_data
+from moorage.cli.options import data_option, positive_seconds
 
 
 @click.command("down")
@@ -15,10 +16,12 @@ def command(data: str, timeout: str) -> None:
 
     Returns once the pods have stopped. Succeeds if nothing is running.
 
+    Without --data, it uses the machine of the current kubeconfig, unless the default directory exists.
+
     Example:  moorage down --data /var/lib/moorage
     """
     from moorage.app.down import stop_machine
 
-    folder = data_directory(data)
+    folder = choose_data(data, follow_kubeconfig=True)
     stopped = stop_machine(folder, positive_seconds("--timeout", timeout))
     click.echo(f"stopped {folder}" if stopped else f"nothing is running on {folder}")

@@ -58,7 +58,10 @@ all_namespaces_option = click.option(
     "--all-namespaces", "-A", "everywhere", is_flag=True, help="Include all namespaces."
 )
 allowed_networks_option = click.option(
+    "--allow-private-networks",
     "--federation-metadata-allow-cidrs",
+    "federation_metadata_allow_cidrs",
+    metavar="CIDRS",
     default="",
     show_default=False,
     help="Private networks in which provider metadata and ExternalKeystones may be reached, separated by commas.",

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import shlex
 from pathlib import Path
 
 import click
 
-from moorage.cli.options import data_directory, data_option
+from moorage.cli.machine_data import choose_data
+from moorage.cli.options import data_option
+from moorage.cli.output import print_note
 
 
 @click.command("restore")
@@ -21,8 +22,10 @@ def command(archive: Path, data: str) -> None:
     Example:  moorage restore moorage.tar.gz --data /var/lib/moorage
     """
     from moorage.app.backup.restore import restore_backup
+    from moorage.app.data_lock import data_flag
 
-    folder = data_directory(data)
+    folder = choose_data(data, follow_kubeconfig=False)
     restore_backup(archive, folder)
     click.echo(f"restored {archive} to {folder}")
-    click.echo(f"next: moorage up --data {shlex.quote(str(folder))}")
+    click.echo(f"next: moorage up {data_flag(folder)}")
+    print_note("a backup has no options of `moorage up`, so add those that you need, such as --publish")

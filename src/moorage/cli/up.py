@@ -8,11 +8,8 @@ from typing import TYPE_CHECKING
 
 import click
 
-from moorage.cli.options import (
-    allowed_networks_option,
-    data_directory,
-    data_option,
-)
+from moorage.cli.machine_data import choose_data
+from moorage.cli.options import allowed_networks_option, data_option
 
 if TYPE_CHECKING:
     from moorage.app.machine import UpOptions
@@ -36,8 +33,9 @@ if TYPE_CHECKING:
     "--publish",
     multiple=True,
     metavar="NAMESPACE/SERVICE[:PORT]=[ADDRESS:]PORT",
-    help="Serve a Service on a host port, on 127.0.0.1 unless an address is given.",
+    help="Serve a Service on a host port, on 127.0.0.1 unless an address is given. Default: as last time.",
 )
+@click.option("--no-publish", is_flag=True, help="Publish nothing, and forget the ports of the previous start.")
 @click.option("--detach", "-d", is_flag=True, help="Run in the background, and return once the machine is ready.")
 @click.option("--print-unit", is_flag=True, help="Print a systemd unit that runs this command, and exit.")
 def command(
@@ -50,6 +48,7 @@ def command(
     image: tuple[str, ...],
     nfs_mount: tuple[str, ...],
     publish: tuple[str, ...],
+    no_publish: bool,
     detach: bool,
     print_unit: bool,
 ) -> None:
@@ -77,11 +76,17 @@ def command(
         raise InputError("--history", str(error)) from error
     if seconds < 0:
         raise InputError("--history", "is negative", "Write it like 5m")
+    if publish and no_publish:
+        raise InputError("--no-publish", "contradicts --publish", "Give only one of them")
+
     allowed = allowed_networks(federation_metadata_allow_cidrs)
     images = extra_images(image or ())
-    folder, mounts = data_directory(data), nfs_mounts(nfs_mount)
+    folder = choose_data(data, follow_kubeconfig=False)
+    mounts = nfs_mounts(nfs_mount)
     published = parse_publications(publish)
-    options = UpOptions(folder, port, seconds, log_level, allowed, images, metrics_bind, mounts, published)
+    keep = not (publish or no_publish)
+    options = UpOptions(folder, port, seconds, log_level, allowed, images, metrics_bind, mounts, published, keep)
+
     if print_unit:
         click.echo(unit(_foreground_command(options), getpass.getuser()), nl=False)
     elif detach:
@@ -101,6 +106,7 @@ def _foreground_command(options: UpOptions) -> list[str]:
         "data": [],
         "detach": [],
         "print_unit": [],
+        "no_publish": [],
         "image": [f"{item.names[0]}={item.folder}" for item in options.images],
         "nfs_mount": [f"{share}={folder}" for share, folder in options.nfs_mounts.items()],
         "publish": [str(item) for item in options.publications],
@@ -109,4 +115,5 @@ def _foreground_command(options: UpOptions) -> list[str]:
         name = option.name or ""
         if context.get_parameter_source(name) is click.core.ParameterSource.COMMANDLINE:
             argv += [f"{option.opts[0]}={value}" for value in resolved.get(name, [context.params[name]])]
-    return argv
+
+    return [*argv, "--no-publish"] if context.params["no_publish"] else argv

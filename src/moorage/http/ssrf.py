@@ -34,7 +34,7 @@ _CHUNK: Final = 16384
 _MAX_LOGGED: Final = 512
 """Maximum length of a logged reason, which may contain untrusted text."""
 _HEADERS: Final[LooseHeaders] = {"Accept-Encoding": "identity", "Accept": "*/*", "User-Agent": "moorage"}
-_NOT_PERMITTED: Final = "its address is not public, and --federation-metadata-allow-cidrs does not permit it"
+_NOT_PERMITTED: Final = "its address is not public, and --allow-private-networks does not permit it"
 _log = structlog.get_logger("moorage.fetch")
 
 

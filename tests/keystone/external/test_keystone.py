@@ -101,7 +101,7 @@ async def test_address_outside_the_allowlist_is_not_called(env):
     await env.converge()
     ready = await env.condition("Ready", "cloud", CLOUDS)
     assert ready["reason"] == "EndpointUnreachable"
-    assert "--federation-metadata-allow-cidrs" in ready["message"]
+    assert "--allow-private-networks" in ready["message"]
     assert env.cloud.requests == []
 
 

@@ -21,7 +21,7 @@ from typing import IO
 
 from moorage.app.backup import archive
 from moorage.app.backup.archive import SERVICE_BLOCK, STORE, VOLUME_DEPTH, Writer
-from moorage.app.data_lock import DataInUse, lock_data
+from moorage.app.data_lock import DataInUse, data_flag, lock_data
 from moorage.core.errors import InputError, RefusedError, StorageError
 from moorage.files import sync_directory
 from moorage.node.pods.orphans import live_runs
@@ -37,14 +37,16 @@ _BUSY_SECONDS = 30.0
 def create_backup(data: Path, target: Path) -> None:
     """Write the archive `target` with mode 0600. It appears only once it is complete and verified."""
     _check(data, target)
+    down = f"`moorage down {data_flag(data)}`"
+
     with ExitStack() as stack:
         try:
             stack.enter_context(lock_data(data))
         except DataInUse:
-            stop = "Stop `moorage up`, then run the backup again"
+            stop = f"Stop `moorage up` with {down}, then run the backup again"
         else:
             orphans = any(live_runs(pod) for pod in data.glob("node/pods/*"))
-            stop = "Pods outlived `moorage up`. Run `moorage down`, and try again" if orphans else ""
+            stop = f"Pods outlived `moorage up`. Run {down}, and try again" if orphans else ""
         scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix=".moorage-backup-", dir=target.parent)))
         draft = scratch / "archive"
         with open(os.open(draft, os.O_RDWR | os.O_CREAT | os.O_EXCL, 0o600), "w+b") as out:
