@@ -71,5 +71,6 @@ class _MovedModules:
 
 
 def install() -> None:
-    # First, because an upgraded checkout may keep an old package's directory, which would import as a namespace package.
+    # First, because an upgraded checkout may keep an old package's directory, which would import as a namespace
+    # package.
     sys.meta_path.insert(0, _MovedModules())

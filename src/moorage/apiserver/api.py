@@ -82,6 +82,9 @@ class Api:
     async def commit(
         self, served: ServedType, path: str, obj: JsonObject, expected_revision: int, *, delete: bool = False
     ) -> Entry:
-        """Store or delete an object whose expected revision is `expected_revision`. Raises Stale or StatusError (413, 503, 507)."""
+        """Store or delete an object whose expected revision is `expected_revision`.
+
+        Raises Stale or StatusError (413, 503, 507).
+        """
         stored = views.stored_form(served, obj)
         return await self.watch_cache.write(served.storage, path, stored, expected_revision, delete=delete)

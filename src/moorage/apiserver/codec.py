@@ -103,7 +103,10 @@ def decode(body: bytes, content_type: str, what: str, *, binary: bool = True) ->
         why = f"unexpected GroupVersion string: {found['apiVersion']}"
         raise bad_request(_unrecognized(what, why, body))
     if not isinstance(found, dict):
-        why = f"couldn't get version/kind; json parse error: json: cannot unmarshal {go_type(found)} into Go value of type "
+        why = (
+            "couldn't get version/kind; json parse error: json:"
+            f" cannot unmarshal {go_type(found)} into Go value of type "
+        )
         raise bad_request(_unrecognized(what, why + _TYPE_META, body))
     return found, duplicates.problems(found)
 
@@ -115,7 +118,10 @@ _SHOWN = 30
 def _unrecognized(what: str, why: str, body: bytes) -> str:
     cut = body[:_SHOWN]
     shown = "<empty>" if not body else cut.decode("utf-8", "replace") if body[:1] == b"{" else cut.hex()
-    return f"the object provided is unrecognized (must be of type {what}): {why} ({shown}{' ...' if len(body) > _SHOWN else ''})"
+    return (
+        f"the object provided is unrecognized (must be of type {what}):"
+        f" {why} ({shown}{' ...' if len(body) > _SHOWN else ''})"
+    )
 
 
 def _go_message(error: ValueError) -> str:

@@ -178,7 +178,8 @@ def _finalizers(served: ServedType, meta: JsonObject) -> list[FieldError]:
 def finalizer_warnings(meta: JsonObject) -> tuple[str, ...]:
     """Warn about finalizers without a domain on custom resources."""
     return tuple(
-        f'metadata.finalizers: "{name}": prefer a domain-qualified finalizer name to avoid accidental conflicts with other '
+        f'metadata.finalizers: "{name}":'
+        " prefer a domain-qualified finalizer name to avoid accidental conflicts with other "
         "finalizer writers"
         for name in meta.get("finalizers") or ()
         if "/" not in name and name not in _STANDARD_FINALIZERS
@@ -256,5 +257,8 @@ def require_metadata(obj: JsonObject, kind: str) -> None:
             400, "BadRequest", f"{kind} cannot be handled as a {kind}: json: cannot unmarshal into metadata"
         )
     elif meta.get("generation") is not None and not is_integer(meta["generation"]):
-        why = f"json: cannot unmarshal number {meta['generation']} into Go struct field ObjectMeta.metadata.generation of type int64"
+        why = (
+            f"json: cannot unmarshal number {meta['generation']} into Go struct field"
+            " ObjectMeta.metadata.generation of type int64"
+        )
         raise bad_request(f"{kind} cannot be handled as a {kind}: {why}")

@@ -206,11 +206,13 @@ def _refuse_builtin(rt: ResourceType, api_version: str, kind: str) -> None:
     group, _, version = api_version.rpartition("/")
     if api_version.count("/") > 1:
         raise bad_request(
-            f"the object provided is unrecognized (must be of type {rt.kind}): unexpected GroupVersion string: {api_version}"
+            f"the object provided is unrecognized (must be of type {rt.kind}):"
+            f" unexpected GroupVersion string: {api_version}"
         )
     if group == rt.group and version != rt.version:
         raise bad_request(
-            f'{kind} in version "{version}" cannot be handled as a {rt.kind}: no kind "{kind}" is registered for version '
+            f'{kind} in version "{version}" cannot be handled as a {rt.kind}:'
+            f' no kind "{kind}" is registered for version '
             f'"{api_version}" in scheme "pkg/runtime/scheme.go:111"'
         )
     if kind != rt.kind:
@@ -230,8 +232,9 @@ def _refuse_custom(rt: ResourceType, obj: JsonObject) -> None:
         missing = "kind" if not kind else "apiVersion"
         text = json.dumps(obj, separators=(",", ":"), ensure_ascii=False)
         raise bad_request(
-            f"the object provided is unrecognized (must be of type {rt.kind}): "
-            f"Object '{missing[0].upper()}{missing[1:]}' is missing in '{text}' ({text[:30]}{' ...' if len(text) > 30 else ''})"
+            f"the object provided is unrecognized (must be of type {rt.kind}):"
+            f" Object '{missing[0].upper()}{missing[1:]}' is missing in '{text}'"
+            f" ({text[:30]}{' ...' if len(text) > 30 else ''})"
         )
     if version != rt.api_version:
         raise bad_request(

@@ -72,8 +72,8 @@ def _drop_repeated_owners(request: Request, meta: JsonObject) -> None:
     uids = [owner.get("uid") for owner in owners]
     repeated = ", ".join(dict.fromkeys(str(uid) for uid in uids if uids.count(uid) > 1))
     request.warnings.append(
-        ".metadata.ownerReferences contains duplicate entries; API server dedups owner references in 1.20+, and may reject "
-        f"such requests as early as 1.24; please fix your requests; duplicate UID(s) observed: {repeated}"
+        ".metadata.ownerReferences contains duplicate entries; API server dedups owner references in 1.20+, and may"
+        f" reject such requests as early as 1.24; please fix your requests; duplicate UID(s) observed: {repeated}"
     )
     meta["ownerReferences"] = seen
 

@@ -159,7 +159,10 @@ def _changed(api: Api, edit: Edit, before: Entry) -> tuple[JsonObject, JsonObjec
 
 
 async def _finish_deletion(api: Api, edit: Edit, before: Entry, old: JsonObject, obj: JsonObject) -> Written:
-    """Delete an object whose last finalizer was removed. Watchers see its stored state, and the client its own write."""
+    """Delete an object whose last finalizer was removed.
+
+    Watchers see its stored state, and the client its own write.
+    """
     response = _unstored(edit.served, before.key, obj)
     await api.commit(edit.served, before.key, old, before.rev, delete=True)
     return Written(response)
@@ -230,7 +233,10 @@ def _check_preconditions(edit: Edit, obj: JsonObject, old: JsonObject) -> None:
 def other_uid(rt: ResourceType, key: Key, old: JsonObject, uid: str) -> StatusError:
     """Build the 409 error for a failed UID precondition."""
     why = metadata.check_preconditions(old, uid, None)
-    head = f"StorageError: invalid object, Code: 4, Key: /registry/{rt.plural}/{key}, ResourceVersion: 0, AdditionalErrorMsg: "
+    head = (
+        "StorageError: invalid object, Code: 4, Key:"
+        f" /registry/{rt.plural}/{key}, ResourceVersion: 0, AdditionalErrorMsg: "
+    )
     return conflict(rt, key.name, head + why)
 
 

@@ -39,7 +39,10 @@ class InvalidManifestsError(RefusedError):
 async def apply_manifests(
     client: Client, namespace: str, found: Sequence[Manifest], *, dry_run: bool, only_namespace: bool
 ) -> AsyncIterator[Applied]:
-    """Apply Namespaces and Secrets first, and the rest in order. Raises InvalidManifestsError before the first write."""
+    """Apply Namespaces and Secrets first, and the rest in order.
+
+    Raises InvalidManifestsError before the first write.
+    """
     ordered = sorted(found, key=lambda item: _FIRST.index(item.kind) if item.kind in _FIRST else len(_FIRST))
     items = await locate(client, namespace, ordered, only_namespace=only_namespace)
     offline_warnings = await _validate(client, items)

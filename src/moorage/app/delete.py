@@ -94,7 +94,10 @@ class Deletion:
         return uid, consequences
 
     async def _is_kept(self, namespace: str, doomed: Sequence[Doomed]) -> bool:
-        """Keep a namespace with retained data or undeclared objects. Raises RefusedError if it has Moorage resources."""
+        """Keep a namespace with retained data or undeclared objects.
+
+        Raises RefusedError if it has Moorage resources.
+        """
         gone = {label_of(kind.kind, key.name) for kind, key in doomed if self.dry_run and key.namespace == namespace}
         resources = (label_of(state.kind, state.name) for state in await states(self.client, namespace))
         if others := [label for label in resources if label not in gone]:

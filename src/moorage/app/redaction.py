@@ -25,9 +25,9 @@ _OPTION: Final = rf"--?[\w.-]*(?:{_NAMES}|key)"
 _ENDS_IN_OPTION: Final = re.compile(rf"(?i)(?:^|\s){_OPTION}$")
 _ASSIGNED: Final = re.compile(
     rf"""(?ix)
-    ( (?:^|(?<=[\s"'])) {_OPTION} ["']? [=\s,]\s*                                                 # --password x, "--password", "x"
-    | [\w.-]*(?:{_NAMES}) (?!\w*(?:ref|name)s?\b) [\w.-]* ["']? \s*[=:]\s*                      # password = x, "password": "x"
-    | \bOIDC\w*(?:secret|passphrase) \s+                                                        # a directive of Apache
+    ( (?:^|(?<=[\s"'])) {_OPTION} ["']? [=\s,]\s*                               # --password x, "--password", "x"
+    | [\w.-]*(?:{_NAMES}) (?!\w*(?:ref|name)s?\b) [\w.-]* ["']? \s*[=:]\s*      # password = x, "password": "x"
+    | \bOIDC\w*(?:secret|passphrase) \s+                                        # a directive of Apache
     )
     ( "[^"]*"? | '[^']*'? | \{{[^}}]*\}}? | \[[^\]]*\]? | (?:(?:bearer|basic|digest|token)\s+)?\S+ )"""
 )

@@ -35,7 +35,7 @@ LimitNOFILE=65536
 
 [Install]
 WantedBy=multi-user.target
-"""
+"""  # noqa: E501
 
 
 def unit(argv: Sequence[str], user: str) -> str:

@@ -36,7 +36,7 @@ def __getattr__(name: str) -> Any:
 
 
 def admissions_of(kinds: Collection[str]) -> tuple[Admission, ...]:
-    """Load only these kinds' admission rules, or all of them if a name is unknown, so that errors can suggest a kind."""
+    """Load only these kinds' admission rules, or all if a name is unknown, so that errors can suggest a kind."""
     ours = {kind for system in SYSTEMS for kind in system.folders}
     selected = kinds if ours.issuperset(kinds) else ours
     return tuple(chain.from_iterable(system.admissions_of(selected) for system in SYSTEMS))

@@ -62,7 +62,10 @@ def _check_export(nfs: Nfs) -> Iterator[Finding]:
         detail = "must not contain a backslash: the driver reads \\040 as a space and would use another export"
         yield invalid("spec.nfs.path", nfs.path, detail)
     if nfs.path != "/" and {"", ".", ".."} & set(nfs.path.split("/")[1:]):
-        yield "spec.nfs.path: has //, . or .., or ends with /; write it as the server exports it, because volumes record it"
+        yield (
+            "spec.nfs.path: has //, . or .., or ends with /;"
+            " write it as the server exports it, because volumes record it"
+        )
 
 
 def _check_mount_options(text: str) -> Iterator[Finding]:
@@ -74,7 +77,10 @@ def _check_mount_options(text: str) -> Iterator[Finding]:
         yield invalid(path, text, f"must not start with -; list only the options, such as {DEFAULT_MOUNT_OPTIONS}")
         return
     if not text:
-        yield f"{path}: is empty, so the kernel's defaults apply, including a hard mount; leave the field out for a soft one"
+        yield (
+            f"{path}: is empty, so the kernel's defaults apply, including a hard mount;"
+            " leave the field out for a soft one"
+        )
         return
     if any(char.isspace() for char in text):
         yield f"{path}: contains whitespace, which mount may refuse; separate the options with commas only"

@@ -56,7 +56,8 @@ def command(
     Needs no server. PATHS hold CinderBackends, or an ExternalKeystone with its LDAP, OIDC and SAML backends, and the
     Secrets that the backends name. Prints what to do with each file.
 
-    Identity backends also give Horizon's login settings. For a Keystone that Moorage deploys, these are the only output.
+    Identity backends also give Horizon's login settings. For a Keystone that Moorage deploys, these are the only
+    output.
 
     Passwords and keys go only into OUT/secrets. If anything is refused or in conflict, nothing is written and the exit
     status is 1. Files of an earlier export that are no longer needed are deleted, unless they were edited.

@@ -12,7 +12,7 @@ _DAY: Final = 86400.0
 
 @dataclass(frozen=True, slots=True)
 class Backoff:
-    """A delay of `base * 2**failures` seconds, capped at `cap` and randomly shortened by up to the `jitter` fraction."""
+    """A delay of `base * 2**failures` seconds, capped at `cap` and randomly shortened by a share up to `jitter`."""
 
     base: float = 0.05
     cap: float = 300.0

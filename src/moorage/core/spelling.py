@@ -1,6 +1,7 @@
 """Find the name that a misspelt one stands for.
 
-Similarity is not enough: `maxReplicas` resembles `minReplicas`, and following such a suggestion changes another setting.
+Similarity is not enough: `maxReplicas` resembles `minReplicas`, and following such a suggestion changes another
+setting.
 """
 
 from __future__ import annotations
@@ -30,7 +31,10 @@ def did_you_mean(word: str, known: Iterable[str]) -> str:
 
 
 def _expansion(word: str, known: Iterable[str]) -> str:
-    """Return the only known name that `word` abbreviates, or "". No word may be left out: `user` is not `userFilter`."""
+    """Return the only known name that `word` abbreviates, or "".
+
+    No word may be left out: `user` is not `userFilter`.
+    """
     plain = _plain(word)
     found = [name for name in known if re.fullmatch("".join(map(_beginnings, _WORD.findall(name))), plain)]
     return found[0] if len(found) == 1 and len(plain) >= _SHORTEST else ""

@@ -1,8 +1,8 @@
 """Parse untrusted YAML as Kubernetes does.
 
 Scalars resolve as in kubectl: `y` is true, `1e3` is a number, and `1:30` and timestamps are strings. Keys become
-strings, merge keys and `!!binary` work, and custom tags are refused. Alias bombs, recursive aliases and huge numbers are refused before
-any value is built.
+strings, merge keys and `!!binary` work, and custom tags are refused. Alias bombs, recursive aliases and huge numbers
+are refused before any value is built.
 """
 
 from __future__ import annotations
@@ -128,7 +128,7 @@ for _tag, _form, _firsts in (
 
 
 class _AnchorReusingLoader(_Loader):
-    """Lets a later anchor replace an earlier one of the same name, as YAML allows. libyaml's faster composer does not."""
+    """Lets an anchor replace an earlier one of the same name, as YAML allows. libyaml's faster composer does not."""
 
     check_node, get_node = yaml.composer.Composer.check_node, yaml.composer.Composer.get_node
     compose_document = yaml.composer.Composer.compose_document
@@ -163,7 +163,10 @@ def false_space(text: str, *, prose: bool) -> str:
 
 
 def load_all(text: str) -> Iterator[Any]:
-    """Yield each YAML document, or each of several JSON objects. Raise Unreadable for invalid YAML or a duplicate key."""
+    """Yield each YAML document, or each of several JSON objects.
+
+    Raise Unreadable for invalid YAML or a duplicate key.
+    """
     readable = join_surrogates(_JOINED_BOM.sub(r"\1", text) if "\ufeff" in text else text)
     try:
         for part in _split_json(readable.text):

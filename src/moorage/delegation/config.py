@@ -215,8 +215,8 @@ class WorkloadOptions(Section):
     """Names of the roles that a workload may hold, such as `member, reader`. Setting it turns grants to workloads on.
     It also limits existing grants and tokens, and cannot contain `admin` or `service`."""
     uploaded_keys: bool = True
-    """Allow grants that carry their issuer's public keys, as those of Kubernetes clusters do. Whoever has such a private
-    key has a lasting credential. Turning this off also pauses the existing grants of this kind."""
+    """Allow grants that carry their issuer's public keys, as those of Kubernetes clusters do. Whoever has such a
+    private key has a lasting credential. Turning this off also pauses the existing grants of this kind."""
     max_grant_lifetime: Annotated[int, Field(ge=60, le=10**10)] | None = None
     """Longest lifetime of a new grant to a workload, in seconds."""
     login_rate_limit_burst_size: Rate = 200

@@ -151,7 +151,8 @@ class _Demo:
         (self.folder / "demorc").write_text("\n".join(lines) + "\n")
         return [
             f"source {shlex.quote(str(self.folder / 'demorc'))}",
-            "grant=$(moorage delegation grant create Heat --os-cloud alice --role member | awk '$1 == \"id\" {print $2}')",
+            "grant=$(moorage delegation grant create Heat --os-cloud alice --role member |"
+            " awk '$1 == \"id\" {print $2}')",
             'redeem "$grant"',
             'moorage delegation grant delete "$grant" --os-cloud alice',
             'moorage delegation audit --grant "$grant"',

@@ -56,7 +56,8 @@ def _fencing(fence: Callable[[], None]) -> aiohttp.TraceConfig:
 class Sessions:
     """Provides aiohttp sessions by purpose, the API clients (`calls`) and SSRF-protected fetches.
 
-    `allowed` lists the non-public networks that `fetch` and the API clients for user-supplied URLs (`guarded`) may reach.
+    `allowed` lists the non-public networks that `fetch` and the API clients for user-supplied URLs (`guarded`) may
+    reach.
     """
 
     def __init__(

@@ -75,7 +75,10 @@ def _commands(backend: KeystoneIdentityBackend, secrets: Mapping[Key, JsonObject
     ):
         content = _content(secrets.get(Key(backend.metadata.namespace, name)), key) or b""
         if is_command(content.decode(errors="replace")):
-            yield f"{path}: key {key} of Secret {name} starts with exec:, which Apache would run as a command: the backend is not served until it has another value"
+            yield (
+                f"{path}: key {key} of Secret {name} starts with exec:, which Apache would run as a command:"
+                " the backend is not served until it has another value"
+            )
 
 
 def _content(secret: JsonObject | None, key: str) -> bytes | None:

@@ -157,7 +157,10 @@ class Node:
         await asyncio.gather(*tasks, return_exceptions=True)
 
     def _connect(self, host: Host) -> list[Controller]:
-        """Create and subscribe the controllers. The proxy comes first, to see a terminating pod before its worker does."""
+        """Create and subscribe the controllers.
+
+        The proxy comes first, to see a terminating pod before its worker does.
+        """
         budgets = disruption.controller()
         controllers = [
             self.traffic.controller(),

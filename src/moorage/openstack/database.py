@@ -70,9 +70,12 @@ for attempt in range(20):
         break
     time.sleep(1)
 sys.exit(f"database {url.host}:{url.port}: {message}")
-"""
+"""  # noqa: E501 (a change would restart pods)
 TLS_CHECK_COMMAND: Final = ("python3", "-c", _TLS_SCRIPT)
-"""The same check with TLS. It connects through SQLAlchemy, which interprets the URL's parameters as the service does."""
+"""The same check with TLS.
+
+It connects through SQLAlchemy, which interprets the URL's parameters as the service does.
+"""
 CONNECTION_SECRET: Final = "db-connection"  # noqa: S105 - a name suffix
 
 

@@ -246,7 +246,10 @@ class Deployment(Model):
     )
     strategy: dict[str, Any] | None = field(
         None,
-        doc="apps/v1 DeploymentStrategy; default RollingUpdate with maxUnavailable 0 and maxSurge 1, unless Recreate is required.",
+        doc=(
+            "apps/v1 DeploymentStrategy;"
+            " default RollingUpdate with maxUnavailable 0 and maxSurge 1, unless Recreate is required."
+        ),
     )
     topology_spread_constraints: tuple[dict[str, Any], ...] | None = field(
         None, doc="Default: over zones and hosts, maxSkew 1, ScheduleAnyway. An empty list means none.", max_items=16

@@ -77,6 +77,9 @@ def memory_mib(profile: ServiceProfile, processes: int) -> int:
 
 
 def drain_hook(pods: Deployment, port: int, wait_script: str = _WAIT_FOR_CONNECTIONS) -> list[str]:
-    """Build the preStop command. `wait_script` runs after the pause, and must finish by the time in its variable `end`."""
+    """Build the preStop command.
+
+    `wait_script` runs after the pause, and must finish by the time in its variable `end`.
+    """
     limit = max(0, pods.grace - pods.pre_stop - 2 * WORKER_GRACE_SECONDS)
     return [*_PYTHON, _PAUSE + wait_script, str(pods.pre_stop), str(limit), str(port)]

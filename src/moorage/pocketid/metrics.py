@@ -26,9 +26,12 @@ OPERATIONS: Final = Counter(
 )
 READY: Final = Series("gauge", f"{PREFIX}resource_ready", "1 while the resource is Ready, else 0.", _OBJECT)
 INSTANCES: Final = Series(
-    "gauge", f"{PREFIX}instance_info", "1 for each instance, labeled with its version, deployment type and URL.",
-    ("namespace", "name"), ("version", "deployment_type", "app_url"),
-)  # fmt: skip
+    "gauge",
+    f"{PREFIX}instance_info",
+    "1 for each instance, labeled with its version, deployment type and URL.",
+    ("namespace", "name"),
+    ("version", "deployment_type", "app_url"),
+)
 MEMBERS: Final = Series(
     "gauge",
     f"{PREFIX}usergroup_member_count",
@@ -36,8 +39,10 @@ MEMBERS: Final = Series(
     ("namespace", "name"),
 )
 API_KEYS: Final = Counter(
-    f"{PREFIX}api_key_operations", "API keys of users that were created and deleted.", ("instance_namespace", "instance_name", "operation")
-)  # fmt: skip
+    f"{PREFIX}api_key_operations",
+    "API keys of users that were created and deleted.",
+    ("instance_namespace", "instance_name", "operation"),
+)
 EXTERNAL_DELETIONS: Final = Counter(
     f"{PREFIX}external_deletions", "Objects deleted from Pocket-ID outside the operator.", ("kind",)
 )

@@ -25,8 +25,8 @@ from .unreleased import unreleased_fields
 Check = Callable[[R, Review], Iterable[Finding]]
 
 RESERVED_CLAIMS: Final = frozenset({
-    "given_name", "family_name", "name", "email", "email_verified", "preferred_username", "display_name", "picture", "groups", "sub",
-    "iss", "aud", "exp", "iat", "auth_time", "nonce", "acr", "amr", "azp", "nbf", "jti", "type",
+    "given_name", "family_name", "name", "email", "email_verified", "preferred_username", "display_name", "picture",
+    "groups", "sub", "iss", "aud", "exp", "iat", "auth_time", "nonce", "acr", "amr", "azp", "nbf", "jti", "type",
 })  # fmt: skip
 
 
@@ -65,8 +65,8 @@ def selector(obj: Any, review: Review) -> Iterator[Finding]:
     before, after = (value_at(item, "spec", "instanceSelector") for item in (review.old, review.object))
     if before and after and before != after:
         yield (
-            "spec.instanceSelector: if it selects another instance, the object is recreated there, and its ID, passkeys,"
-            " secrets and consents do not move; selecting the same instance is safe"
+            "spec.instanceSelector: if it selects another instance, the object is recreated there,"
+            " and its ID, passkeys, secrets and consents do not move; selecting the same instance is safe"
         )
 
 

@@ -27,8 +27,16 @@ METADATA_ONLY: Final = (SECRETS, CONFIG_MAPS)
 RETENTION: Final = 900.0
 _PAGE: Final = 50  # kubectl's last-applied annotation repeats the contents, so even a page of metadata can be large
 _CONCURRENT_FETCHES: Final = 8
-_KEPT: Final = ("name", "namespace", "uid", "resourceVersion", "deletionTimestamp", "labels", "ownerReferences",
-                "finalizers")  # fmt: skip
+_KEPT: Final = (
+    "name",
+    "namespace",
+    "uid",
+    "resourceVersion",
+    "deletionTimestamp",
+    "labels",
+    "ownerReferences",
+    "finalizers",
+)
 
 
 class Stub(dict[str, Any]):

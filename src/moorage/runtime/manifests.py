@@ -49,7 +49,10 @@ class Note(NamedTuple):
 
 
 def read(paths: Iterable[str], notes: list[Note] | None = None) -> list[Manifest]:
-    """Read the resources. Other files of a GitOps folder, and encrypted documents, are left out and added to `notes`."""
+    """Read the resources.
+
+    Other files of a GitOps folder, and encrypted documents, are left out and added to `notes`.
+    """
     notes = [] if notes is None else notes
     return [manifest for path in paths for manifest in _read_path(path, notes)]
 

@@ -109,7 +109,8 @@ class Index:
 class Watch:
     """A type to cache, and the keys that its changes enqueue. Changes within `delay` seconds cause one reconcile.
 
-    For a built-in type, `keys` and indexes may use only what a `Stub` has. So may `relevant` for Secrets and ConfigMaps.
+    For a built-in type, `keys` and indexes may use only what a `Stub` has. So may `relevant` for Secrets and
+    ConfigMaps.
     """
 
     resource: ResourceType
@@ -175,7 +176,8 @@ class ControllerSpec(Generic[State, Plan]):
             about to be released.
         placement: lets the children run on a target cluster. Every kind of child must then be among `watches`.
         paused_with: finds the other resources whose pause also pauses an object.
-        server: names the remote server that an object shares with others, so that one that hangs cannot take every worker.
+        server: names the remote server that an object shares with others, so that one that hangs cannot take
+            every worker.
     """
 
     name: str

@@ -1,4 +1,7 @@
-"""A group of related kinds, such as Keystone's. Modules load on first use, so `moorage lint` never imports controllers."""
+"""A group of related kinds, such as Keystone's.
+
+Modules load on first use, so `moorage lint` never imports controllers.
+"""
 
 from __future__ import annotations
 

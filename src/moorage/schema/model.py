@@ -70,11 +70,19 @@ def field(
     The other arguments are the OpenAPI constraints of the same name.
     """
     given = {
-        "minimum": minimum, "maximum": maximum, "min_length": min_length, "max_length": max_length,
-        "pattern": pattern, "min_items": min_items, "max_items": max_items,
-        "min_properties": min_properties, "max_properties": max_properties, "format": format,
-        "list_type": list_type, "list_map_keys": list(list_map_keys) or None,
-    }  # fmt: skip
+        "minimum": minimum,
+        "maximum": maximum,
+        "min_length": min_length,
+        "max_length": max_length,
+        "pattern": pattern,
+        "min_items": min_items,
+        "max_items": max_items,
+        "min_properties": min_properties,
+        "max_properties": max_properties,
+        "format": format,
+        "list_type": list_type,
+        "list_map_keys": list(list_map_keys) or None,
+    }
     bounds = tuple((_BOUND_NAMES[name], value) for name, value in given.items() if value is not None)
     marks = Marks(bounds, tuple(rules), default_in_schema, example, required_in_schema)
     info: FieldInfo = Field(default, alias=alias, description=doc) if alias else Field(default, description=doc)

@@ -28,8 +28,16 @@ META: Final = Node(
         **{
             name: Node()
             for name in (
-                "name", "generateName", "namespace", "selfLink", "uid", "resourceVersion", "generation",
-                "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds",
+                "name",
+                "generateName",
+                "namespace",
+                "selfLink",
+                "uid",
+                "resourceVersion",
+                "generation",
+                "creationTimestamp",
+                "deletionTimestamp",
+                "deletionGracePeriodSeconds",
             )
         },
         "labels": _STRINGS,
@@ -38,7 +46,7 @@ META: Final = Node(
         "finalizers": Node(type="array", items=Node(type="string")),
         "managedFields": Node(type="array", items=_MANAGED),
     },
-)  # fmt: skip
+)
 """metav1.ObjectMeta, for objects whose schema leaves metadata open."""
 
 

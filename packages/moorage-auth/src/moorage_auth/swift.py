@@ -83,7 +83,8 @@ class Store(swift.MultiTenantStore):  # type: ignore[misc]
     def add(
         self, image_id: str, image_file: Any, image_size: int, hashing_algo: str, context: Any, verifier: Any = None
     ) -> tuple[Any, ...]:
-        # Given a size, recent glance_store announces a full last segment, and Swift waits for the bytes that never come.
+        # Given a size, recent glance_store announces a full last segment, and Swift waits for the bytes that never
+        # come.
         announced = image_size if image_size < self.large_object_size else 0
         with self._on_behalf_of(context):
             result = super().add(image_id, image_file, announced, hashing_algo, context=context, verifier=verifier)

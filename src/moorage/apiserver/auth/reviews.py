@@ -95,10 +95,15 @@ class Reviews:
         resource, path = spec.get("resourceAttributes"), spec.get("nonResourceAttributes")
         if resource:
             target = Target(
-                "", resource.get("verb", ""), resource.get("group", ""), resource.get("version", ""),
-                resource.get("namespace", ""), resource.get("resource", ""), resource.get("name", ""),
+                "",
+                resource.get("verb", ""),
+                resource.get("group", ""),
+                resource.get("version", ""),
+                resource.get("namespace", ""),
+                resource.get("resource", ""),
+                resource.get("name", ""),
                 resource.get("subresource", ""),
-            )  # fmt: skip
+            )
         else:
             target = Target((path or {}).get("path", ""), (path or {}).get("verb", ""))
         allowed, why = self._access.decide(user, target)

@@ -94,6 +94,9 @@ def _bound(api: Api, namespace: str, ref: JsonObject | None) -> JsonObject | Non
         raise not_found(rt, ref.get("name", ""))
     uid = entry.parse()["metadata"]["uid"]
     if ref.get("uid") and ref["uid"] != uid:
-        why = f"the UID in the bound object reference ({ref['uid']}) does not match the UID in record. The object might have been deleted and then recreated"
+        why = (
+            f"the UID in the bound object reference ({ref['uid']}) does not match the UID in record."
+            " The object might have been deleted and then recreated"
+        )
         raise conflict(rt, ref["name"], why)
     return {"kind": rt.kind, "name": ref["name"], "uid": uid}

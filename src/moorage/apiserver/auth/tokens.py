@@ -59,16 +59,22 @@ class Tokens:
         if claim.bound:
             about[claim.bound["kind"].lower()] = {"name": claim.bound["name"], "uid": claim.bound["uid"]}
         body = {
-            "aud": list(claim.audiences), "exp": now + claim.seconds, "iat": now, "iss": ISSUER, "jti": str(uuid.uuid4()),
-            "kubernetes.io": about, "nbf": now, "sub": f"system:serviceaccount:{claim.namespace}:{claim.account}",
-        }  # fmt: skip
+            "aud": list(claim.audiences),
+            "exp": now + claim.seconds,
+            "iat": now,
+            "iss": ISSUER,
+            "jti": str(uuid.uuid4()),
+            "kubernetes.io": about,
+            "nbf": now,
+            "sub": f"system:serviceaccount:{claim.namespace}:{claim.account}",
+        }
         head = {"alg": "ES256", "typ": "JWT"}
         text = ".".join(_encode(json.dumps(part, separators=(",", ":")).encode()) for part in (head, body))
         r, s = decode_dss_signature(self._key.sign(text.encode(), ec.ECDSA(hashes.SHA256())))
         return f"{text}.{_encode(r.to_bytes(_SIZE) + s.to_bytes(_SIZE))}", now + claim.seconds
 
     def user(self, token: str, audiences: tuple[str, ...] = (ISSUER,)) -> User | None:
-        """Return the token's user if its signature, lifetime and audience are valid and its bound objects still exist."""
+        """Return the token's user if its signature, lifetime and audience are valid and its bound objects exist."""
         body = self._verified(token)
         if body is None or not set(body["aud"]) & set(audiences):
             return None

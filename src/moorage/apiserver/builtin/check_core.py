@@ -211,8 +211,8 @@ def _claim_shape(spec: Mapping[str, Any], old: Mapping[str, Any]) -> JsonObject:
 
 
 _CLAIM_FIELDS = (
-    "accessModes", "selector", "resources", "volumeName", "storageClassName", "volumeMode", "dataSource", "dataSourceRef",
-    "volumeAttributesClassName",
+    "accessModes", "selector", "resources", "volumeName", "storageClassName", "volumeMode", "dataSource",
+    "dataSourceRef", "volumeAttributesClassName",
 )  # fmt: skip
 
 

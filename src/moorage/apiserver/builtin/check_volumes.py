@@ -52,7 +52,8 @@ def _check(path: str, kind: str, source: Mapping[str, Any]) -> Errors:
 
 
 _ORDER = (
-    "emptyDir", "hostPath", "secret", "nfs", "persistentVolumeClaim", "downwardAPI", "configMap", "projected", "csi", "ephemeral",
+    "emptyDir", "hostPath", "secret", "nfs", "persistentVolumeClaim", "downwardAPI", "configMap", "projected", "csi",
+    "ephemeral",
 )  # fmt: skip
 
 

@@ -17,12 +17,15 @@ _TEXT_MAPS: Final = frozenset(
 _MAPS: Final = _TEXT_MAPS | {"binaryData", "limits", "requests", "capacity", "hard", "used", "overhead", "extra"}
 _FLAGS: Final = _words("hostNetwork hostPID hostIPC stdin stdinOnce tty readOnly paused publishNotReadyAddresses")
 _NUMBERS: Final = _words(
-    "minReadySeconds hostPort initialDelaySeconds nodePort healthCheckNodePort count observedGeneration updatedReplicas "
+    "minReadySeconds hostPort initialDelaySeconds nodePort healthCheckNodePort count"
+    " observedGeneration updatedReplicas "
     "readyReplicas availableReplicas unavailableReplicas fullyLabeledReplicas active succeeded failed"
 )
 _TEXTS: Final = _words(
-    "value subPath subPathExpr serviceAccountName serviceAccount nodeName hostname subdomain workingDir medium hostIP podIP "
-    "generateName priorityClassName clusterIP externalName loadBalancerIP image imagePullPolicy restartPolicy dnsPolicy type "
+    "value subPath subPathExpr serviceAccountName serviceAccount nodeName hostname subdomain"
+    " workingDir medium hostIP podIP "
+    "generateName priorityClassName clusterIP externalName loadBalancerIP image imagePullPolicy"
+    " restartPolicy dnsPolicy type "
     "protocol sessionAffinity schedulerName terminationMessagePath terminationMessagePolicy selfLink phase"
 )
 _KEPT_LISTS: Final = frozenset({"verbs", "containers", "versions", "admissionReviewVersions"})

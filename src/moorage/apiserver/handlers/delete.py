@@ -88,7 +88,10 @@ def _check_preconditions(served: ServedType, old: JsonObject, options: DeleteOpt
         why = f"the UID in the precondition ({options.uid}) does not match the UID in record ({meta['uid']})"
     elif options.version is not None and options.version != meta["resourceVersion"]:
         requested, have = options.version, meta["resourceVersion"]
-        why = f"the ResourceVersion in the precondition ({requested}) does not match the ResourceVersion in record ({have})"
+        why = (
+            f"the ResourceVersion in the precondition ({requested}) does not match the"
+            f" ResourceVersion in record ({have})"
+        )
     if why:
         shown = ResourceType("", rt.version, rt.kind, rt.kind)
         raise conflict(

@@ -78,9 +78,12 @@ def resource_list(registry: Registry, group_name: str, version: str) -> JsonObje
 def _rows(registry: Registry, served: ServedType) -> list[JsonObject]:
     rt = served.resource
     row: JsonObject = {
-        "name": rt.plural, "singularName": served.singular, "namespaced": rt.namespaced, "kind": rt.kind,
+        "name": rt.plural,
+        "singularName": served.singular,
+        "namespaced": rt.namespaced,
+        "kind": rt.kind,
         "verbs": list(served.verbs),
-    }  # fmt: skip
+    }
     if served.short_names:
         row["shortNames"] = list(served.short_names)
     if served.categories:
@@ -103,8 +106,12 @@ def _sub_row(registry: Registry, served: ServedType, name: str) -> JsonObject:
     if known and not served.custom:
         return {**known, "name": full, "singularName": ""}
     row: JsonObject = {
-        "name": full, "singularName": "", "namespaced": rt.namespaced, "kind": rt.kind, "verbs": list(_SUB_VERBS),
-    }  # fmt: skip
+        "name": full,
+        "singularName": "",
+        "namespaced": rt.namespaced,
+        "kind": rt.kind,
+        "verbs": list(_SUB_VERBS),
+    }
     return {**row, "group": "autoscaling", "version": "v1", "kind": "Scale"} if name == "scale" else row
 
 

@@ -19,7 +19,11 @@ from moorage.apiserver.storage.watch_cache import WatchCache, encode
 MAJOR, MINOR, PATCH = "1", "36", "3"
 DISK = "/readyz/disk"
 """Reports whether the data directory has free space, for `moorage status`."""
-_FULL = "the disk of the data folder is full: writes and pods that write there fail, new logins among them; free space on it"
+_GO_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+_FULL = (
+    "the disk of the data folder is full:"
+    " writes and pods that write there fail, new logins among them; free space on it"
+)
 _DOCUMENTS = 8
 _SECONDS = (0.005, 0.025, 0.1, 0.5, 1.0, 5.0, 30.0)
 
@@ -72,7 +76,7 @@ class Pages:
             "buildDate": "2026-01-01T00:00:00Z",
             "goVersion": "",
             "compiler": "CPython",
-            "platform": f"linux/{ {'x86_64': 'amd64', 'aarch64': 'arm64'}.get(platform.machine(), platform.machine()) }",
+            "platform": f"linux/{_GO_ARCHITECTURES.get(platform.machine(), platform.machine())}",
         }
 
     def page(self, path: str, accept: str) -> Response | None:

@@ -23,9 +23,9 @@ from moorage.core.meta import JsonObject, Key, ResourceType
 from moorage.schema import forbidden, required
 from moorage.schema import invalid as invalid_value
 
-JSON_PATCH, MERGE, STRATEGIC = (
-    "application/json-patch+json", "application/merge-patch+json", "application/strategic-merge-patch+json",
-)  # fmt: skip
+JSON_PATCH = "application/json-patch+json"
+MERGE = "application/merge-patch+json"
+STRATEGIC = "application/strategic-merge-patch+json"
 APPLY = "application/apply-patch+yaml"
 _PATCH_OPTIONS = ResourceType("meta.k8s.io", "v1", "PatchOptions", "patchoptions")
 _TOO_MANY_OPS = 10_000

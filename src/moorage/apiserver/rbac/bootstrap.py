@@ -20,8 +20,9 @@ _VIEW = (
     ("", "namespaces", _READ),
     (" events.k8s.io", "events", _READ),
     ("discovery.k8s.io", "endpointslices", _READ),
-    ("apps", "controllerrevisions daemonsets daemonsets/status deployments deployments/scale deployments/status replicasets "
-             "replicasets/scale replicasets/status statefulsets statefulsets/scale statefulsets/status", _READ),
+    ("apps", "controllerrevisions daemonsets daemonsets/status deployments deployments/scale"
+    " deployments/status replicasets replicasets/scale replicasets/status statefulsets"
+    " statefulsets/scale statefulsets/status", _READ),
     ("autoscaling", "horizontalpodautoscalers horizontalpodautoscalers/status", _READ),
     ("batch", "cronjobs cronjobs/status jobs jobs/status", _READ),
     ("policy", "poddisruptionbudgets poddisruptionbudgets/status", _READ),
@@ -32,8 +33,8 @@ _EDIT = (
     ("", "serviceaccounts", "impersonate"),
     ("", "pods pods/attach pods/exec pods/portforward pods/proxy", _WRITE),
     ("", "pods/eviction", "create"),
-    ("", "configmaps persistentvolumeclaims replicationcontrollers replicationcontrollers/scale secrets serviceaccounts services "
-         "services/proxy", _WRITE),
+    ("", "configmaps persistentvolumeclaims replicationcontrollers replicationcontrollers/scale secrets"
+    " serviceaccounts services services/proxy", _WRITE),
     ("", "serviceaccounts/token", "create"),
     (" events.k8s.io", "events", _WRITE),
     ("apps", "daemonsets deployments deployments/rollback deployments/scale replicasets replicasets/scale statefulsets "

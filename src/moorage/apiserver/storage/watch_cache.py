@@ -139,7 +139,7 @@ class WatchCache:
         self.collections.default_factory = self._forgotten
 
     def _forgotten(self) -> Collection:
-        """Create an empty collection whose watches still read history, which may hold deletions from before the start."""
+        """Create an empty collection whose watches still read history, which may hold earlier deletions."""
         result = Collection()
         result.last = self.revision
         return result

@@ -13,7 +13,8 @@ from typing import Any, TypeAlias
 Step: TypeAlias = Callable[[Any], Iterable[Any]]
 
 _TOKEN = re.compile(
-    r"""\.(?P<name>(?:\\.|[^.\[\]\\])+) | \[(?P<index>-?\d+)\] | \[(?P<all>\*)\] | \[(?P<quote>['"])(?P<key>.*?)(?P=quote)\]
+    r"""\.(?P<name>(?:\\.|[^.\[\]\\])+) | \[(?P<index>-?\d+)\] | \[(?P<all>\*)\]
+      | \[(?P<quote>['"])(?P<key>.*?)(?P=quote)\]
       | \[\?\(\s*@(?P<path>[^=!<>]*?)\s*(?P<op>==|!=|>=|<=|>|<)\s*(?P<value>.*?)\s*\)\]""",
     re.VERBOSE,
 )

@@ -1,6 +1,7 @@
 """Horizon's settings for the backends' logins, which every layout shares.
 
-Horizon runs the file after its own settings and in their namespace, so the file can extend what the cloud already offers.
+Horizon runs the file after its own settings and in their namespace, so the file can extend what the cloud already
+offers.
 """
 
 from __future__ import annotations
@@ -80,7 +81,8 @@ def _literal(value: str | list[str] | list[tuple[str, str]]) -> str:
 def steps(logins: Logins) -> Iterator[Step]:
     if logins.domains:
         yield Step(
-            "To keep the domains' names off Horizon's login page, set OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT = True yourself."
+            "To keep the domains' names off Horizon's login page,"
+            " set OPENSTACK_KEYSTONE_MULTIDOMAIN_SUPPORT = True yourself."
         )
     if not logins.providers:
         return

@@ -194,8 +194,8 @@ def _first_ceph_output(pools: Sequence[CephFiles], current: Deployment) -> Outpu
         )
         yield file
         yield Step(
-            f"If the cloud has no Ceph yet, leave rbd-1 out of cinder_ceph_backends and merge {file.path}, or the cinder"
-            " and nova-cell roles fail. If only other services use Ceph, export again with --current."
+            f"If the cloud has no Ceph yet, leave rbd-1 out of cinder_ceph_backends and merge {file.path},"
+            " or the cinder and nova-cell roles fail. If only other services use Ceph, export again with --current."
         )
     elif other := _other_ceph_user(current):
         cluster = current.variable("ceph_cluster").text("ceph")

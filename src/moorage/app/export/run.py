@@ -122,7 +122,10 @@ def _invalid(findings: Iterable[Finding]) -> Iterator[Skipped]:
 
 
 def _left_out(objects: Sequence[JsonObject], exported: Logins | None) -> Iterator[Note]:
-    why = "is left out, because spec.keystoneRef.kind is not ExternalKeystone and its Keystone is missing or not the only one"
+    why = (
+        "is left out, because spec.keystoneRef.kind is not ExternalKeystone and its Keystone"
+        " is missing or not the only one"
+    )
     fix = "for Horizon's settings, export that Keystone and its backends to their own folder"
     if external := next((obj["metadata"]["name"] for obj in objects if obj["kind"] == EXTERNAL.kind), None):
         fix = f"to attach it to {external}, set spec.keystoneRef to {{kind: ExternalKeystone, name: {external}}}"

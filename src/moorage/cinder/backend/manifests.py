@@ -43,7 +43,10 @@ def volume_deployment(
     secret: str,
     host_mounts: Mapping[str, str] | None = None,
 ) -> JsonObject:
-    """Build the Deployment. In one-machine mode, `host_mounts` has the directory of each export that the host mounts."""
+    """Build the Deployment.
+
+    In one-machine mode, `host_mounts` has the directory of each export that the host mounts.
+    """
     instance = pods.instance_of(cinder, baseline)
     settings = pods.with_defaults(cinder.spec.volume.deployment, copies_data=True)
     files = (f"{BACKEND_DIR}/backend.conf", f"{OVERLAY_DIR}/volume.conf")

@@ -166,6 +166,11 @@ def _check_single_process(path: str, settings: Deployment) -> Iterator[FieldErro
 
 
 RULES: Final[tuple[Callable[[Cinder], Iterator[Finding]], ...]] = (
-    _check_image, _check_connections, _check_messaging, _check_urls, _check_text, _check_workloads,
-)  # fmt: skip
+    _check_image,
+    _check_connections,
+    _check_messaging,
+    _check_urls,
+    _check_text,
+    _check_workloads,
+)
 ADMISSION: Final = Admission(KIND, default, validate)

@@ -89,7 +89,10 @@ def backup_files(
 def backup_deployment(
     cinder: Cinder, baseline: Baseline, files: BackupFiles, host_mounts: Mapping[str, str] | None = None
 ) -> JsonObject:
-    """Build the Deployment. In one-machine mode, `host_mounts` has the directory of each export that the host mounts."""
+    """Build the Deployment.
+
+    In one-machine mode, `host_mounts` has the directory of each export that the host mounts.
+    """
     instance, settings = cinder.instance, pods.with_defaults(cinder.spec.backup.deployment, copies_data=True)
     secret, target, stale = files.bundle.name, files.target, cinder.spec.volume.heartbeat_stale_seconds
     ceph_files = {key.removeprefix(CEPH_PREFIX): key for key in files.bundle.data if key.startswith(CEPH_PREFIX)}

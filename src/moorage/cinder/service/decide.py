@@ -1,7 +1,7 @@
 """Choose the next step for a Cinder. The backend controller runs the volume services.
 
-An upgrade follows Cinder's rolling procedure: migrate the schema; replace the scheduler, the volume services, the backup
-service and the API, in that order; then migrate the data and restart the services to unpin their RPC versions.
+An upgrade follows Cinder's rolling procedure: migrate the schema; replace the scheduler, the volume services, the
+backup service and the API, in that order; then migrate the data and restart the services to unpin their RPC versions.
 """
 
 from __future__ import annotations

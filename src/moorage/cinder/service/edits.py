@@ -37,7 +37,10 @@ def edit_warnings(cinder: Cinder, obj: JsonObject, old: JsonObject) -> Iterator[
         return
     yield from map(str, _edits(before, cinder.spec, cinder.metadata.name))
     if _fixed_keys(before) - _fixed_keys(cinder.spec):
-        yield "spec.extraConfig[key_manager][fixed_key]: volumes that the previous key encrypts become unreadable; keep it"
+        yield (
+            "spec.extraConfig[key_manager][fixed_key]:"
+            " volumes that the previous key encrypts become unreadable; keep it"
+        )
 
 
 def _edits(old: CinderSpec, new: CinderSpec, name: str) -> Iterator[Edit]:

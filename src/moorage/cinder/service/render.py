@@ -44,7 +44,10 @@ def render_shared(
     running: str = "",
     queues_in_use: QueueType | None = None,
 ) -> SharedObjects | Waiting | Stalled:
-    """Render the shared objects, or return what is missing. `release` is installed, and `running` is its cinder.conf."""
+    """Render the shared objects, or return what is missing.
+
+    `release` is installed, and `running` is its cinder.conf.
+    """
     spec, name = cinder.spec, cinder.metadata.name
     credentials = resolve(cinder, secrets)
     if isinstance(credentials, Waiting):

@@ -52,7 +52,9 @@ REASONS: Final = {
         "DatabaseSynced", "DBSyncInProgress", "DBSyncFailed", EXISTING_DATABASE, *_PHASES, *_RELEASE_FAULTS,
         *_REFUSED, *features.DATABASE_REASONS,
     ),
-    "BootstrapReady": ("BootstrapComplete", "BootstrapNotRequired", "BootstrapInProgress", "BootstrapFailed", *_REFUSED),
+    "BootstrapReady": (
+        "BootstrapComplete", "BootstrapNotRequired", "BootstrapInProgress", "BootstrapFailed", *_REFUSED,
+    ),
     "SchedulerReady": ("SchedulerReady", "WaitingForScheduler", *_REFUSED),
     "DeploymentReady": ("DeploymentReady", "WaitingForDeployment", *_REFUSED),
     "CinderAPIReady": (
@@ -82,8 +84,8 @@ _WARNED: Final = (
 """Reasons that need user action, and so emit a warning event when they appear."""
 EVENTS: Final = (
     "DatabaseSynced", "UpgradeStarted", "UpgradeComplete", "CinderBackendSkipped", "VolumeServiceDown",
-    "UnknownBackendOption", "SharedBackendStorage", "CephFileConflict", "MigrationDisabled", "ServiceRemoved", "ServiceRemoveJobFailed",
-    "VolumesLeftOnBackend", "ExtraConfigOwnedKeyOverride", *_WARNED, UNAVAILABLE, ABANDONED,
+    "UnknownBackendOption", "SharedBackendStorage", "CephFileConflict", "MigrationDisabled", "ServiceRemoved",
+    "ServiceRemoveJobFailed", "VolumesLeftOnBackend", "ExtraConfigOwnedKeyOverride", *_WARNED, UNAVAILABLE, ABANDONED,
 )  # fmt: skip
 """All event reasons, including those that the backend controller emits on the Cinder."""
 _STEPS: Final = {
@@ -187,5 +189,8 @@ def _events(state: CinderState, status: JsonObject) -> Iterator[Event]:
         if backend.projected:
             users.setdefault(backend.storage, []).append(backend.name)
     for storage, names in [item for item in users.items() if len(item[1]) > 1][:MAX_LISTED]:
-        message = f"backends {', '.join(names[:MAX_LISTED])} all use {storage}, so the scheduler counts its capacity more than once"
+        message = (
+            f"backends {', '.join(names[:MAX_LISTED])} all use {storage},"
+            " so the scheduler counts its capacity more than once"
+        )
         yield Event("Warning", "SharedBackendStorage", message)

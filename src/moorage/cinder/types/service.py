@@ -190,7 +190,10 @@ class Volume(Model):
     )
     sidecar_resources: Resources | None = field(
         None,
-        doc="Of the monitor and mount sidecars, also in the backup pod. Default: requests 10m and 64Mi, limits 250m and 256Mi.",
+        doc=(
+            "Of the monitor and mount sidecars, also in the backup pod."
+            " Default: requests 10m and 64Mi, limits 250m and 256Mi."
+        ),
     )
     migrate_to: tuple[Literal["NFS", "RBD"], ...] | None = field(
         None,

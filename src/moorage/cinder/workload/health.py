@@ -103,7 +103,8 @@ def _is_stopping(pod: JsonObject) -> bool:
 
 def _waiting_message(previous: JsonObject, host: str) -> str:
     return (
-        f'waiting for pod "{previous["metadata"]["name"]}" to stop, because only one pod may work as {host}. If its node'
+        f'waiting for pod "{previous["metadata"]["name"]}" to stop, because only one pod may work as {host}.'
+        " If its node"
         f' "{text_at(previous, "spec", "nodeName")}" is lost, power that off and then force-delete the pod'
     )
 

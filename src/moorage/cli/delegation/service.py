@@ -132,14 +132,15 @@ def check(config_path: Path) -> None:
         )
     if "audit_retention_days" not in config.delegation.model_fields_set:
         click.echo(
-            "warning: delegation.audit_retention_days: is not set, so the audit log grows until its disk is full. Set it"
-            " to more than the age of your oldest backup, or to 0 if you delete old files yourself",
+            "warning: delegation.audit_retention_days: is not set, so the audit log grows until its disk is full."
+            " Set it to more than the age of your oldest backup, or to 0 if you delete old files yourself",
             err=True,
         )
     if "grace_period" not in config.delegation.model_fields_set:
         click.echo(
-            "warning: delegation.grace_period: is not set, so removing a role or disabling a user for a moment can disable"
-            " their grants permanently. Set it to 3600 to pause them for an hour first, or to 0 to keep this behavior",
+            "warning: delegation.grace_period: is not set, so removing a role or disabling a user for a moment can"
+            " disable their grants permanently."
+            " Set it to 3600 to pause them for an hour first, or to 0 to keep this behavior",
             err=True,
         )
     run(

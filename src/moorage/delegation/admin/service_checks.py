@@ -1,4 +1,7 @@
-"""Try a delegated token at the services of the catalog. Every request is a read, and the user's token is the control."""
+"""Try a delegated token at the services of the catalog.
+
+Every request is a read, and the user's token is the control.
+"""
 
 from __future__ import annotations
 

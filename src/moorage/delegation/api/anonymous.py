@@ -20,10 +20,13 @@ from moorage.delegation.errors import ApiError
 _MAX_TOKENS: Final = 50_000
 _REMEMBER_SECONDS: Final = 600
 _PAUSE_FACTOR: Final = 4
-"""After a refusal, a slot stays unused for this many times the call's duration, so junk gets a fifth of its capacity."""
+"""After a refusal, a slot rests for this many times the call's duration, so junk gets a fifth of its capacity."""
 _MAX_PAUSE: Final = 2.0
 _WORKLOAD_PAUSE: Final = 0.02
-"""Seconds by which a refused workload login delays the next one. That is several times the cost of the worst forgery."""
+"""Seconds by which a refused workload login delays the next one.
+
+That is several times the cost of the worst forgery.
+"""
 
 
 @dataclass(slots=True)

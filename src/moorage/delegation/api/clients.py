@@ -46,7 +46,10 @@ async def show_client(ctx: Context, request: web.Request) -> web.Response:
 
 
 async def update_client(ctx: Context, request: web.Request) -> web.Response:
-    """Change the given fields of a client. Existing grants follow its role ceiling and switches, but keep their expiry."""
+    """Change the given fields of a client.
+
+    Existing grants follow its role ceiling and switches, but keep their expiry.
+    """
     body, caller = await read_json(request, ClientUpdateBody), await user(ctx, request)
     return _response(await operations.update_client(ctx, caller, *_address(request), body.oauth2_client))
 

@@ -73,7 +73,10 @@ async def _expiry_window(ctx: Context, request: web.Request, caller: Caller | No
 
 
 async def log_in(ctx: Context, request: web.Request) -> web.Response:
-    """Log in at Keystone, as a workload, or with a grant named as a trust. The catalog names this facade for identity."""
+    """Log in at Keystone, as a workload, or with a grant named as a trust.
+
+    The catalog names this facade for identity.
+    """
     content, login = await read_body(request, "application/json"), None
     with suppress(LookupError, TypeError, ValueError):  # Keystone reports a malformed body
         login = orjson.loads(content)

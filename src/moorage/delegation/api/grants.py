@@ -53,7 +53,10 @@ async def list_grants(ctx: Context, request: web.Request) -> web.Response:
 
 
 async def show_grant(ctx: Context, request: web.Request) -> web.Response:
-    """Show a grant. The ETag is its version, plus any `paused_reason`. A resolver gets 410 for a recently deleted grant."""
+    """Show a grant. The ETag is its version, plus any `paused_reason`.
+
+    A resolver gets 410 for a recently deleted grant.
+    """
     caller = await user_or_service(ctx, request)
     grant = await operations.show_grant(ctx, caller, request.match_info["grant_id"])
     [view] = await _views(ctx, request, [grant])

@@ -85,7 +85,10 @@ async def introspect(ctx: Context, request: web.Request) -> web.Response:
 
 
 async def revoke_operations(ctx: Context, request: web.Request) -> web.Response:
-    """End a user's on-behalf-of chains: those from one token, or all with one service. It succeeds if there are none."""
+    """End a user's on-behalf-of chains: those from one token, or all with one service.
+
+    It succeeds if there are none.
+    """
     body = await read_json(request, operations.OperationRevocationBody)
     await operations.revoke_operations(ctx, await user(ctx, request), body.operation_revocation)
     return web.Response(status=204)

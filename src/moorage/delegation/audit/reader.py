@@ -1,4 +1,7 @@
-"""Read audit files and verify their signatures and sequence numbers. Events are identified by content, not file name."""
+"""Read audit files and verify their signatures and sequence numbers.
+
+Events are identified by content, not file name.
+"""
 
 from __future__ import annotations
 

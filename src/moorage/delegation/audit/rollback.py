@@ -1,6 +1,7 @@
 """Stop serving from a store that has lost a change which this node has committed or seen.
 
-A node does not repair the store, because its own log lacks the revocations of the other nodes. A restore reads them all.
+A node does not repair the store, because its own log lacks the revocations of the other nodes. A restore reads them
+all.
 
 meta/last_change   the ID of the latest change. A store that has this change also has every earlier one
 meta/rolled_back   the IDs of changes that a node found missing. It stops the other nodes too, until a restore
@@ -53,7 +54,10 @@ class RollbackGuard:
         return entry
 
     async def check(self) -> ChangeId | None:
-        """Return the store's latest change. Raise StoreRolledBack if it lacks one that this or another node knows of."""
+        """Return the store's latest change.
+
+        Raise StoreRolledBack if it lacks one that this or another node knows of.
+        """
         required = list(self._required)
         keys = [change.key for change in required]
         last, reported, *entries = await self._store.get(LAST_CHANGE_KEY, ROLLED_BACK_KEY, *keys)

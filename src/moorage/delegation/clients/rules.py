@@ -99,4 +99,7 @@ def _problems(client: Client, config: Config) -> Iterator[str]:
         low, high = config.delegation.service_token_lifetime, config.delegation.max_operation_lifetime_limit
         lifetime = policy.max_operation_lifetime
         if lifetime is None or not low <= lifetime <= high:
-            yield f"delegation.max_operation_lifetime: is {lifetime or 'unset'}; on_behalf_of needs {low} to {high} seconds"
+            yield (
+                f"delegation.max_operation_lifetime: is {lifetime or 'unset'};"
+                f" on_behalf_of needs {low} to {high} seconds"
+            )

@@ -81,7 +81,10 @@ class Spec(Model):
     )
     max_roles: tuple[Annotated[str, _ROLE], ...] | None = field(
         None,
-        doc="The only roles that tokens may carry; list implied ones too. A grant left with no role is paused. Unset means no ceiling.",
+        doc=(
+            "The only roles that tokens may carry; list implied ones too."
+            " A grant left with no role is paused. Unset means no ceiling."
+        ),
         min_items=1,
         max_items=100,
         list_type="set",

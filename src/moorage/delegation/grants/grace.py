@@ -25,7 +25,10 @@ class Verdict(NamedTuple):
 
 
 def judge(grant: Grant, result: Access | Refusal, now: datetime, grace_period: int, *, sweeping: bool) -> Verdict:
-    """`sweeping` marks a check that no request or notification caused. It pauses a grant only if something is missing."""
+    """`sweeping` marks a check that no request or notification caused.
+
+    It pauses a grant only if something is missing.
+    """
     if isinstance(result, Access) or (sweeping and not (grant.loss or result.missing)):
         return Verdict()
 

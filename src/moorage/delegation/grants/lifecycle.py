@@ -143,7 +143,10 @@ async def recheck(
 
 
 async def check_grants(ctx: Context, grants: AsyncIterable[Grant], *, sweeping: bool) -> None:
-    """Update the grants' state and names. If Keystone cannot read a user, check the others before raising Unavailable."""
+    """Update the grants' state and names.
+
+    If Keystone cannot read a user, check the others before raising Unavailable.
+    """
     results: dict[object, Access | Refusal] = {}
     failures: dict[str, Unavailable] = {}
     async for grant in grants:

@@ -19,7 +19,7 @@ from .models import Grant
 from .repository import ALL_GRANTS, IN_GRACE
 
 BATCH_INTERVAL: Final = 40
-"""Seconds. Just below the interval of maintenance, so that one node sweeps in every round and more nodes add no load."""
+"""Seconds. Just below the maintenance interval, so that one node sweeps in each round and more nodes add no load."""
 PASS_INTERVAL: Final = 3600
 DIRECTORY_GRACE: Final = MISSING_GRACE
 _GRACE_BATCH_SIZE: Final = 100

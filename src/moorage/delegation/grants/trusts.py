@@ -120,7 +120,10 @@ def trust_view(grant: Grant, service: TrustService) -> JsonObject:
 
 
 def token_members(claims: Claims, service: TrustService) -> JsonObject:
-    """Mark a token of the service's own grant as trust-scoped. Mistral's actions look for this to find their catalog."""
+    """Mark a token of the service's own grant as trust-scoped.
+
+    Mistral's actions look for this to find their catalog.
+    """
     if (reference := token_reference(claims, service)) is None:
         return {}
     parties = {"trustor_user": {"id": claims.sub}, "trustee_user": {"id": service.trustee_user_id}}

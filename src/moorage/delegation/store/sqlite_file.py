@@ -1,7 +1,7 @@
 """Notice that a database file was replaced by an older copy while it was open, or beside its newer -wal file.
 
-SQLite does not notice, and mixes the pages of both. Deleted entries then return while the latest changes seem to be there.
-The revision in the file itself only ever grows, so `user_version` records the one on which the -wal file builds.
+SQLite does not notice, and mixes the pages of both. Deleted entries then return while the latest changes seem to be
+there. The revision in the file itself only ever grows, so `user_version` records the one on which the -wal file builds.
 """
 
 from __future__ import annotations
@@ -27,7 +27,10 @@ class DatabaseFile:
         self._replaced = False
 
     def was_replaced(self) -> bool:
-        """This reads the file only if it has changed. It may be unreadable during a checkpoint, which proves nothing."""
+        """This reads the file only if it has changed.
+
+        It may be unreadable during a checkpoint, which proves nothing.
+        """
         with self._lock, suppress(OSError, sqlite3.Error):
             stat = os.stat(self._path)
             if (stat.st_ino, stat.st_ctime_ns) != self._last_stat:

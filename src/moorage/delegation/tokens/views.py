@@ -67,7 +67,10 @@ def v3_catalog(claims: Claims, services: Sequence[Service], endpoints: Sequence[
 
 
 def point_identity_at(url: str, catalog: Iterable[JsonObject]) -> None:
-    """Replace the identity endpoints. Every interface is offered: `auth_token` asks for `internal`, which some clouds lack."""
+    """Replace the identity endpoints.
+
+    Every interface is offered: `auth_token` asks for `internal`, which some clouds lack.
+    """
     for service in catalog:
         if service["type"] == "identity":
             regions = {endpoint.get("region_id"): endpoint for endpoint in service["endpoints"]}

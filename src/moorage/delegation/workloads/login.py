@@ -42,7 +42,10 @@ class TokenRefused(ApiError):
 
 
 async def log_in(ctx: Context, workload: WorkloadId, secret: str) -> IssuedToken:
-    """Raise a 401 error for a refusal. Nothing is stored or charged to the project for a token that no grant accepts."""
+    """Raise a 401 error for a refusal.
+
+    Nothing is stored or charged to the project for a token that no grant accepts.
+    """
     if not ctx.config.workloads.enabled:
         raise TokenRefused("grants to workloads are turned off")
     token = parse_token(secret)

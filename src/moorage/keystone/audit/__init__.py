@@ -1,1 +1,1 @@
-"""Audit any Keystone through its API: `collect` reads a snapshot, `checks` judges it, and `report` formats the result."""
+"""Audit any Keystone through its API: `collect` reads a snapshot, `checks` judges it, and `report` formats it."""

@@ -29,12 +29,16 @@ _MAX_UNREACHABLE: Final = 5
 """Consecutive requests without a response. A broken directory drops some connections, but not all."""
 _DIRECTORY_FAILS: Final = "a directory fails, and more requests could lock its bind account or block Keystone"
 _ALWAYS_UNSEEN: Final = (
-    Gap("outside-api", "domain files and keystone.conf", "the API shows neither them nor whether stored settings are in effect"),
+    Gap(
+        "outside-api",
+        "domain files and keystone.conf",
+        "the API shows neither them nor whether stored settings are in effect",
+    ),
     Gap("outside-api", "the web server and proxies", "the API does not show which paths they protect"),
     Gap("outside-api", "directory passwords", "the API never returns them"),
     Gap("skipped", "the users in directories", "a lookup tests the bind and the search, but not whom a filter admits"),
     Gap("skipped", "application credentials and trusts of other users", "only those of administrators are read"),
-)  # fmt: skip
+)
 
 Progress = Callable[[str], None]
 _Item = TypeVar("_Item")

@@ -24,7 +24,10 @@ from .snapshot import Gap, Snapshot
 Directories: TypeAlias = Literal["reachable", "all", "none"]
 
 _USER: Final = "moorage-audit"
-"""A search by name needs a bind like any other. A list would read the whole directory, and store an ID for each user."""
+"""A search by name needs a bind like any other.
+
+A list would read the whole directory, and store an ID for each user.
+"""
 _SLOW_FAILURE_SECONDS: Final = 5
 """A later failure is probably a timeout, after which the worker may still be waiting."""
 _CONCURRENT: Final = 16

@@ -213,8 +213,9 @@ def _paging_warnings(spec: Spec, keystone: JsonObject | None) -> Iterator[str]:
     major = major_of_tag(PROFILE, (keystone["spec"].get("image") or {}).get("tag"))
     if major is not None and major < PAGING_FIXED:
         yield (
-            f"spec.extraOptions[page_size]: Keystone {keystone['metadata']['name']} has version {major}, which lists only"
-            f" the first page of users and groups: upgrade to {PAGING_FIXED}, or remove page_size and narrow the filters"
+            f"spec.extraOptions[page_size]: Keystone {keystone['metadata']['name']} has version {major},"
+            " which lists only the first page of users and groups:"
+            f" upgrade to {PAGING_FIXED}, or remove page_size and narrow the filters"
         )
 
 
@@ -284,9 +285,15 @@ def _annotations(backend: KeystoneIdentityBackend) -> Iterator[str]:
     if spec.saml is None:
         yield f"metadata.annotations[{ROLLOVER}]: has no effect on type {spec.type}: only SAML has a key pair"
     elif spec.saml.sp and spec.saml.sp.certificate_secret_ref:
-        yield f"metadata.annotations[{ROLLOVER}]: has no effect with spec.saml.sp.certificateSecretRef: put the new pair into that Secret"
+        yield (
+            f"metadata.annotations[{ROLLOVER}]: has no effect with spec.saml.sp.certificateSecretRef:"
+            " put the new pair into that Secret"
+        )
     elif rollover not in (STAGE, SWITCH):
-        yield f"metadata.annotations[{ROLLOVER}]: is one of {STAGE}, {SWITCH}; any other value withdraws a staged pair, as if it were absent"
+        yield (
+            f"metadata.annotations[{ROLLOVER}]: is one of {STAGE}, {SWITCH};"
+            " any other value withdraws a staged pair, as if it were absent"
+        )
 
 
 def _keystone_of(obj: JsonObject) -> tuple[ResourceType, str] | None:

@@ -23,8 +23,8 @@ def warnings(spec: Spec, keystone: str, tag: str) -> Iterator[str]:
             yield f"spec.extraOptions[user_enabled_attribute]: {why}"
     elif version_of_tag(tag) and (fixed := _first_fixed(tag, _RESCOPING_FIXED)):
         yield (
-            f"spec.keystoneRef: Keystone {keystone} has version {tag}, in which federated users keep access after they are"
-            f" removed from the provider, by rescoping their tokens (CVE-2026-44394): upgrade to {fixed} or later"
+            f"spec.keystoneRef: Keystone {keystone} has version {tag}, in which federated users keep access after they"
+            f" are removed from the provider, by rescoping their tokens (CVE-2026-44394): upgrade to {fixed} or later"
         )
 
 

@@ -218,7 +218,10 @@ def _shared_ca_warnings(mine: Sibling, federated: Iterable[Sibling], server: str
     if bringing := [theirs for theirs in others if theirs.bundle]:
         what.append(f"that of {_named(bringing)} for this one")
     if what:
-        yield f"spec.oidc.caBundleSecretRef: {server} trusts each CA bundle for every OIDC backend of the Keystone, {' and '.join(what)} too"
+        yield (
+            "spec.oidc.caBundleSecretRef:"
+            f" {server} trusts each CA bundle for every OIDC backend of the Keystone, {' and '.join(what)} too"
+        )
 
 
 def _named(siblings: Sequence[Sibling]) -> str:

@@ -47,7 +47,10 @@ def sidecar_is_declared(state: BackendState) -> RuleResult:
     """A federated backend cannot be projected without the sidecar image."""
     if state.desired_objects is None or state.keystone is None or state.keystone.sidecar:
         return None
-    message = f"spec.federation.proxyImage of Keystone {state.keystone.name} is not set, and there is no sidecar without it{_still_enabled(state)}"
+    message = (
+        f"spec.federation.proxyImage of Keystone {state.keystone.name} is not set,"
+        f" and there is no sidecar without it{_still_enabled(state)}"
+    )
     return Waiting("WaitingForProjection", message, after=POLL)
 
 

@@ -62,7 +62,10 @@ def _delay_details(state: BackendState) -> str:
     if state.deletion_age < POLL:
         return ""
     cause = f"{state.keystone_problem}. Deletion resumes once that is resolved" if state.keystone_problem else ""
-    force = f". To finish now, remove finalizer {FINALIZER} by hand: the objects stay in Keystone, and the files in its pods until they restart"
+    force = (
+        f". To finish now, remove finalizer {FINALIZER} by hand:"
+        " the objects stay in Keystone, and the files in its pods until they restart"
+    )
     return cause if state.deletion_age < STUCK_SECONDS else cause + force
 
 
@@ -86,7 +89,10 @@ def domain_has_successor(state: BackendState) -> RuleResult:
     """Retain a domain that another backend adopts, whatever the deletion policy."""
     if not state.successors or (isinstance(state.lookup, Lookup) and state.found is None):
         return None
-    message = f"domain {state.domain_name!r} is retained in spite of deletionPolicy Delete: backend {', '.join(state.successors)} adopts it"
+    message = (
+        f"domain {state.domain_name!r} is retained in spite of deletionPolicy Delete:"
+        f" backend {', '.join(state.successors)} adopts it"
+    )
     return Finalized(state.events_with(Event("Warning", "DomainRetained", message), *_left_disabled(state)))
 
 
@@ -162,7 +168,7 @@ def domain_is_removed(state: BackendState) -> RuleResult:
 
 
 DELETION_RULES: Final[tuple[Rule, ...]] = (
-    configuration_is_gone,
+    configuration_is_gone,  # before the domain is deleted, so that no pod serves a missing one
     stored_config_is_deleted,
     assigned_roles_are_revoked,
     roles_cannot_be_revoked,
@@ -228,9 +234,17 @@ FEDERATED_RULES: Final[tuple[Rule, ...]] = (
     deletion_step_worked,
     _unless_locked_out(_unless_nothing_was_applied(api_is_ready_for_deletion)),
     _unless_locked_out(_unless_nothing_was_applied(deletion_lookup_worked)),
-    providers_are_disabled, configuration_is_gone, admin_password_is_gone, objects_are_gone,
-    domain_is_retained, domain_has_other_logins, domain_has_successor, no_create_is_pending, domain_is_gone, domain_is_removed,
-)  # fmt: skip
+    providers_are_disabled,  # before the sidecar stops protecting their login paths
+    configuration_is_gone,  # before the objects are deleted, so that no pod serves missing ones
+    admin_password_is_gone,
+    objects_are_gone,  # before retention is considered, since that applies only to the domain
+    domain_is_retained,
+    domain_has_other_logins,  # before the domain is deleted, which would take a retained provider along
+    domain_has_successor,
+    no_create_is_pending,
+    domain_is_gone,
+    domain_is_removed,
+)
 """Deletion of a federated backend. No provider is disabled while Keystone cannot be queried."""
 
 

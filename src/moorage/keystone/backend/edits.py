@@ -1,7 +1,7 @@
 """Find the edits of a backend that give users or groups new IDs, or that may strand their data.
 
-Keystone derives a directory entry's ID from its domain and ID attribute. It finds a federated user by identity provider,
-protocol and the ID that the mapping yields, which defaults to the name.
+Keystone derives a directory entry's ID from its domain and ID attribute. It finds a federated user by identity
+provider, protocol and the ID that the mapping yields, which defaults to the name.
 """
 
 from __future__ import annotations
@@ -112,12 +112,15 @@ def source_edits(old: tuple[str, ...], new: tuple[str, ...]) -> Iterator[Edit]:
 def risky_edits(old: Spec, new: Spec) -> Iterator[str]:
     """Warn about edits that are rolled out, because they may be harmless or are meant to revoke access."""
     if old.ldap and new.ldap and old.ldap.groups and not new.ldap.groups:
-        yield "spec.ldap.groups: was removed: the directory's groups disappear, and members lose the roles of those groups"
+        yield (
+            "spec.ldap.groups: was removed:"
+            " the directory's groups disappear, and members lose the roles of those groups"
+        )
     before, after = old.oidc or old.saml, new.oidc or new.saml
     if before and after and before.remote_id != after.remote_id:
         effect = (
-            "unless this is the same provider, its users get new IDs, or the accounts of earlier users with the same claim;"
-            " give another provider its own backend"
+            "unless this is the same provider, its users get new IDs,"
+            " or the accounts of earlier users with the same claim; give another provider its own backend"
         )
         path = "spec.oidc.issuer" if new.oidc else "spec.saml.idpEntityID"
         yield str(Edit(path, without_user(before.remote_id), without_user(after.remote_id), effect))

@@ -49,7 +49,10 @@ def gate(backend: KeystoneIdentityBackend) -> Gated:
 def _unreadable_option(backend: KeystoneIdentityBackend) -> str:
     """Such a value bypassed admission, and rendering it would skip the backend."""
     for name, expected in unreadable(backend.spec.extra_options or {}):
-        return f"Keystone keeps the previous configuration, because it cannot read spec.extraOptions[{name}]; write {expected}"
+        return (
+            f"Keystone keeps the previous configuration, because it cannot read spec.extraOptions[{name}];"
+            f" write {expected}"
+        )
     return ""
 
 

@@ -66,7 +66,8 @@ def project(backend: KeystoneIdentityBackend, materials: RenderInputs) -> Projec
     if size > SIZE_LIMIT:
         return Fault(
             "TooLarge",
-            f"this backend's configuration has {size} bytes, at most {SIZE_LIMIT} fit: {_largest_field(backend, found)}",
+            f"this backend's configuration has {size} bytes, at most {SIZE_LIMIT} fit:"
+            f" {_largest_field(backend, found)}",
         )
     return Projected(files, content_hash(files), found.part)
 

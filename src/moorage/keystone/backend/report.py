@@ -64,27 +64,28 @@ _DISABLED: Final = "; it is disabled, and mode Adopt never changes that"
 REASONS: Final = {
     DOMAIN_READY: (
         "DomainProvisioned", "DomainAdopted", "KeystoneNotFound", "WaitingForKeystoneAPI", "AdminSecretUnavailable",
-        "DomainNotFound", "DomainAlreadyExists", "IdentityAPIError", "DefaultDomainRefused", "DomainHasUsers", "WaitingForDirectory",
-        CHANGE_HELD_BACK,
+        "DomainNotFound", "DomainAlreadyExists", "IdentityAPIError", "DefaultDomainRefused", "DomainHasUsers",
+        "WaitingForDirectory", CHANGE_HELD_BACK,
     ),
     FEDERATION_OBJECTS_READY: (
-        "FederationObjectsProvisioned", "NoMappingRules", "IdentityAPIError", "WaitingForConfigProjection", "WaitingForMappings",
-        "ForeignFederationObject", "RemoteIDTaken", "DomainNotReady", "IdentityProviderDisabled",
+        "FederationObjectsProvisioned", "NoMappingRules", "IdentityAPIError", "WaitingForConfigProjection",
+        "WaitingForMappings", "ForeignFederationObject", "RemoteIDTaken", "DomainNotReady", "IdentityProviderDisabled",
         "AdminSecretUnavailable", "RefusedByKeystone", "Adopting", CHANGE_HELD_BACK, "AdoptedProviderDisabled",
         "IdentityProviderNotFound", "OwnedByAnotherBackend",
     ),
     MAPPINGS_READY: (
-        "MappingsApplied", "NoMappingRules", "RoleOrProjectNotFound", "IdentityAPIError", "ApplyingMappings", "ForeignFederationObject",
-        "DomainNotReady", "RefusedByKeystone", "Adopting", CHANGE_HELD_BACK, "IdentityProviderNotFound",
+        "MappingsApplied", "NoMappingRules", "RoleOrProjectNotFound", "IdentityAPIError", "ApplyingMappings",
+        "ForeignFederationObject", "DomainNotReady", "RefusedByKeystone", "Adopting", CHANGE_HELD_BACK,
+        "IdentityProviderNotFound",
     ),
     CONFIG_PROJECTED: (
-        "ConfigProjected", "WaitingForProjection", "WaitingForRollout", CHANGE_HELD_BACK, "ConfigurationIgnored", "KeystoneCannotUseDirectory",
-        "ForeignConfiguration", "WaitingForWebServer", "WaitingForKeystoneAPI", "IdentityAPIError", "RefusedByKeystone",
-        "Adopting", "OwnedByAnotherBackend",
+        "ConfigProjected", "WaitingForProjection", "WaitingForRollout", CHANGE_HELD_BACK, "ConfigurationIgnored",
+        "KeystoneCannotUseDirectory", "ForeignConfiguration", "WaitingForWebServer", "WaitingForKeystoneAPI",
+        "IdentityAPIError", "RefusedByKeystone", "Adopting", "OwnedByAnotherBackend",
     ),
     ROLES_READY: (
-        "RolesAssigned", "GroupNotFound", "GroupAmbiguous", "RoleOrProjectNotFound", "AssigningRoles", "WaitingForDirectory",
-        "WaitingForConfigProjection", "DomainNotReady", "IdentityAPIError",
+        "RolesAssigned", "GroupNotFound", "GroupAmbiguous", "RoleOrProjectNotFound", "AssigningRoles",
+        "WaitingForDirectory", "WaitingForConfigProjection", "DomainNotReady", "IdentityAPIError",
     ),
     DIRECTORY_REACHABLE: probe_result.REASONS,
     READY: (
@@ -97,14 +98,15 @@ REASONS: Final = {
 EVENTS: Final = (
     "DomainCreated", "DomainUpdated", "DomainAdopted", "DomainDisabled", "DomainDeleted", "DomainDeleteFailed",
     "DomainRetained", "WaitingForKeystoneAPI", "AdminSecretUnavailable", "IdentityAPIError", "DomainAlreadyExists",
-    "DefaultDomainRefused", "IdentityProviderCreated", "IdentityProviderUpdated", "IdentityProviderEnabled", "IdentityProviderDisabled",
-    "MappingCreated", "MappingUpdated", "ProtocolCreated", "ProtocolUpdated", "FederationGroupCreated", "FederationGroupReleased",
-    "RolesGranted", "RoleRevoked", "FederationObjectsDeleted", "FederationTeardownFailed", "NoMappingRules", "RoleOrProjectNotFound",
-    "ForeignFederationObject", "RemoteIDTaken", "MappingCaution", "RefusedByKeystone", "TooManySteps", "IdentityBackendSkipped",
-    "MappingRetained", "DomainLeftDisabled", "DirectoryProbeFailed", CHANGE_HELD_BACK, "KeystoneVulnerable",
-    "OwnedByAnotherBackend", "AdoptedProviderDisabled", "IdentityProviderNotFound", "IdentityProviderReleased",
-    "Released", "ReleaseFailed", "RoleRetained", "GroupNotFound", "GroupAmbiguous", "WaitingForDirectory", "Deleting",
-    "DomainConfigWritten", "DomainConfigDeleted", "DomainFileRetained", UNAVAILABLE, ABANDONED,
+    "DefaultDomainRefused", "IdentityProviderCreated", "IdentityProviderUpdated", "IdentityProviderEnabled",
+    "IdentityProviderDisabled", "MappingCreated", "MappingUpdated", "ProtocolCreated", "ProtocolUpdated",
+    "FederationGroupCreated", "FederationGroupReleased", "RolesGranted", "RoleRevoked", "FederationObjectsDeleted",
+    "FederationTeardownFailed", "NoMappingRules", "RoleOrProjectNotFound", "ForeignFederationObject", "RemoteIDTaken",
+    "MappingCaution", "RefusedByKeystone", "TooManySteps", "IdentityBackendSkipped", "MappingRetained",
+    "DomainLeftDisabled", "DirectoryProbeFailed", CHANGE_HELD_BACK, "KeystoneVulnerable", "OwnedByAnotherBackend",
+    "AdoptedProviderDisabled", "IdentityProviderNotFound", "IdentityProviderReleased", "Released", "ReleaseFailed",
+    "RoleRetained", "GroupNotFound", "GroupAmbiguous", "WaitingForDirectory", "Deleting", "DomainConfigWritten",
+    "DomainConfigDeleted", "DomainFileRetained", UNAVAILABLE, ABANDONED,
 )  # fmt: skip
 """All event reasons, for the generated reference."""
 _WARNING_REASONS: Final = frozenset(

@@ -46,7 +46,7 @@ async def read_keystone_user(
 
 
 def _failed_lookup(error: IdentityError) -> NoAnswer:
-    """Keystone has just responded, so a request that it accepts and never completes was ended by the directory search."""
+    """Keystone has just responded, so the directory search is what ends a request that it never completes."""
     is_server_error = isinstance(error, ServerFailed) and error.is_keystones
     is_dropped = isinstance(error, Unreachable) and not isinstance(error, NotConnected)
     return NoAnswer(str(error), breaks_logins=is_server_error or is_dropped)

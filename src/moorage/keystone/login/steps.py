@@ -1,4 +1,7 @@
-"""The steps of a login and their outcomes. Names, statuses and reasons appear in the JSON output, so they are stable."""
+"""The steps of a login and their outcomes.
+
+Names, statuses and reasons appear in the JSON output, so they are stable.
+"""
 
 from __future__ import annotations
 

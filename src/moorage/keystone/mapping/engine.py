@@ -242,8 +242,9 @@ def _named(entry: JsonObject, by_domain: dict[Any, dict[str, JsonObject]]) -> It
 def name_refusal(group: str) -> str:
     """Explain why Keystone refuses the members of this group, and the way out."""
     return (
-        f"Keystone refuses a login if any value of groups contains {NAME_MARKER!r}, as {group!r} does: filter the claim"
-        " with regex: true and blacklist: ['^.*name.*$'], and map such a group in a rule of its own with anyOneOf and group"
+        f"Keystone refuses a login if any value of groups contains {NAME_MARKER!r}, as {group!r} does:"
+        " filter the claim with regex: true and blacklist:"
+        " ['^.*name.*$'], and map such a group in a rule of its own with anyOneOf and group"
     )
 
 

@@ -1,4 +1,7 @@
-"""Validate raw JSON against Keystone's attribute mapping schema 1.0 or 2.0. Tests compare this with Keystone's validator."""
+"""Validate raw JSON against Keystone's attribute mapping schema 1.0 or 2.0.
+
+Tests compare this with Keystone's validator.
+"""
 
 from __future__ import annotations
 

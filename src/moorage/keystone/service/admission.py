@@ -156,9 +156,15 @@ def features(keystone: Keystone) -> Iterator[FieldError]:
 
 
 RULES: Final[tuple[Callable[[Keystone], Iterator[FieldError]], ...]] = (
-    features, replicas, workload, endpoint, names, dashboards,
-    extra_config, extensions,
-)  # fmt: skip
+    features,
+    replicas,
+    workload,
+    endpoint,
+    names,
+    dashboards,
+    extra_config,
+    extensions,
+)
 
 
 def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
@@ -176,7 +182,10 @@ def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
         if url.startswith("http://"):
             yield f"spec.federation.trustedDashboards: {url} receives tokens over plain http"
         if "*" in url:
-            yield f"spec.federation.trustedDashboards: {url} is compared literally and * is not a wildcard: list each dashboard"
+            yield (
+                "spec.federation.trustedDashboards:"
+                f" {url} is compared literally and * is not a wildcard: list each dashboard"
+            )
     if spec.extra_config and not release_known(keystone):
         yield "spec.extraConfig: the options of this release are not known, so their names were not checked against it"
     if found := overridden_options(keystone, ConfigInputs()):
@@ -188,7 +197,10 @@ def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
         and spec.cache.backend == MEMORY_CACHE
         and (spec.replica_range[1] > 1 or spec.uwsgi.processes > 1)
     ):
-        yield f"spec.cache.backend: {MEMORY_CACHE} is local to each worker, so a revoked token may be accepted until its cache entry expires"
+        yield (
+            f"spec.cache.backend: {MEMORY_CACHE} is local to each worker,"
+            " so a revoked token may be accepted until its cache entry expires"
+        )
     yield from validation.policy_warnings(spec.policy_overrides)
     yield from _short_rotation(keystone, now)
 
@@ -196,7 +208,10 @@ def _warnings(keystone: Keystone, now: datetime) -> Iterator[str]:
 def _version_warnings(keystone: Keystone) -> Iterator[str]:
     major = keystone.major_version
     if major is not None and major < 27:
-        yield f"spec.image.tag: Keystone {major} lacks the module keystone.wsgi.api, so its pods cannot start; use 27 (2025.1) or later"
+        yield (
+            f"spec.image.tag: Keystone {major} lacks the module keystone.wsgi.api, so its pods cannot start;"
+            " use 27 (2025.1) or later"
+        )
     if not _refuses_unknown_options(keystone):
         for section, key, fix in misspelt_options(keystone):
             if release_known(keystone):
@@ -218,7 +233,10 @@ def _endpoint_warnings(keystone: Keystone) -> Iterator[str]:
     from moorage.keystone.backend.federation.sidecar import endpoint_problem  # defers loading the backend models
 
     if why := endpoint_problem(url):
-        yield f"spec.bootstrap.publicEndpoint: {why}: OIDC and SAML backends are not served; while one is in use, the change is held back"
+        yield (
+            f"spec.bootstrap.publicEndpoint: {why}: OIDC and SAML backends are not served;"
+            " while one is in use, the change is held back"
+        )
 
 
 def _sidecar_removed(keystone: Keystone, old: JsonObject | None) -> Iterator[str]:
@@ -226,8 +244,8 @@ def _sidecar_removed(keystone: Keystone, old: JsonObject | None) -> Iterator[str
     had = value_at(old, "spec", "federation", "proxyImage")
     if had and (keystone.spec.federation is None or keystone.spec.federation.proxy_image is None):
         yield (
-            "spec.federation.proxyImage: was removed: the OIDC and SAML backends of this Keystone are disabled, their users cannot"
-            " log in, and the sidecar is then removed; set it again to enable them"
+            "spec.federation.proxyImage: was removed: the OIDC and SAML backends of this Keystone are disabled,"
+            " their users cannot log in, and the sidecar is then removed; set it again to enable them"
         )
 
 
@@ -241,8 +259,8 @@ def _short_rotation(keystone: Keystone, now: datetime) -> Iterator[str]:
     if len(times) < spec.fernet.max_active_keys or times[-2] - times[0] >= lifetime:
         return
     yield (
-        f"spec.fernet: with {spec.fernet.max_active_keys} keys and this schedule a key is dropped before its tokens expire "
-        f"({lifetime.total_seconds():.0f} s); rotate less often or keep more keys"
+        f"spec.fernet: with {spec.fernet.max_active_keys} keys and this schedule a key is dropped before its tokens"
+        f" expire ({lifetime.total_seconds():.0f} s); rotate less often or keep more keys"
     )
 
 

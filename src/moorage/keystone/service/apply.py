@@ -167,12 +167,18 @@ async def _rotate_password(
 
 
 async def _switch(ctx: ReconcileContext, action: SwitchPair, results: _Results) -> None:
-    """Activate the staged pair. After a crash both Secrets contain it, and the next reconcile removes the staged one."""
+    """Activate the staged pair.
+
+    After a crash both Secrets contain it, and the next reconcile removes the staged one.
+    """
     present, staged = action.present, action.staged
     if present["data"] != staged["data"]:
         body = {**present, "apiVersion": "v1", "kind": "Secret", "data": staged["data"]}
         results.record({**await ctx.replace(SECRET, body), "kind": SECRET.kind})
-        text = f'Secret "{present["metadata"]["name"]}" now contains the staged key pair, and the SP metadata lists only its certificate'
+        text = (
+            f'Secret "{present["metadata"]["name"]}" now contains the staged key pair,'
+            " and the SP metadata lists only its certificate"
+        )
         results.events.append(Event("Normal", "SAMLKeyPairSwitched", text))
     await _remove(ctx, Remove(SECRET, staged), results)
 

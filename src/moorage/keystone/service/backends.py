@@ -106,7 +106,10 @@ def collisions(backends: Sequence[AttachedBackend]) -> Mapping[str, str]:
 def _taken(claims: Iterable[Claim], holders: Mapping[tuple[str, str], AttachedBackend]) -> str:
     for key, what, _ in claims:
         if holder := holders.get(key):
-            return f"{what} is claimed by backend {holder.name} too, which {_priority_reason(holder)}: change or delete one of the two"
+            return (
+                f"{what} is claimed by backend {holder.name} too, which {_priority_reason(holder)}:"
+                " change or delete one of the two"
+            )
     return ""
 
 
@@ -134,6 +137,9 @@ def _setting_conflict(item: AttachedBackend, settled: Mapping[str, tuple[str, At
     for name, value in _settings(item):
         counts, first = settled.get(name, (value, item))
         if value != counts:
-            why = f"{name} is shared by all OIDC backends of a Keystone, and {first.name}, which {_priority_reason(first)}, has {counts}"
+            why = (
+                f"{name} is shared by all OIDC backends of a Keystone,"
+                f" and {first.name}, which {_priority_reason(first)}, has {counts}"
+            )
             return f"{why}: use the same value here"
     return ""

@@ -40,7 +40,10 @@ _DEFAULT_LEVELS: Final = {"amqp": "WARNING", "dogpile": "INFO", "oslo.messaging"
 PASTE_FILE: Final = "api-paste.ini"
 CALLBACK_FILE: Final = "sso_callback_template.html"
 AUTHORIZATION_TTL: Final = 720
-"""Minutes for which mapped groups outlast a login. With Keystone's default of 0, application credentials get no roles."""
+"""Minutes for which mapped groups outlast a login.
+
+With Keystone's default of 0, application credentials get no roles.
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -107,7 +110,7 @@ def declared_options(keystone: Keystone) -> Sections:
 
 
 def sections(keystone: Keystone, facts: ConfigInputs) -> dict[str, dict[str, str | tuple[str, ...]]]:
-    """Merge, in rising priority: defaults, plugins, operator settings, extraConfig, the policy file and trusted dashboards."""
+    """Merge in rising priority: defaults, plugins, operator settings, extraConfig, policy file, trusted dashboards."""
     spec = keystone.spec
     merged: dict[str, dict[str, str | tuple[str, ...]]] = {}
     if facts.federation is not None:
@@ -156,8 +159,8 @@ def _logging(keystone: Keystone) -> Logging:
     """Log only errors about the key repositories, unless the spec sets that logger's level.
 
     Keystone warns at every request if the directory's mode lets others in. The kubelet gives every directory of a
-    Secret volume such a mode, `..data` included, and only a copy could differ, which would miss rotations. The key files
-    themselves are readable by the pod's group alone.
+    Secret volume such a mode, `..data` included, and only a copy could differ, which would miss rotations. The key
+    files themselves are readable by the pod's group alone.
     """
     declared = keystone.spec.logging
     levels = {**_DEFAULT_LEVELS, KEY_LOGGER: "ERROR", **(declared.per_logger_levels or {})}

@@ -65,7 +65,8 @@ def project_all(backends: Iterable[AttachedBackend]) -> Domains:
             excluded.append(
                 ExcludedBackend(
                     item.name,
-                    f"all domain files together would have {size} bytes, at most {MAX_SECRET_BYTES} fit; active backends take priority",
+                    f"all domain files together would have {size} bytes, at most {MAX_SECRET_BYTES} fit;"
+                    " active backends take priority",
                     True,
                 )
             )
@@ -139,7 +140,10 @@ def _verifies(item: AttachedBackend) -> bool | None:
     return verifies_certificate(extra) if spec.ldap and uses_tls(spec.ldap, extra) else None
 
 
-_UNVERIFIED_CONFLICT: Final = "spec.extraOptions[tls_req_cert] would apply to backend {} as well, whose certificate must be verified: remove it, and provide the CA in spec.ldap.tls"
+_UNVERIFIED_CONFLICT: Final = (
+    "spec.extraOptions[tls_req_cert] would apply to backend {} as well, whose certificate must be verified:"
+    " remove it, and provide the CA in spec.ldap.tls"
+)
 """libldap has one TLS context per process, so one unverified directory could disable verification for all."""
 
 

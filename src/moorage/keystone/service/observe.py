@@ -82,9 +82,18 @@ _SUFFIXES: Final[tuple[tuple[ResourceType, tuple[str, ...]], ...]] = (
     (
         SECRET,
         (
-            "-db-connection", f"-{DB_CHECK}", "-bootstrap", "-fernet-keys", "-fernet-keys-rotation",
-            "-credential-keys", "-credential-keys-rotation",
-            PASSPHRASE_SECRET, PAIR_SUFFIX, STAGED_SECRET, METADATA_SUFFIX, NEXT_PASSWORD,
+            "-db-connection",
+            f"-{DB_CHECK}",
+            "-bootstrap",
+            "-fernet-keys",
+            "-fernet-keys-rotation",
+            "-credential-keys",
+            "-credential-keys-rotation",
+            PASSPHRASE_SECRET,
+            PAIR_SUFFIX,
+            STAGED_SECRET,
+            METADATA_SUFFIX,
+            NEXT_PASSWORD,
         ),
     ),
     (JOB, (f"-{DB_CHECK}", *upgrade.SCHEMA_JOBS, "-bootstrap", "-credential-migrate")),
@@ -94,7 +103,7 @@ _SUFFIXES: Final[tuple[tuple[ResourceType, tuple[str, ...]], ...]] = (
     (SERVICE, ("", SAML_SUFFIX)),
     (PDB, ("",)),
     (NETWORK_POLICY, ("",)),
-)  # fmt: skip
+)
 """Name suffixes of the children to observe."""
 
 

@@ -60,7 +60,10 @@ def _lockout_warnings(config: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
     if re.fullmatch(r"\s*\+?0+\s*", expiration):
         yield "spec.extraConfig[token][expiration]: every token would expire at once; set its lifetime in seconds"
     if config.get("identity", {}).get("domain_specific_drivers_enabled", "").lower() in FALSE_WORDS:
-        yield "spec.extraConfig[identity][domain_specific_drivers_enabled]: locks out the users of LDAP backends; remove it"
+        yield (
+            "spec.extraConfig[identity][domain_specific_drivers_enabled]:"
+            " locks out the users of LDAP backends; remove it"
+        )
 
 
 def _default_directory_warnings(keystone: Keystone, config: Mapping[str, Mapping[str, str]]) -> Iterator[str]:

@@ -67,7 +67,10 @@ def _volumes(keystone: Keystone, mounts: Mounts) -> list[Volume]:
 
 
 def _ldap_ca_env(mounts: Mounts) -> list[JsonObject]:
-    """Preset both CA sources for libldap. Each domain configures only one, and the first handshake fixes the context."""
+    """Preset both CA sources for libldap.
+
+    Each domain configures only one, and the first handshake fixes the context.
+    """
     if not mounts.public:
         return []
     found = {"LDAPTLS_CACERT": f"{DOMAINS}/{CA_BUNDLE_KEY}", "LDAPTLS_CACERTDIR": SYSTEM_CA_DIR}

@@ -84,11 +84,12 @@ EVENTS: Final = (
 )  # fmt: skip
 """All event reasons, for the generated reference."""
 _STEPS: Final = {
-    "DBConnectionSecret": "SecretsReady", "FederationSecrets": "IdentityBackendsReady", "SPMetadata": "IdentityBackendsReady",
-    "SAMLWorkload": "DeploymentReady", "Config": "SecretsReady", "Prune": "SecretsReady",
-    "FernetKeys": "FernetKeysReady", "CredentialKeys": "CredentialKeysReady", "NetworkPolicy": "NetworkPolicyReady",
-    "Database": "DatabaseReady", "Deployment": "DeploymentReady", "HealthCheck": "KeystoneAPIReady",
-    "Bootstrap": "BootstrapReady", "TrustFlush": "TrustFlushReady", "TakeOver": "FernetKeysReady",
+    "DBConnectionSecret": "SecretsReady", "FederationSecrets": "IdentityBackendsReady",
+    "SPMetadata": "IdentityBackendsReady", "SAMLWorkload": "DeploymentReady", "Config": "SecretsReady",
+    "Prune": "SecretsReady", "FernetKeys": "FernetKeysReady", "CredentialKeys": "CredentialKeysReady",
+    "NetworkPolicy": "NetworkPolicyReady", "Database": "DatabaseReady", "Deployment": "DeploymentReady",
+    "HealthCheck": "KeystoneAPIReady", "Bootstrap": "BootstrapReady", "TrustFlush": "TrustFlushReady",
+    "TakeOver": "FernetKeysReady",
     "PasswordRotation": "PasswordRotationReady", "Retention": "SecretsReady", **features.CONDITIONS,
 }  # fmt: skip
 

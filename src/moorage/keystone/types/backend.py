@@ -49,7 +49,8 @@ class KeystoneRef(Model):
     rules = (
         Rule("self.name == oldSelf.name", "keystoneRef is immutable: delete and recreate the backend instead"),
         Rule(
-            "(has(self.kind) && self.kind == 'ExternalKeystone') == (has(oldSelf.kind) && oldSelf.kind == 'ExternalKeystone')",
+            "(has(self.kind) && self.kind == 'ExternalKeystone') == (has(oldSelf.kind) &&"
+            " oldSelf.kind == 'ExternalKeystone')",
             "keystoneRef.kind is immutable: delete and recreate the backend instead",
         ),
     )
@@ -88,8 +89,8 @@ class Domain(Model):
     )
     mode: Literal["Manage", "Adopt"] = field(
         "Manage",
-        doc="Manage creates the domain and repairs its drift; Adopt attaches to an existing domain and never changes it,"
-        " except for an ownership tag with domainConfig API. Immutable.",
+        doc="Manage creates the domain and repairs its drift; Adopt attaches to an existing domain and never changes"
+        " it, except for an ownership tag with domainConfig API. Immutable.",
         rules=(Rule("self == oldSelf", "domain.mode is immutable"),),
     )
     deletion_policy: Literal["Retain", "Delete"] = field(
@@ -194,7 +195,8 @@ class Spec(Model):
     rules = (
         Rule(
             "(self.type == 'LDAP') == has(self.ldap)",
-            "exactly one backend block matching spec.type is required: type LDAP requires spec.ldap, other types forbid it",
+            "exactly one backend block matching spec.type is required:"
+            " type LDAP requires spec.ldap, other types forbid it",
         ),
         Rule("(self.type == 'OIDC') == has(self.oidc)", "type OIDC requires spec.oidc, other types forbid it"),
         Rule("(self.type == 'SAML') == has(self.saml)", "type SAML requires spec.saml, other types forbid it"),
@@ -217,7 +219,10 @@ class Spec(Model):
     saml: Saml | None = field(None, doc="SAML 2.0 identity provider; required when type is SAML, else forbidden.")
     mappings: tuple[MappingRule, ...] | None = field(
         None,
-        doc="Keystone mapping rules of a federation backend. A rule can name any user and group: anyone who can edit this field controls who can log in.",
+        doc=(
+            "Keystone mapping rules of a federation backend. A rule can name any user and group:"
+            " anyone who can edit this field controls who can log in."
+        ),
         max_items=32,
         list_type="atomic",
     )
@@ -242,10 +247,10 @@ class Spec(Model):
     )
     on_delete: OnDelete | None = field(
         None,
-        doc="What happens to the LDAP configuration or identity provider when this resource is deleted. Delete stops its"
-        " logins. Release leaves the settings in effect. Restore first returns to the settings saved at adoption."
-        " Release and Restore need an ExternalKeystone, where Release is the default for adopted settings."
-        " Otherwise the default is Delete.",
+        doc="What happens to the LDAP configuration or identity provider when this resource is deleted."
+        " Delete stops its logins. Release leaves the settings in effect."
+        " Restore first returns to the settings saved at adoption. Release and Restore need an ExternalKeystone,"
+        " where Release is the default for adopted settings. Otherwise the default is Delete.",
     )
 
 
@@ -318,7 +323,9 @@ class DirectoryRejection(Model):
     reason: str = field(doc="Reason that the probe reported.")
     message: str = field(doc="Message that the probe reported.")
     impact: int = field(
-        doc="1: Keystone would find no groups. 2: it would find no users. 3: the connection, bind or user search fails.",
+        doc=(
+            "1: Keystone would find no groups. 2: it would find no users. 3: the connection, bind or user search fails."
+        ),
         minimum=1,
         maximum=3,
         format="int32",
@@ -405,7 +412,10 @@ class Status(Model):
     )
     domain_renewals: int | None = field(
         None,
-        doc="How often the domain of an LDAP backend was recreated or had its name restored. Each renewal restarts the Keystone pods.",
+        doc=(
+            "How often the domain of an LDAP backend was recreated or had its name restored."
+            " Each renewal restarts the Keystone pods."
+        ),
         format="int64",
     )
     directory_rejection: DirectoryRejection | None = field(

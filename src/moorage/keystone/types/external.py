@@ -19,7 +19,8 @@ FEDERATION_SUFFIX: Final = "-federation"
 
 
 AuthMethod: TypeAlias = Literal[
-    "application_credential", "ec2credential", "external", "kerberos", "mapped", "oauth1", "openid", "password", "saml2", "token", "totp", "x509",
+    "application_credential", "ec2credential", "external", "kerberos", "mapped", "oauth1", "openid", "password",
+    "saml2", "token", "totp", "x509",
 ]  # fmt: skip
 """Keystone's built-in authentication methods. It does not start with a method that it cannot load."""
 
@@ -65,7 +66,9 @@ class Spec(Model):
 
     auth_url: str = field(
         alias="authURL",
-        doc="Address of the Identity API, with or without /v3. Immutable; http is accepted only for a loopback address.",
+        doc=(
+            "Address of the Identity API, with or without /v3. Immutable; http is accepted only for a loopback address."
+        ),
         pattern=r"^https?://",
         max_length=512,
         example="https://cloud.example.org/identity/v3",
@@ -99,8 +102,8 @@ class Spec(Model):
     )
     auth_methods: tuple[AuthMethod, ...] | None = field(
         None,
-        doc="The cloud's current [auth] methods, in their order. The generated keystone.conf then sets that option, with"
-        " the federation protocols appended. When unset, it only names the methods for you to append.",
+        doc="The cloud's current [auth] methods, in their order. The generated keystone.conf then sets that option,"
+        " with the federation protocols appended. When unset, it only names the methods for you to append.",
         min_items=1,
         max_items=16,
         list_type="atomic",

@@ -85,8 +85,9 @@ class Oidc(Model):
     endpoints: OidcEndpoints | None = field(None, doc="Explicit endpoints in place of discovery.")
     ca_bundle_secret_ref: SecretRef | None = field(
         None,
-        doc="Secret with the CA bundle of the provider under the fixed data key ca.crt. Only these CAs are trusted when fetching"
-        " its discovery document. Apache trusts them for all OIDC backends of the Keystone; the sidecar also trusts its system CAs.",
+        doc="Secret with the CA bundle of the provider under the fixed data key ca.crt."
+        " Only these CAs are trusted when fetching its discovery document."
+        " Apache trusts them for all OIDC backends of the Keystone; the sidecar also trusts its system CAs.",
     )
     client_id: str = field(alias="clientID", doc="Client ID registered at the provider.", min_length=1, max_length=256)
     client_secret_ref: SecretRef = field(doc="Secret with the client secret under the fixed data key clientSecret.")
@@ -151,7 +152,10 @@ class SamlIdpMetadata(Model):
     url: str | None = field(None, doc="Address of the document; https only.", pattern=r"^https://", max_length=512)
     ca_bundle_secret_ref: SecretRef | None = field(
         None,
-        doc="Secret with the CA bundle for url under the fixed data key ca.crt. Only these CAs are trusted when fetching it.",
+        doc=(
+            "Secret with the CA bundle for url under the fixed data key ca.crt."
+            " Only these CAs are trusted when fetching it."
+        ),
     )
 
 
@@ -160,7 +164,10 @@ class SamlSp(Model):
 
     certificate_secret_ref: SecretRef | None = field(
         None,
-        doc="Secret with tls.crt and tls.key; without it a pair is generated once and kept. Required for an ExternalKeystone.",
+        doc=(
+            "Secret with tls.crt and tls.key; without it a pair is generated once and kept."
+            " Required for an ExternalKeystone."
+        ),
     )
 
 

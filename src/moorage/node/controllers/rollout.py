@@ -151,7 +151,10 @@ def _occupies(pod: JsonObject) -> bool:
 
 
 def old_sizes(deployment: JsonObject, sets: Sets) -> list[tuple[JsonObject, int]]:
-    """Return the old ReplicaSets to scale down, with their sizes. Unavailable pods are removed first, then the oldest."""
+    """Return the old ReplicaSets to scale down, with their sizes.
+
+    Unavailable pods are removed first, then the oldest.
+    """
     sizes = {item["metadata"]["name"]: size(item) for item in sets.old}
     if not any(sizes.values()):
         return []

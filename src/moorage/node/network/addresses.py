@@ -90,7 +90,10 @@ def claim(network: IPv4Network, memory: Path, *, keep: bool = False) -> Pool:
     if noted is None and memory.exists():
         why = f"does not hold a /{_BLOCK_PREFIX} block of {network}"
         if keep:
-            fix = "Restore it from a backup, or delete it to choose a block again; existing Services keep their ClusterIPs"
+            fix = (
+                "Restore it from a backup, or delete it to choose a block again;"
+                " existing Services keep their ClusterIPs"
+            )
             raise StorageError(str(memory), why, fix)
         _log.warning("address record is damaged", file=str(memory), why=why, remedy="none needed: it is rewritten")
     for block in [noted] if keep and noted else _candidates(network, memory, noted):
@@ -112,7 +115,10 @@ def _noted(network: IPv4Network, memory: Path) -> IPv4Network | None:
 
 
 def _candidates(network: IPv4Network, memory: Path, noted: IPv4Network | None) -> Iterable[IPv4Network]:
-    """Yield the recorded block, then all blocks. The start depends on the path, so data directories rarely share one."""
+    """Yield the recorded block, then all blocks.
+
+    The start depends on the path, so data directories rarely share one.
+    """
     if noted is not None:
         yield noted
     blocks = list(network.subnets(new_prefix=_BLOCK_PREFIX))

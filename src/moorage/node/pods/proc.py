@@ -20,7 +20,10 @@ MASKED = (
 
 
 def mask_arguments() -> Iterator[str]:
-    """Yield the bubblewrap arguments that follow `--proc /proc`. Masked files become /dev/null, and directories empty."""
+    """Yield the bubblewrap arguments that follow `--proc /proc`.
+
+    Masked files become /dev/null, and directories empty.
+    """
     for path in READ_ONLY:
         if os.path.exists(path):
             yield from ("--ro-bind", Source(path), path)

@@ -262,7 +262,10 @@ class Worker:
 
     def _back_off(self, record: ContainerRecord, now: float) -> None:
         left = record.not_before - now
-        text = f"back-off {self.host.options.restart_backoff.delay(max(record.failures - 2, 0), 0.0):g}s restarting failed container={record.name}"
+        text = (
+            f"back-off {self.host.options.restart_backoff.delay(max(record.failures - 2, 0), 0.0):g}s restarting"
+            f" failed container={record.name}"
+        )
         record.waiting = {"waiting": {"reason": "CrashLoopBackOff", "message": text}}
         self.warn("BackOff", f"Back-off restarting failed container {record.name}")
         self.sync_at(now + left)

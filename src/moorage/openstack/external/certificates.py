@@ -20,7 +20,7 @@ _CONDITION, _PATH = "DatabaseTLSReady", "spec.database.tls"
 
 
 def certificate_feature(instance: ServiceInstance) -> Feature:
-    """Have cert-manager issue the client certificate of a `clusterRef` database, if its Secret is `<name>-db-client`."""
+    """Have cert-manager issue a `clusterRef` database's client certificate, if its Secret is `<name>-db-client`."""
     tls, name = instance.database.active_tls, f"{instance.name}-{_SUFFIX}"
     client = tls.client_cert_secret_ref if tls else None
     if instance.database.cluster_ref is None or client is None or client.name != name:

@@ -23,7 +23,10 @@ class User:
 
     @property
     def is_local(self) -> bool:
-        """Whether the user is stored in Keystone's database. Outside the default domain, all others have a SHA-256 ID."""
+        """Whether the user is stored in Keystone's database.
+
+        Outside the default domain, all others have a SHA-256 ID.
+        """
         return not is_mapped_id(self.id)
 
 

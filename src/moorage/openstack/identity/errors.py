@@ -77,8 +77,11 @@ class ServerFailed(IdentityError):
 
 
 _BY_STATUS: Final[Mapping[int, type[IdentityError]]] = {
-    401: Unauthorized, 403: Forbidden, 404: NotFound, 409: Conflict,
-}  # fmt: skip
+    401: Unauthorized,
+    403: Forbidden,
+    404: NotFound,
+    409: Conflict,
+}
 
 
 def error_of(request: str, status: int, body: Any, secrets: Iterable[str]) -> IdentityError:

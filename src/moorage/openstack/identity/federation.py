@@ -61,16 +61,21 @@ class Federation:
     async def create_provider(self, desired: IdentityProvider) -> IdentityProvider:
         """Create a provider in an existing domain. Raises Conflict if its ID or a remote ID is taken."""
         body = {
-            "domain_id": desired.domain_id, "description": desired.description, "enabled": desired.enabled,
+            "domain_id": desired.domain_id,
+            "description": desired.description,
+            "enabled": desired.enabled,
             "remote_ids": list(desired.remote_ids),
-        }  # fmt: skip
+        }
         response = await self._caller.call(
             "PUT", f"{_PROVIDERS}/{quoted(desired.id)}", body={"identity_provider": body}
         )
         return _provider(response)
 
     async def update_provider(self, id: str, changes: Mapping[str, Any]) -> IdentityProvider:
-        """Change `enabled`, `description` or `remote_ids`, but never the domain. Raises Conflict for a taken remote ID."""
+        """Change `enabled`, `description` or `remote_ids`, but never the domain.
+
+        Raises Conflict for a taken remote ID.
+        """
         response = await self._caller.call(
             "PATCH", f"{_PROVIDERS}/{quoted(id)}", body={"identity_provider": dict(changes)}
         )

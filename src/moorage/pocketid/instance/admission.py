@@ -143,7 +143,10 @@ def siblings(_instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
     own = set(conflict_keys(review.object))
     for other in review.siblings:
         if own.intersection(conflict_keys(other)):
-            yield f"spec.external.url: PocketIDInstance {other['metadata']['name']} is the same server; one of the two is enough"
+            yield (
+                f"spec.external.url: PocketIDInstance {other['metadata']['name']} is the same server;"
+                " one of the two is enough"
+            )
 
 
 def conflict_keys(obj: JsonObject) -> Iterator[str]:

@@ -79,5 +79,9 @@ def version_is_supported(state: InstanceState) -> Decision:
 
 
 RULES: Final[tuple[Callable[[InstanceState], Decision], ...]] = (
-    protect_key_secret, release_unused_key_secrets, api_key_exists, server_responds, version_is_supported,
-)  # fmt: skip
+    protect_key_secret,
+    release_unused_key_secrets,
+    api_key_exists,
+    server_responds,
+    version_is_supported,
+)

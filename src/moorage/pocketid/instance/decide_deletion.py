@@ -35,7 +35,8 @@ def wait_for_dependents(state: InstanceState) -> Decision:
     passed, bound = _since(state.instance.metadata.deletion_timestamp, state.now), state.bound
     if bound.deleting and passed < MAX_WAIT:
         message = (
-            f"waiting up to ten minutes for these to be deleted from the server: {join_limited(bound.deleting, _SHOWN)}; set"
+            "waiting up to ten minutes for these to be deleted from the server:"
+            f" {join_limited(bound.deleting, _SHOWN)}; set"
             f' annotation {LEAVE}: "true" to leave them there and stop waiting'
         )
         return Waiting(BLOCKED, message, after=_POLL)

@@ -100,7 +100,10 @@ async def _issuer_warning(ctx: ReconcileContext, obj: JsonObject) -> str:
     if issuer.rstrip("/") == expected:
         checked[expected] = ctx.now()
         return ""
-    return f"spec.appUrl: the server's issuer is {issuer[:200]!r}, but client Secrets have {expected!r}; set this field to the issuer"
+    return (
+        f"spec.appUrl: the server's issuer is {issuer[:200]!r}, but client Secrets have {expected!r};"
+        " set this field to the issuer"
+    )
 
 
 async def _probe(client: PocketID, cache: ServerCache, now: datetime) -> ProbeResult:

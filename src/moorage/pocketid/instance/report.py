@@ -21,18 +21,19 @@ from .workload.upgrades import default_is_held_back
 
 REASONS: Final = {
     READY: (
-        "Ready", "Progressing", "Unreachable", "APIClientError", "NotAdministrator", "UnsupportedVersion", "SecretNotFound", "EncryptionKeyInvalid",
-        "EncryptionKeyLost", "EncryptionKeyChanged", "VolumeClaimNotFound", "VolumeFixed", "ImageNotSet", "DowngradeRefused",
-        "TemplateInvalid", "ForeignObject", "WriteRefused", "DeploymentUnavailable", "RouteUnavailable", "DeletionBlocked", "Deleting",
-        "TakeoverBlocked", "LDAPIdentifierMissing", "InvalidSettings", "ChangeHeldBack",
+        "Ready", "Progressing", "Unreachable", "APIClientError", "NotAdministrator", "UnsupportedVersion",
+        "SecretNotFound", "EncryptionKeyInvalid", "EncryptionKeyLost", "EncryptionKeyChanged", "VolumeClaimNotFound",
+        "VolumeFixed", "ImageNotSet", "DowngradeRefused", "TemplateInvalid", "ForeignObject", "WriteRefused",
+        "DeploymentUnavailable", "RouteUnavailable", "DeletionBlocked", "Deleting", "TakeoverBlocked",
+        "LDAPIdentifierMissing", "InvalidSettings", "ChangeHeldBack",
     )
 }  # fmt: skip
 """Condition reasons, for the generated reference."""
 _QUIET: Final = frozenset({"Progressing"})
 """Transient reasons that emit no event."""
 EVENTS: Final = (
-    "ServerAttached", "ServerDeployed", "ServerUpgraded", "EncryptionKeyHeld", "APIKeyReplaced", "TooManySteps", "ObjectsLeft",
-    "IssuerMismatch",
+    "ServerAttached", "ServerDeployed", "ServerUpgraded", "EncryptionKeyHeld", "APIKeyReplaced", "TooManySteps",
+    "ObjectsLeft", "IssuerMismatch",
     *(reason for reason in REASONS[READY] if reason not in (*_QUIET, "Ready", "Deleting")),
 )  # fmt: skip
 """Event reasons, for the generated reference."""

@@ -18,13 +18,13 @@ from moorage.schema.kind import Kind
 from .state import BLOCKED, ExternalResourceState
 
 SHARED_REASONS: Final = (
-    "Reconciled", BLOCKED, "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError", "GetError",
-    "Conflict", "ReconcileError", "Deleting", "TooManySteps",
+    "Reconciled", BLOCKED, "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError",
+    "GetError", "Conflict", "ReconcileError", "Deleting", "TooManySteps",
 )  # fmt: skip
 
 SHARED_EVENTS: Final = (
-    "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError", "GetError", "Conflict", "ReconcileError",
-    "TooManySteps", "LeftBehind", "DeletedElsewhere", "InstanceMoved",
+    "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError", "GetError", "Conflict",
+    "ReconcileError", "TooManySteps", "LeftBehind", "DeletedElsewhere", "InstanceMoved",
 )  # fmt: skip
 
 

@@ -82,12 +82,15 @@ def _fetched_urls(spec: Spec) -> dict[str, tuple[str | None, str]]:
     return {
         "spec.launchUrl": (spec.launch_url, ""),
         "spec.backchannelLogoutUrl": (spec.backchannel_logout_url, ""),
-        "spec.scim.endpoint": (spec.scim.endpoint if spec.scim else None, "; name the token in spec.scim.tokenSecretRef"),
+        "spec.scim.endpoint": (
+            spec.scim.endpoint if spec.scim else None,
+            "; name the token in spec.scim.tokenSecretRef",
+        ),
         "spec.logo.logoUrl": (logo.logo_url if logo else None, ""),
         "spec.logo.darkLogoUrl": (logo.dark_logo_url if logo else None, ""),
         "spec.logoUrl": (spec.logo_url, ""),
         "spec.darkLogoUrl": (spec.dark_logo_url, ""),
-    }  # fmt: skip
+    }
 
 
 def _callback(path: str, url: str) -> Iterator[Finding]:
@@ -310,7 +313,10 @@ def siblings(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
         elif _display_name(review.object) == _display_name(other) and not (
             client.spec.client_id or spec.get("clientID")
         ):
-            yield f"spec.name: PocketIDOIDCClient {name} has this name too; a client is looked up by its name, so only one of them gets it"
+            yield (
+                f"spec.name: PocketIDOIDCClient {name} has this name too;"
+                " a client is looked up by its name, so only one of them gets it"
+            )
 
 
 def conflict_keys(obj: JsonObject) -> Iterator[str]:

@@ -205,9 +205,29 @@ class RecordRotation:
 
 
 Plan: TypeAlias = (
-    FetchClient | FindAtInstance | SetGroupFinalizer | LeaveInstance | CreateClient | DeleteClient | RemoveAnnotation | RefreshMetadata | UpdateClient | SetGroups
-    | PushLogo | DeleteLogo | CreateScim | UpdateScim | DeleteScim | SetGrant | RemoveGrant | ChangeSecrets | WriteSecret | DeleteSecret
-    | AcceptRequest | LockRotation | RecordRotation
-)  # fmt: skip
+    FetchClient
+    | FindAtInstance
+    | SetGroupFinalizer
+    | LeaveInstance
+    | CreateClient
+    | DeleteClient
+    | RemoveAnnotation
+    | RefreshMetadata
+    | UpdateClient
+    | SetGroups
+    | PushLogo
+    | DeleteLogo
+    | CreateScim
+    | UpdateScim
+    | DeleteScim
+    | SetGrant
+    | RemoveGrant
+    | ChangeSecrets
+    | WriteSecret
+    | DeleteSecret
+    | AcceptRequest
+    | LockRotation
+    | RecordRotation
+)
 
 NEEDS_FRESH_CLIENT: Final = (UpdateClient, SetGroups, PushLogo, DeleteLogo, ChangeSecrets)

@@ -33,26 +33,30 @@ from .state import Absent, ClientState, Found
 
 REASONS: Final = {
     READY: (
-        "Reconciled", "DeletionBlocked", "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady", "APIClientError", "Conflict",
-        "NotPermitted", "Creating", "Opening", "MetadataRefreshError", "GetError", "UserGroupNotFound", "AwaitingFirstAuthorization", "PublicKeyError", "UnsupportedVersion",
-        "ReconcileError", "SCIMReconcileError", "APIAccessReconcileError", "ClientSecretSyncError", "SecretReconcileError", "ForeignSecret",
-        "TooManySteps", "Deleting", "AdoptionBlocked",
+        "Reconciled", "DeletionBlocked", "InstanceSelectionError", "InstanceNotReady", "APIClientNotReady",
+        "APIClientError", "Conflict", "NotPermitted", "Creating", "Opening", "MetadataRefreshError", "GetError",
+        "UserGroupNotFound", "AwaitingFirstAuthorization", "PublicKeyError", "UnsupportedVersion", "ReconcileError",
+        "SCIMReconcileError", "APIAccessReconcileError", "ClientSecretSyncError", "SecretReconcileError",
+        "ForeignSecret", "TooManySteps", "Deleting", "AdoptionBlocked",
     )
 }  # fmt: skip
 """Condition reasons, for the generated reference."""
 
 EVENTS: Final = (
-    "ClientCreated", "ClientAdopted", "ClientUpdated", "ClientOpened", "ClientLost", "ClientMoved", "InstanceMoved", "ClientDeleted", "ClientRetained", "ClientOrphaned",
-    "GroupsUpdated", "SecretCreated", "SecretRotated", "SecretPushed", "SecretRetired", "SecretDeleted", "RotationDeferred", "RequestIgnored",
-    "MetadataRefreshed", "LogoRefused", "LogoDeleted", "ScimProviderCreated", "ScimProviderUpdated", "ScimProviderDeleted", "AccessGranted",
-    "AccessRevoked", "Conflict", "NotPermitted", *(reason for reason in REASONS[READY] if reason.endswith("Error")), "UserGroupNotFound", "UnsupportedVersion",
-    "ForeignSecret", "InstanceNotReady", "APIClientNotReady", "TooManySteps", "AdoptionBlocked",
+    "ClientCreated", "ClientAdopted", "ClientUpdated", "ClientOpened", "ClientLost", "ClientMoved", "InstanceMoved",
+    "ClientDeleted", "ClientRetained", "ClientOrphaned", "GroupsUpdated", "SecretCreated", "SecretRotated",
+    "SecretPushed", "SecretRetired", "SecretDeleted", "RotationDeferred", "RequestIgnored", "MetadataRefreshed",
+    "LogoRefused", "LogoDeleted", "ScimProviderCreated", "ScimProviderUpdated", "ScimProviderDeleted", "AccessGranted",
+    "AccessRevoked", "Conflict", "NotPermitted", *(reason for reason in REASONS[READY] if reason.endswith("Error")),
+    "UserGroupNotFound", "UnsupportedVersion", "ForeignSecret", "InstanceNotReady", "APIClientNotReady", "TooManySteps",
+    "AdoptionBlocked",
 )  # fmt: skip
 """Event reasons, for the generated reference."""
 
 
 _IDENTITY_FIELDS: Final = (
-    "clientID", "clientSecret", "clientSecretSourceVersion", "secrets", "name", "callbackUrls", "logoutCallbackUrls", "unproven",
+    "clientID", "clientSecret", "clientSecretSourceVersion", "secrets", "name", "callbackUrls", "logoutCallbackUrls",
+    "unproven",
 )  # fmt: skip
 """Cleared when the recorded client was replaced."""
 

@@ -394,7 +394,7 @@ class ClientState:
 
     @property
     def is_without_scim(self) -> bool:
-        """Whether no provider can belong to this resource: none is declared or recorded, and no generation was skipped."""
+        """Whether this resource can have no provider: none is declared or recorded, and no generation was skipped."""
         status = self.client.status
         if self.client.spec.scim is not None or status.scim_provider_id:
             return False

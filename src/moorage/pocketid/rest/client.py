@@ -98,7 +98,7 @@ __all__ = [
     "audience",
     "dropped",
     "nfc",
-]  # fmt: skip
+]
 
 
 class PocketID(Clients, Apis, Groups, Users):

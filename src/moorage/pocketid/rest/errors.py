@@ -125,18 +125,23 @@ class ServerFailed(PocketIDError):
 _BY_REASON: Final[Mapping[str, type[PocketIDError]]] = {
     "not_signed_in": Unauthorized, "no_api_key_provided": Unauthorized, "invalid_api_key": Unauthorized,
     "token_invalid_or_expired": Unauthorized,
-    "forbidden": Forbidden, "user_disabled": Forbidden, "api_key_auth_not_allowed": Forbidden, "ui_config_disabled": Forbidden,
-    "ldap_user_update": Forbidden, "ldap_user_group_update": Forbidden, "oidc_access_denied": Forbidden,
-    "not_found": NotFound, "user_not_found": NotFound, "image_not_found": NotFound,
-    "client_id_already_exists": AlreadyExists, "already_in_use": AlreadyExists, "setup_already_completed": AlreadyExists,
-    "validation_failed": Refused, "invalid_request_body": Refused, "reserved_claim": Refused, "duplicate_claim": Refused,
-    "file_too_large": Refused, "file_type_not_supported": Refused,
-    "logo_download_failed": LogoRefused, "logo_type_not_supported": LogoRefused, "logo_too_large": LogoRefused,
-    "rate_limited": RateLimited, "internal_error": ServerFailed, "request_timeout": ServerFailed,
+    "forbidden": Forbidden, "user_disabled": Forbidden, "api_key_auth_not_allowed": Forbidden,
+    "ui_config_disabled": Forbidden, "ldap_user_update": Forbidden, "ldap_user_group_update": Forbidden,
+    "oidc_access_denied": Forbidden, "not_found": NotFound, "user_not_found": NotFound, "image_not_found": NotFound,
+    "client_id_already_exists": AlreadyExists, "already_in_use": AlreadyExists,
+    "setup_already_completed": AlreadyExists, "validation_failed": Refused, "invalid_request_body": Refused,
+    "reserved_claim": Refused, "duplicate_claim": Refused, "file_too_large": Refused,
+    "file_type_not_supported": Refused, "logo_download_failed": LogoRefused, "logo_type_not_supported": LogoRefused,
+    "logo_too_large": LogoRefused, "rate_limited": RateLimited, "internal_error": ServerFailed,
+    "request_timeout": ServerFailed,
 }  # fmt: skip
 _BY_STATUS: Final[Mapping[int, type[PocketIDError]]] = {
-    401: Unauthorized, 403: Forbidden, 408: ServerFailed, 409: AlreadyExists, 429: RateLimited,
-}  # fmt: skip
+    401: Unauthorized,
+    403: Forbidden,
+    408: ServerFailed,
+    409: AlreadyExists,
+    429: RateLimited,
+}
 _REMEDIES: Final[Mapping[str, str]] = {
     "validation_failed": "correct these fields in the resource",
     "reserved_claim": "Pocket-ID reserves that claim: remove it from customClaims, or rename it",

@@ -40,9 +40,11 @@ class Paged:
 
     def page(self, number: int, rows: int) -> Call:
         params = [
-            ("pagination[page]", str(number)), ("pagination[limit]", str(rows)),
-            ("sort[column]", self.sort), ("sort[direction]", "asc"),
-        ]  # fmt: skip
+            ("pagination[page]", str(number)),
+            ("pagination[limit]", str(rows)),
+            ("sort[column]", self.sort),
+            ("sort[direction]", "asc"),
+        ]
         return Call(
             self.operation,
             "GET",

@@ -213,7 +213,8 @@ class Caller:
         if not _sendable(self._server.api_key.reveal()):
             raise InvalidResponse(
                 "API key of the Pocket-ID",
-                "it is empty or contains characters that are invalid in a header, such as a line end; store only the key in the instance's Secret",
+                "it is empty or contains characters that are invalid in a header, such as a line end;"
+                " store only the key in the instance's Secret",
             )
         if call.session is not None:
             return (("Authorization", f"Bearer {call.session.reveal()}"),)

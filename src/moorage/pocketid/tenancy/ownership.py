@@ -17,7 +17,7 @@ from .selection import home_instance, is_reached_at, is_ready, same_address, sam
 def owns_object(
     obj: JsonObject, field: str, instance: JsonObject, instances: Sequence[JsonObject], id: str | None = None
 ) -> bool:
-    """Whether a non-terminating resource's status `field` records `id` (or any, if None) on the server of `instance`."""
+    """Whether a non-terminating resource's status `field` records `id` (any, if None) on the server of `instance`."""
     recorded = (obj.get("status") or {}).get(field)
     there = home_instance(obj, instances)
     if not recorded or id not in (None, recorded) or is_terminating(obj) or there is None:

@@ -117,7 +117,10 @@ def selector_errors(selector: LabelSelector | None) -> Iterator[FieldError]:
 
 
 def same_instance(one: JsonObject, other: JsonObject) -> bool:
-    """Whether two resources in a namespace share a binding or a selector. For admission, which cannot list instances."""
+    """Whether two resources in a namespace share a binding or a selector.
+
+    For admission, which cannot list instances.
+    """
     instance, other_instance = bound_key(one), bound_key(other)
     if instance is not None and other_instance is not None:
         return instance == other_instance

@@ -99,7 +99,8 @@ class ApiAccess(Model):
             "delegatedPermissions cannot be listed while delegatedAccess is false",
         ),
         Rule(
-            "!has(self.clientAccess) || self.clientAccess || !has(self.clientPermissions) || self.clientPermissions.size() == 0",
+            "!has(self.clientAccess) || self.clientAccess || !has(self.clientPermissions) ||"
+            " self.clientPermissions.size() == 0",
             "clientPermissions cannot be listed while clientAccess is false",
         ),
     )

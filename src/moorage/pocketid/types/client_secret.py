@@ -11,9 +11,7 @@ from .references import DATA_KEY, SUBDOMAIN, reads, within
 
 
 def _key(default: str, what: str, alias: str | None = None) -> Any:
-    return field(
-        default, alias=alias, doc=f"Key that holds {what}.", min_length=1, max_length=253, pattern=DATA_KEY
-    )  # fmt: skip
+    return field(default, alias=alias, doc=f"Key that holds {what}.", min_length=1, max_length=253, pattern=DATA_KEY)
 
 
 class SecretKeys(Model):
@@ -78,8 +76,8 @@ class RotationWindow(Model):
     """When a scheduled rotation may happen."""
 
     opens: str = field(
-        doc="Cron expression with five fields, a descriptor such as @daily, or either after `CRON_TZ=<zone>`; the time zone is that of"
-        " the operator otherwise.",
+        doc="Cron expression with five fields, a descriptor such as @daily, or either after `CRON_TZ=<zone>`;"
+        " the time zone is that of the operator otherwise.",
         min_length=1,
         max_length=256,
         example="0 3 * * 6",

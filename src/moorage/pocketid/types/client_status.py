@@ -88,8 +88,8 @@ class Status(BoundStatus):
     )
     groups_vanished: bool | None = field(
         None,
-        doc="True while every PocketIDUserGroup that listed the client is gone: it stays restricted until one lists it again, or"
-        " spec.allowedUserGroups says who may use it.",
+        doc="True while every PocketIDUserGroup that listed the client is gone:"
+        " it stays restricted until one lists it again, or spec.allowedUserGroups says who may use it.",
     )
     resolved_references: dict[str, str] | None = field(
         None,
@@ -133,7 +133,10 @@ class Status(BoundStatus):
     client_secret: ClientSecretMark | None = field(None, doc="The most recently generated or pushed client secret.")
     initial_secret_pending: bool | None = field(
         None,
-        doc="True from when the client was created until its first secret is stored, so that a restart still stores one.",
+        doc=(
+            "True from when the client was created until its first secret is stored,"
+            " so that a restart still stores one."
+        ),
     )
     credentials: Credentials | None = field(None, doc="The credentials Secret as it was last written.")
     secrets: tuple[SecretStatus, ...] | None = field(

@@ -132,7 +132,10 @@ class Spec(Model):
     )
     image: str | None = field(
         None,
-        doc="Image of the server. Default: the operator's POCKET_ID_IMAGE, which never upgrades a running server to a newer minor version.",
+        doc=(
+            "Image of the server. Default:"
+            " the operator's POCKET_ID_IMAGE, which never upgrades a running server to a newer minor version."
+        ),
         min_length=1,
         max_length=512,
     )
@@ -156,11 +159,16 @@ class Spec(Model):
     )
     pod_security_context: dict[str, Any] | None = field(
         None,
-        doc="Pod security context, merged over the defaults: non-root, IDs 1000 and the RuntimeDefault seccomp profile.",
+        doc=(
+            "Pod security context, merged over the defaults: non-root, IDs 1000 and the RuntimeDefault seccomp profile."
+        ),
     )
     container_security_context: dict[str, Any] | None = field(
         None,
-        doc="Container security context, merged over the defaults: no privilege escalation, no capabilities and a read-only root file system.",
+        doc=(
+            "Container security context, merged over the defaults:"
+            " no privilege escalation, no capabilities and a read-only root file system."
+        ),
     )
     host_users: bool = field(True, doc="Whether the pod shares the host's user namespace.")
     labels: dict[str, str] | None = field(None, doc="Labels for the deployed objects.", max_properties=64)
@@ -191,8 +199,9 @@ class Spec(Model):
     )
     outbound_allowed_hosts: deployed.OutboundAllowedHosts | None = field(
         None,
-        doc="Addresses that the server may connect to besides public ones, for each feature. An entry is private,"
-        " loopback, none, an IP address, a CIDR, a host name, or a pattern such as *.example.org. Needs Pocket-ID 2.19.",
+        doc="Addresses that the server may connect to besides public ones, for each feature."
+        " An entry is private, loopback, none, an IP address, a CIDR,"
+        " a host name, or a pattern such as *.example.org. Needs Pocket-ID 2.19.",
     )
     geoip: deployed.Geoip | None = field(None, doc="IP geolocation for the audit log.")
     audit_log_retention_days: Annotated[int | None, Env("AUDIT_LOG_RETENTION_DAYS")] = field(
@@ -247,11 +256,12 @@ class Status(Model):
     )
     inherited_settings: tuple[str, ...] | None = field(
         None,
-        doc="Behavior kept from pocket-id-operator. AdminPage: settings come from the admin page until the spec declares"
-        " any. LDAPSoftDelete: users who leave the directory are disabled, unless spec.env sets LDAP_SOFT_DELETE_USERS."
-        " PrivateProxies: proxies in private networks are trusted while the route is enabled and trustedProxies is unset."
-        " AllAddresses: the server also listens on localhost. runAsUser=N, runAsGroup=N, fsGroup=N: the pod keeps these"
-        " IDs unless podSecurityContext sets them.",
+        doc="Behavior kept from pocket-id-operator. AdminPage: settings come from the admin page until the spec"
+        " declares any. LDAPSoftDelete: users who leave the directory are disabled,"
+        " unless spec.env sets LDAP_SOFT_DELETE_USERS. PrivateProxies: proxies in private networks are trusted"
+        " while the route is enabled and trustedProxies is unset. AllAddresses:"
+        " the server also listens on localhost. runAsUser=N, runAsGroup=N, fsGroup=N:"
+        " the pod keeps these IDs unless podSecurityContext sets them.",
         list_type="atomic",
     )
     route_name: str | None = field(None, doc="The HTTPRoute of a deployed server.")

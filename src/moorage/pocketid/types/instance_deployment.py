@@ -46,7 +46,8 @@ class EncryptionKey(Model):
 
     rules = (
         Rule(
-            "(has(self.value) ? 1 : 0) + (has(self.valueFrom) ? 1 : 0) + (has(self.generate) && self.generate ? 1 : 0) == 1",
+            "(has(self.value) ? 1 : 0) + (has(self.valueFrom) ? 1 :"
+            " 0) + (has(self.generate) && self.generate ? 1 : 0) == 1",
             "exactly one of value and valueFrom must be set, or generate in their place",
         ),
         Rule(

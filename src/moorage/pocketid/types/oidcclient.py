@@ -154,8 +154,8 @@ class Spec(Model):
     )
     callback_urls: tuple[Annotated[str, _URL], ...] | None = field(
         None,
-        doc="Redirect URIs, in this order. Absent leaves Pocket-ID's list alone, [] clears it. Together with logoutCallbackUrls and"
-        " federatedIdentities at most 64 KiB of JSON.",
+        doc="Redirect URIs, in this order. Absent leaves Pocket-ID's list alone, [] clears it."
+        " Together with logoutCallbackUrls and federatedIdentities at most 64 KiB of JSON.",
         max_items=256,
         list_type="atomic",
         example=["https://app.example.com/auth/callback"],
@@ -206,13 +206,13 @@ class Spec(Model):
     client_secret_rotation: Rotation | None = field(None, doc="Regeneration of the client secret on a schedule.")
     client_secret_ref: SecretKey | None = field(
         None,
-        doc="Key of a Secret in the same namespace that holds the client secret: at least 16 printable ASCII characters. Nothing is"
-        " generated or rotated then.",
+        doc="Key of a Secret in the same namespace that holds the client secret:"
+        " at least 16 printable ASCII characters. Nothing is generated or rotated then.",
     )
     client_secret_overlap: str | None = field(
         None,
-        doc="How long a replaced secret stays valid; a duration in Go syntax, at most 168h and at most the interval of rotation."
-        " Absent or 0: not at all.",
+        doc="How long a replaced secret stays valid;"
+        " a duration in Go syntax, at most 168h and at most the interval of rotation. Absent or 0: not at all.",
         max_length=64,
         example="24h",
         rules=within("0s", "168h"),

@@ -131,8 +131,8 @@ class BoundInstance(Model):
 def selector_field() -> Any:
     return field(
         None,
-        doc="Labels of the PocketIDInstance that the object belongs to, in any namespace; exactly one must match. Without it every"
-        " instance matches.",
+        doc="Labels of the PocketIDInstance that the object belongs to, in any namespace;"
+        " exactly one must match. Without it every instance matches.",
     )
 
 

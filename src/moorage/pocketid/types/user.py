@@ -38,7 +38,8 @@ class SecretValue(Model):
 
     rules = (
         Rule(
-            "has(self.secretKeyRef) ? !has(self.name) && !has(self.key) && !has(self.optional) : has(self.name) && has(self.key)",
+            "has(self.secretKeyRef) ? !has(self.name) && !has(self.key) && !has(self.optional) :"
+            " has(self.name) && has(self.key)",
             "set either name and key, or secretKeyRef",
         ),
     )

@@ -75,7 +75,10 @@ def server_limits(user: PocketIDUser, review: Review) -> Iterator[Finding]:
     for index, key in enumerate(user.spec.api_keys or ()):
         yield from one_line(f"spec.apiKeys[{index}].name", key.name)
         if key.expires_at is not None and datetime.fromisoformat(key.expires_at) <= review.now:
-            yield f"spec.apiKeys[{index}].expiresAt: {key.expires_at} has passed: the server will refuse it; set a later time"
+            yield (
+                f"spec.apiKeys[{index}].expiresAt: {key.expires_at} has passed:"
+                " the server will refuse it; set a later time"
+            )
 
 
 def siblings(user: PocketIDUser, review: Review) -> Iterator[Finding]:

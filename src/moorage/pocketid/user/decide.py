@@ -168,7 +168,10 @@ def directory_agrees(state: UserState) -> Decision[Plan]:
     wrong = drifted(state) if state.found is not None and state.found.ldap_id else ()
     if not wrong or state.found is None:
         return None
-    message = f"the directory (LDAP) manages user {state.found.username!r}: {', '.join(wrong)} differ; change them there, and here to match"
+    message = (
+        f"the directory (LDAP) manages user {state.found.username!r}:"
+        f" {', '.join(wrong)} differ; change them there, and here to match"
+    )
     return Waiting("ManagedByDirectory", message, after=REFUSED_POLL)
 
 

@@ -19,8 +19,8 @@ REASONS: Final = {
 }
 """Condition reasons, for the generated reference."""
 EVENTS: Final = (
-    "UserCreated", "UserAdopted", "UserUpdated", "UserDeleted", "APIKeyDeleted", "Retained", "ValueNotFound", "ForeignSecret",
-    "ManagedByDirectory", "NotPermitted", "AdoptionBlocked", *SHARED_EVENTS,
+    "UserCreated", "UserAdopted", "UserUpdated", "UserDeleted", "APIKeyDeleted", "Retained", "ValueNotFound",
+    "ForeignSecret", "ManagedByDirectory", "NotPermitted", "AdoptionBlocked", *SHARED_EVENTS,
 )  # fmt: skip
 """Event reasons, for the generated reference."""
 

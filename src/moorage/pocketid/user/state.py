@@ -186,9 +186,13 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
             return access
 
         declared: dict[str, Any] = {
-            "username": nfc(values.username), "email": values.email, "firstName": values.first_name, "lastName": values.last_name,
-            "displayName": values.display_name or _joined(values), "locale": spec.locale,
-        }  # fmt: skip
+            "username": nfc(values.username),
+            "email": values.email,
+            "firstName": values.first_name,
+            "lastName": values.last_name,
+            "displayName": values.display_name or _joined(values),
+            "locale": spec.locale,
+        }
         kept = {name: nfc(value) for name, value in declared.items() if value is not None}
         if self.found is not None and self.found.display_name == ownership_marker(self):
             kept.setdefault("displayName", kept["username"])
@@ -219,9 +223,13 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
         user, end = self.found, self.link_until
         assert user is not None
         plain = [
-            ("userID", user.id), ("username", user.username), ("email", user.email or ""), ("firstName", user.first_name),
-            ("lastName", user.last_name), ("displayName", user.display_name),
-        ]  # fmt: skip
+            ("userID", user.id),
+            ("username", user.username),
+            ("email", user.email or ""),
+            ("firstName", user.first_name),
+            ("lastName", user.last_name),
+            ("displayName", user.display_name),
+        ]
         until = "" if end is None else format_timestamp(end)
         data = encoded(plain)
         if until and self.link is not None:

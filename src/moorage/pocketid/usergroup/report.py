@@ -21,8 +21,8 @@ from .state import GroupState
 REASONS: Final = {READY: (*SHARED_REASONS, "ManagedByDirectory", "NotPermitted", "UserNotFound")}
 """Condition reasons, for the generated reference."""
 EVENTS: Final = (
-    "GroupCreated", "GroupAdopted", "GroupUpdated", "GroupDeleted", "Retained", "ClientNotFound", "ManagedByDirectory", "NotPermitted", "UserNotFound",
-    *SHARED_EVENTS,
+    "GroupCreated", "GroupAdopted", "GroupUpdated", "GroupDeleted", "Retained", "ClientNotFound", "ManagedByDirectory",
+    "NotPermitted", "UserNotFound", *SHARED_EVENTS,
 )  # fmt: skip
 """Event reasons, for the generated reference."""
 

@@ -33,7 +33,8 @@ class Placement:
 
     Args:
         condition: turns False, with Ready, while the target is unavailable. Other conditions keep their values.
-        parent: the object whose `spec.targetClusterRef` applies, and which owns the children. None is the object itself.
+        parent: the object whose `spec.targetClusterRef` applies, and which owns the children. None is the object
+            itself.
         abandoned: the reason of the warning event when a deletion gives up on the target.
         left_behind: the consequence that this event describes.
         force_release: an annotation that, set to "true", makes a deletion give up at once.

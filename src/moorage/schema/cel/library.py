@@ -34,11 +34,18 @@ def _expand(rows: Sequence[Row]) -> list[Row]:
 def functions(cel: Any) -> list[Any]:
     """Build the function declarations for the engine module `cel`."""
     kinds = {
-        "dyn": cel.Type.DYN, "int": cel.Type.INT, "double": cel.Type.DOUBLE, "string": cel.Type.STRING,
-        "bool": cel.Type.BOOL, "bytes": cel.Type.BYTES, "timestamp": cel.Type.TIMESTAMP,
-        "duration": cel.Type.DURATION, "list": cel.Type.List(cel.Type.DYN),
-        "strings": cel.Type.List(cel.Type.STRING), "map": cel.Type.Map(cel.Type.STRING, cel.Type.DYN),
-    }  # fmt: skip
+        "dyn": cel.Type.DYN,
+        "int": cel.Type.INT,
+        "double": cel.Type.DOUBLE,
+        "string": cel.Type.STRING,
+        "bool": cel.Type.BOOL,
+        "bytes": cel.Type.BYTES,
+        "timestamp": cel.Type.TIMESTAMP,
+        "duration": cel.Type.DURATION,
+        "list": cel.Type.List(cel.Type.DYN),
+        "strings": cel.Type.List(cel.Type.STRING),
+        "map": cel.Type.Map(cel.Type.STRING, cel.Type.DYN),
+    }
     grouped: dict[str, list[Any]] = {}
     for identity, name, member, parameters, result, run in _expand(_ROWS):
         overload = cel.Overload(identity, kinds[result], [kinds[item] for item in parameters], member, run)

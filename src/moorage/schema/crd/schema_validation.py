@@ -12,9 +12,12 @@ from moorage.schema.gopattern import BadPattern, compile_pattern
 _TYPES: Final = ("array", "boolean", "integer", "number", "object", "string")
 _UNSUPPORTED: Final = ("$ref", "definitions", "patternProperties", "dependencies", "id", "$schema", "additionalItems")
 _NOT_IN_JUNCTOR: Final = (
-    ("description", "must be empty to be structural"), ("title", "must be empty to be structural"),
-    ("type", "must be empty to be structural"), ("default", "must be undefined to be structural"),
-    ("nullable", "must be false to be structural"), ("additionalProperties", "must be undefined to be structural"),
+    ("description", "must be empty to be structural"),
+    ("title", "must be empty to be structural"),
+    ("type", "must be empty to be structural"),
+    ("default", "must be undefined to be structural"),
+    ("nullable", "must be false to be structural"),
+    ("additionalProperties", "must be undefined to be structural"),
     ("x-kubernetes-preserve-unknown-fields", "must be false to be structural"),
     ("x-kubernetes-embedded-resource", "must be false to be structural"),
     ("x-kubernetes-int-or-string", "must be false to be structural"),
@@ -22,7 +25,7 @@ _NOT_IN_JUNCTOR: Final = (
     ("x-kubernetes-list-map-keys", "must be empty to be structural"),
     ("x-kubernetes-map-type", "must be undefined to be structural"),
     ("x-kubernetes-validations", "must be empty to be structural"),
-)  # fmt: skip
+)
 _INT_OR_STRING: Final = [{"type": "integer"}, {"type": "string"}]
 _META_FIELDS: Final = frozenset({"name", "generateName"})
 

@@ -25,7 +25,10 @@ def strategic_merge(
     object (400) or a list item lacks its merge key (422).
     """
     if not isinstance(patch, dict):
-        text = f"json: cannot unmarshal {'array' if isinstance(patch, list) else 'string'} into Go value of type map[string]interface {{}}"
+        text = (
+            f"json: cannot unmarshal {'array' if isinstance(patch, list) else 'string'} into Go value of"
+            f" type map[string]interface {{}}"
+        )
         raise PatchError(400, "BadRequest", text)
     return _merge_map(TypeNode(schema, definitions), obj, patch)
 

@@ -46,7 +46,10 @@ def _require_authority(engine: Any, context: Any, stack_identity: Any) -> None:
 
 
 def _report(stack: Any, problem: Problem) -> None:
-    """Show the problem to the owner: a dead grant as the stack's status, which the next update resets, else an event."""
+    """Show the problem to the owner.
+
+    A dead grant becomes the stack's status, which the next update resets. Anything else becomes an event.
+    """
     message = f"{problem}."
     # Only convergence guards a status against a concurrent operation, and a suspended stack must remain resumable.
     is_idle = stack.convergence and stack.status == stack.COMPLETE and stack.action not in (stack.SUSPEND, stack.DELETE)

@@ -30,7 +30,7 @@ class StoredGrant(ServiceGrant):
 
 
 class Unusable(BaseIdentityPlugin):
-    """Fails when it is used instead of when it is loaded, so that the service can still replace or delete its record."""
+    """Fails on use instead of on loading, so that the service can still replace or delete its record."""
 
     def __init__(self, reason: str) -> None:
         super().__init__()

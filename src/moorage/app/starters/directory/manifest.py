@@ -125,7 +125,9 @@ def _trust(backend: Backend) -> Iterator[str]:
         return
 
     if backend.destination.parent.is_external:
-        yield "# TLS needs spec.ldapCAFile in the ExternalKeystone: a file on the cloud's hosts with the directory's CA."
+        yield (
+            "# TLS needs spec.ldapCAFile in the ExternalKeystone: a file on the cloud's hosts with the directory's CA."
+        )
     block = ["tls:", "  caBundleSecretRef:", f"    name: {scalar(backend.destination.name + '-ca')}"]
     if backend.server.ca:
         yield from block

@@ -43,5 +43,8 @@ def _missing_actors(snapshot: Snapshot) -> Iterator[Finding]:
         if kind in assignment and assignment[kind].get("name") == ""
     )
     for actor, count in counts.items():
-        why = f"it no longer exists but has {count} role assignment{'' if count == 1 else 's'}, which a namesake may inherit"
+        why = (
+            f"it no longer exists but has {count} role assignment{'' if count == 1 else 's'},"
+            " which a namesake may inherit"
+        )
         yield Finding("assignment-actor-missing", actor, why)

@@ -41,9 +41,9 @@ def owner_conflict(state: BackendState) -> str:
         owner = markers.owner_of(obj)
         if owner and owner.uid != state.backend.metadata.uid and not reclaims(state.backend, owner.uid):
             return (
-                f"{label} belongs to backend {owner.namespace}/{owner.name} with another UID, probably of another Moorage"
-                " installation, and is left alone. If that backend is lost or no longer needed, annotate this one with"
-                f" {RECLAIM}={owner.uid}"
+                f"{label} belongs to backend {owner.namespace}/{owner.name} with another UID,"
+                " probably of another Moorage installation, and is left alone."
+                f" If that backend is lost or no longer needed, annotate this one with {RECLAIM}={owner.uid}"
             )
     return ""
 
@@ -67,7 +67,10 @@ def owns_config(state: BackendState) -> bool:
 
 
 def was_adopted(state: BackendState) -> bool:
-    """Whether settings that a backend owns were there before Moorage. Release 0.3.0 left only the annotation as a hint."""
+    """Whether settings that a backend owns were there before Moorage.
+
+    Release 0.3.0 left only the annotation as a hint.
+    """
     origin = markers.origin_of(marked_object(state))
     if origin in (markers.CREATED, markers.ADOPTED):
         return origin == markers.ADOPTED

@@ -1,6 +1,7 @@
 """Keep a released backend's files in its ExternalKeystone's Secret, since the cloud may mount or reinstall them.
 
-An annotation of the Secret has each such backend's last spec, because the web server's shared files are rendered from it.
+An annotation of the Secret has each such backend's last spec, because the web server's shared files are rendered from
+it.
 """
 
 from __future__ import annotations

@@ -173,8 +173,8 @@ def _not_written(state: BackendState, directory: DirectoryState, reason: str, wh
     if record.is_current(state, directory):
         return Waiting(reason, why, after=after)
     message = (
-        f"Keystone keeps the previous configuration because the new one does not work: {why}."
-        f" Fix spec.ldap or its Secrets, or force this change with the annotation {FORCE_ROLLOUT}={directory.force_revision}"
+        f"Keystone keeps the previous configuration because the new one does not work: {why}. Fix spec.ldap or its"
+        f" Secrets, or force this change with the annotation {FORCE_ROLLOUT}={directory.force_revision}"
     )
     return Waiting(CHANGE_HELD_BACK, message, after=after)
 
@@ -247,8 +247,9 @@ def _explain(state: BackendState, failure: LookupFailure) -> str:
     from_files = state.keystone is not None and state.keystone.domain_config == "Files"
     installed = f"the installed {state.file} is the current one, " if from_files else ""
     return (
-        f"Keystone cannot use the directory ({failure.message}). The cloud's owner must check that {installed}the Keystone"
-        f" hosts reach spec.ldap.url, and that ldapCAFile has its CA if it uses TLS; Keystone's log has the cause. {_PROBE_NOW}"
+        f"Keystone cannot use the directory ({failure.message}). The cloud's owner must check that {installed}the"
+        " Keystone hosts reach spec.ldap.url, and that ldapCAFile has its CA if it uses TLS;"
+        f" Keystone's log has the cause. {_PROBE_NOW}"
     )
 
 
@@ -259,14 +260,16 @@ def with_likely_cause(error: str, probe: ProbeResult) -> str:
 def _ignored(state: BackendState) -> str:
     if state.keystone is not None and state.keystone.domain_config == "API":
         return (
-            "Keystone finds no directory user. The cloud's owner must set [identity] domain_specific_drivers_enabled and"
-            " domain_configurations_from_database to true and restart Keystone. The second option disables all domain"
-            " files, so run `keystone-manage domain_config_upload --all` first, or use domainConfig Files instead"
+            "Keystone finds no directory user. The cloud's owner must set [identity] domain_specific_drivers_enabled"
+            " and domain_configurations_from_database to true and restart Keystone."
+            " The second option disables all domain files,"
+            " so run `keystone-manage domain_config_upload --all` first, or use domainConfig Files instead"
         )
     return (
-        f"Keystone finds no directory user. The cloud's owner must install {state.file} from Secret {_domains_secret(state)}"
-        " in [identity] domain_config_dir on every Keystone host, set domain_specific_drivers_enabled to true, and restart"
-        " Keystone. Files have no effect while domain_configurations_from_database is true"
+        f"Keystone finds no directory user. The cloud's owner must install {state.file} from Secret"
+        f" {_domains_secret(state)} in [identity] domain_config_dir on every Keystone host,"
+        " set domain_specific_drivers_enabled to true, and restart Keystone."
+        " Files have no effect while domain_configurations_from_database is true"
     )
 
 

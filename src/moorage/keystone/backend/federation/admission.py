@@ -41,9 +41,10 @@ OWNED_SECTIONS: Final = frozenset(
 """Sections of keystone.conf that the operator owns. A protocolID becomes a section, so it must not be one of them."""
 OTHER_SECTIONS: Final = frozenset(
     [
-        "api", "assignment", "catalog", "cors", "domain_config", "endpoint_filter", "endpoint_policy", "healthcheck", "identity_mapping",
-        "jwt_tokens", "ldap", "oauth2", "oslo_concurrency", "policy", "profiler", "receipt", "resource", "revoke", "role", "saml",
-        "security_compliance", "shadow_users", "signing", "tokenless_auth", "trust", "unified_limit", "wsgi",
+        "api", "assignment", "catalog", "cors", "domain_config", "endpoint_filter", "endpoint_policy", "healthcheck",
+        "identity_mapping", "jwt_tokens", "ldap", "oauth2", "oslo_concurrency", "policy", "profiler", "receipt",
+        "resource", "revoke", "role", "saml", "security_compliance", "shadow_users", "signing", "tokenless_auth",
+        "trust", "unified_limit", "wsgi",
     ]
 )  # fmt: skip
 """Other sections that Keystone 30 defines."""
@@ -69,11 +70,19 @@ def check_protocol(path: str, protocol: str, *, allowed: str = "") -> Iterator[F
     if plain in OWNED_SECTIONS - {allowed}:
         yield invalid(path, protocol, "collides with a keystone.conf section that the operator owns")
     elif plain in LOCAL_METHODS:
-        yield f"{path}: {protocol!r} is a local authentication method that accepts no claims: nobody can log in; {usable}"
+        yield (
+            f"{path}: {protocol!r} is a local authentication method that accepts no claims: nobody can log in; {usable}"
+        )
     elif plain in OTHER_SECTIONS:
-        yield f"{path}: {protocol!r} is a section of keystone.conf and not an authentication method: nobody can log in; {usable}"
+        yield (
+            f"{path}: {protocol!r} is a section of keystone.conf and not an authentication method:"
+            f" nobody can log in; {usable}"
+        )
     elif protocol not in STOCK_PROTOCOLS:
-        yield f"{path}: stock Keystone knows the methods {', '.join(sorted(STOCK_PROTOCOLS))}; {protocol!r} needs a plugin"
+        yield (
+            f"{path}: stock Keystone knows the methods {', '.join(sorted(STOCK_PROTOCOLS))};"
+            f" {protocol!r} needs a plugin"
+        )
 
 
 def check_provider_name(

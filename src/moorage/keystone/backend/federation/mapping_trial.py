@@ -113,7 +113,7 @@ class Trial:
 def try_rules(
     rules: Sequence[JsonObject], claims: Mapping[str, Any], search: Search = unlimited_search, *, schema_2: bool = False
 ) -> Trial:
-    """Evaluate rules in Keystone's JSON format against OIDC claims, or against native claims if the rules use only those."""
+    """Evaluate Keystone's JSON rules against OIDC claims, or against native claims if the rules use only those."""
     prefix = _native_prefix(rules)
     arrived = native_environ(claims, prefix) if prefix else environ(claims, OIDC)
     mapped = login(rules, arrived.values, search, schema_2=schema_2)

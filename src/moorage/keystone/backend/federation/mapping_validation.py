@@ -35,8 +35,9 @@ _EXPONENTIAL: Final = (
     " not match; avoid nested repetition, for example use ^a+$ instead of ^(a+)+$"
 )
 _SLOW: Final = (
-    "is slow on long values: consecutive repetitions overlap, so search time grows with the {power} power of the length and can reach"
-    " minutes for a few thousand characters; anchor it with ^ and exclude the separator from each repetition, as in ^[^,]*,[^,]*,x$"
+    "is slow on long values: consecutive repetitions overlap, so search time grows with the {power} power of the length"
+    " and can reach minutes for a few thousand characters;"
+    " anchor it with ^ and exclude the separator from each repetition, as in ^[^,]*,[^,]*,x$"
 )
 _ORDINAL: Final = {3: "third"}
 _ANCHORED: Final = re.compile(r"(\(\?[aimsux]+\))?(\^|\\A).*(\$|\\Z)", re.DOTALL)
@@ -90,7 +91,9 @@ def check(spec: Spec, stored: Collection[str] = ()) -> Iterator[Finding]:
     if checker.unchecked:
         yield f"spec.mappings: {checker.unchecked} more expressions were not checked: fix the rejected ones first"
     if spec.type != "LDAP" and not spec.mappings:
-        yield "spec.mappings: is empty: nobody can log in, and the identity provider stays disabled until there is a rule"
+        yield (
+            "spec.mappings: is empty: nobody can log in, and the identity provider stays disabled until there is a rule"
+        )
     names = [group.name for group in spec.groups or ()]
     for index, group in enumerate(spec.groups or ()):
         if group.name in names[:index]:
@@ -206,7 +209,10 @@ def check_placeholders(path: str, text: str, number: int, usable: int, silent: l
             yield invalid(path, text, "a placeholder is {<digits>}; write {{ and }} for literal braces")
             return
         if len(found[1]) > 4 or int(found[1]) >= usable:
-            yield f"{path}: {found[0]} is out of range: rule {number} gives {_count(usable, silent)}; each login that it matches fails"
+            yield (
+                f"{path}: {found[0]} is out of range:"
+                f" rule {number} gives {_count(usable, silent)}; each login that it matches fails"
+            )
 
 
 def _count(usable: int, silent: list[int]) -> str:

@@ -74,7 +74,10 @@ def _unmatchable(spec: Spec, remote: MappingRemote) -> Iterator[str]:
     """Warn if no asserted value can satisfy the entry."""
     desired = remote.any_one_of or remote.whitelist or ()
     if not remote.regex and desired and all(";" in value for value in desired):
-        yield f"{'never matches' if remote.any_one_of else 'keeps nothing'}: claims are split at ;, so no value contains one"
+        yield (
+            f"{'never matches' if remote.any_one_of else 'keeps nothing'}:"
+            " claims are split at ;, so no value contains one"
+        )
     block = spec.oidc or spec.saml
     if block is None or remote.type != remote_id_key(spec):
         return

@@ -74,7 +74,8 @@ def ownership_conflict(state: BackendState) -> str:
     desired, objects = pair
     if user := objects.users.get(desired.mapping):
         return (
-            f"mapping {desired.mapping} has other rules, and {user} uses it, which does not belong to this backend: give that protocol a mapping of its own,"
+            f"mapping {desired.mapping} has other rules, and {user} uses it, which does not belong to this backend:"
+            " give that protocol a mapping of its own,"
             " declare the same rules here, or set another identityProviderName"
         )
     provider = objects.providers.get(desired.provider)
@@ -128,7 +129,7 @@ def is_shared(state: BackendState, provider: str) -> bool:
 
 
 def uses_original(state: BackendState) -> bool:
-    """Whether an adopted protocol keeps its mapping, because the backend declares the same rules for the same issuer."""
+    """Whether an adopted protocol keeps its mapping, because the backend declares the same rules and issuer."""
     adopted = adoption_of(state.backend)
     if adopted is None or (pair := desired_and_observed(state)) is None:
         return False

@@ -50,7 +50,10 @@ PROVIDER_ID: Final = re.compile(r"[A-Za-z0-9_-][A-Za-z0-9_.-]*")
 """Valid identity provider names. A leading dot could form a relative path segment."""
 REMOTE_ID_LIMIT: Final = 64
 """Longest remote ID that Keystone's API accepts, although its database allows 255."""
-ENDPOINT_REQUIREMENT: Final = "federation needs an http or https URL with a plain host name, and a path of letters, digits, -, _ and dots before /v3"
+ENDPOINT_REQUIREMENT: Final = (
+    "federation needs an http or https URL with a plain host name,"
+    " and a path of letters, digits, -, _ and dots before /v3"
+)
 _PREFIX: Final = re.compile(r"(?!/v3(/|$))(/[A-Za-z0-9_-][A-Za-z0-9_.-]*)*")
 """Valid URL prefixes. One that starts with /v3 could not be told from Keystone's own paths."""
 _HOST: Final = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9.-]*[A-Za-z0-9])?")
@@ -186,7 +189,10 @@ def mellon_path(provider: str, protocol: str) -> str:
 
 
 def websso_redirect(base: PublicUrl, provider: str, protocol: str) -> apache.Lines:
-    """Redirect the protocol's login path to the provider's. Keystone serves the former only for registered remote IDs."""
+    """Redirect the protocol's login path to the provider's.
+
+    Keystone serves the former only for registered remote IDs.
+    """
     lines = (
         apache.directive("Require", "all", "granted"),
         apache.directive("ProxyPass", "!"),
@@ -237,7 +243,10 @@ def claim_fault(key: str) -> str:
     QUERY_STRING) or the server, and the sidecar cannot sanitize them.
     """
     if not key.startswith("HTTP_"):
-        return "must start with HTTP_: other keys of Keystone's environ are not claims, and any client can set them through the request URL"
+        return (
+            "must start with HTTP_:"
+            " other keys of Keystone's environ are not claims, and any client can set them through the request URL"
+        )
     name = header_of(key)
     if name is None:
         return "must be HTTP_ and the name of a request header"
@@ -281,8 +290,8 @@ def spelling_limit_fault(backend: KeystoneIdentityBackend) -> str:
     costliest = sorted(headers, key=lambda name: (-spelling_count(name), name))[:_MAX_LISTED]
     named = ", ".join(f"HTTP_{name.replace('-', '_')} ({spelling_count(name)})" for name in costliest)
     return (
-        f"its claims have {many} spellings, at most {MAX_SPELLINGS} can be protected from forgery, and each underscore in a name doubles them:"
-        f" use fewer claims or shorter names; the longest: {named}"
+        f"its claims have {many} spellings, at most {MAX_SPELLINGS} can be protected from forgery,"
+        f" and each underscore in a name doubles them: use fewer claims or shorter names; the longest: {named}"
     )
 
 

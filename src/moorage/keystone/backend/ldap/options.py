@@ -70,7 +70,8 @@ _BY_TYPE: Final[tuple[tuple[OptionType, str], ...]] = (
     (_at_least(1), "pool_size pool_retry_max pool_connection_lifetime auth_pool_size auth_pool_connection_lifetime"),
     (OptionType("a number", partial(_number, float), is_number=True), "pool_retry_delay"),
     (_BOOLEAN, """randomize_urls chase_referrals user_enabled_invert user_enabled_emulation
-        user_enabled_emulation_use_group_config group_members_are_ids group_ad_nesting use_tls use_pool use_auth_pool"""),
+        user_enabled_emulation_use_group_config group_members_are_ids group_ad_nesting
+        use_tls use_pool use_auth_pool"""),
     (_one_of("one", "sub"), "query_scope"),
     (_one_of("never", "searching", "always", "finding", "default"), "alias_dereferencing"),
     (_one_of("demand", "never", "allow"), "tls_req_cert"),

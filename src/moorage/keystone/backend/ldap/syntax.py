@@ -40,7 +40,10 @@ def value_warning(option: str, value: str) -> str:
             "" if _NAME.fullmatch(value) else "is not an attribute or object class name, such as uid or inetOrgPerson"
         )
     if option == "tls_req_cert" and value.lower() not in _VERIFIED:
-        return "lets an attacker impersonate the directory and read passwords, and cannot be combined with a verified directory: remove it, and provide the CA in spec.ldap.tls"
+        return (
+            "lets an attacker impersonate the directory and read passwords,"
+            " and cannot be combined with a verified directory: remove it, and provide the CA in spec.ldap.tls"
+        )
     if option == "debug_level" and value.strip() not in ("", "0"):
         return "writes LDAP traffic, including passwords, to Keystone's log: remove it after debugging"
     return ""
@@ -79,4 +82,7 @@ def _filter_warning(value: str) -> str:
     else:
         if depth == 0:
             return ""
-    return "is not a filter in balanced parentheses, so every search fails: write it like (objectClass=person), and parentheses of values as \\28 and \\29"
+    return (
+        "is not a filter in balanced parentheses, so every search fails:"
+        " write it like (objectClass=person), and parentheses of values as \\28 and \\29"
+    )

@@ -68,8 +68,12 @@ OPTIONS: Final = tuple(_options(Ldap, (), "spec.ldap"))
 """The options rendered from fields that are annotated with `Option`."""
 
 OWNED: Final = frozenset(option.name for option in OPTIONS) | {
-    "user", "password", "tls_cacertfile", "driver", "domain_config_dir",
-}  # fmt: skip
+    "user",
+    "password",
+    "tls_cacertfile",
+    "driver",
+    "domain_config_dir",
+}
 """Options that extraOptions must not set."""
 
 
@@ -86,7 +90,10 @@ def denial(name: str, *, read_only: bool) -> str | None:
     if plain in OWNED:
         return f'option "{name}" is owned by the operator: use the typed field instead{as_written}'
     if read_only and plain in WRITABLE:
-        return f'option "{name}" conflicts with readOnly: true; set readOnly to false to write to the directory{as_written}'
+        return (
+            f'option "{name}" conflicts with readOnly: true;'
+            f" set readOnly to false to write to the directory{as_written}"
+        )
     return None
 
 
@@ -253,7 +260,10 @@ def _address_warning(address: str) -> str:
     except ValueError:
         return "has no port between 0 and 65535, or a host that cannot be read"
     if "@" in parts.netloc:
-        return "contains user information, which is ignored and visible to anyone who can read this resource; use the bind Secret"
+        return (
+            "contains user information, which is ignored and visible to anyone who can read this resource;"
+            " use the bind Secret"
+        )
     if not host:
         return "names no host"
     return (
@@ -274,7 +284,10 @@ def enabled_flag_warnings(extra: Mapping[str, str]) -> Iterator[str]:
     """Find combinations of user_enabled_* options with which Keystone misreads who is enabled."""
     ignored = map(str.strip, extra.get("user_attribute_ignore", "").split(","))
     if "enabled" in ignored and not uses_enabled_defaults(extra):
-        yield "user_attribute_ignore lists enabled, so users who are disabled in the directory can log in; remove it there"
+        yield (
+            "user_attribute_ignore lists enabled, so users who are disabled in the directory can log in;"
+            " remove it there"
+        )
     if "user_enabled_mask" in extra and "user_enabled_attribute" not in extra:
         yield "user_enabled_mask has no effect without user_enabled_attribute"
         return

@@ -42,8 +42,15 @@ from moorage.schema.review import Finding
 URL_LIMIT: Final = 512
 _ENVIRON_KEY: Final = re.compile(r"[A-Za-z0-9_-]+")
 _EXPRESSION: Final = re.compile(r"%\{|\$[0-9]")
-_EMBEDDED: Final = ("issuer", "provider_metadata_url", "client_id", "protocol_id", "identity_provider_name",
-                    "remote_id_attribute", "response_type")  # fmt: skip
+_EMBEDDED: Final = (
+    "issuer",
+    "provider_metadata_url",
+    "client_id",
+    "protocol_id",
+    "identity_provider_name",
+    "remote_id_attribute",
+    "response_type",
+)
 _MULTI_TENANT: Final = re.compile(r"https://login\.microsoftonline\.\w+/(common|organizations|consumers)(/|$)")
 
 
@@ -130,11 +137,16 @@ def _check_urls(oidc: Oidc, server: str) -> Iterator[Finding]:
             yield from check_url(path, url)
     if oidc.response_type not in federation.FLOWS:
         known = ", ".join(federation.FLOWS)
-        yield f"spec.oidc.responseType: mod_auth_openidc supports {known}; it uses code instead of {oidc.response_type!r}"
+        yield (
+            f"spec.oidc.responseType: mod_auth_openidc supports {known}; it uses code instead of {oidc.response_type!r}"
+        )
     if _MULTI_TENANT.match(oidc.issuer):
         yield "spec.oidc.issuer: Microsoft Entra ID issues no token under this name; put your tenant's ID in the path"
     if "?" in oidc.issuer:
-        yield "spec.oidc.issuer: has a query (?), which no OpenID Connect issuer has; logins work only if the provider asserts just that"
+        yield (
+            "spec.oidc.issuer: has a query (?), which no OpenID Connect issuer has;"
+            " logins work only if the provider asserts just that"
+        )
     if oidc.endpoints is None:
         name = "issuer" if derived else "providerMetadataURL"
         yield from check_fetched(f"spec.oidc.{name}", oidc.provider_metadata_url or oidc.issuer)

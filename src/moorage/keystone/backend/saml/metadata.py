@@ -106,9 +106,19 @@ def _root(content: bytes | str) -> _Element:
     if text.count("xmlns") > _NAMESPACES:
         raise _Refused("declares too many namespaces")
     parser = etree.XMLParser(
-        resolve_entities=False, no_network=True, load_dtd=False, dtd_validation=False, attribute_defaults=False, huge_tree=False,
-        recover=False, remove_comments=True, remove_pis=True, remove_blank_text=True, collect_ids=False, decompress=False,
-    )  # fmt: skip
+        resolve_entities=False,
+        no_network=True,
+        load_dtd=False,
+        dtd_validation=False,
+        attribute_defaults=False,
+        huge_tree=False,
+        recover=False,
+        remove_comments=True,
+        remove_pis=True,
+        remove_blank_text=True,
+        collect_ids=False,
+        decompress=False,
+    )
     try:
         root = etree.fromstring(text.encode(), parser)
     except etree.XMLSyntaxError as error:

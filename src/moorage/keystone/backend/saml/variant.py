@@ -81,7 +81,10 @@ def _check_attributes(names: tuple[str, ...]) -> Iterator[FieldError]:
     for index, name in enumerate(names):
         path = f"spec.saml.forwardAttributes[{index}]"
         if not _ATTRIBUTE.fullmatch(name):
-            detail = "must match ^[A-Za-z0-9_]+$: it becomes a request header; give the attribute a plain name in attributeAliases"
+            detail = (
+                "must match ^[A-Za-z0-9_]+$: it becomes a request header;"
+                " give the attribute a plain name in attributeAliases"
+            )
             yield invalid(path, name, detail)
         if name in names[:index]:
             yield duplicate(path, name)

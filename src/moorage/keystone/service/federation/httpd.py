@@ -11,7 +11,8 @@ from moorage.keystone.backend.federation.sidecar import FOLDER, PublicUrl
 from moorage.render import apache
 
 _MODULES: Final = (
-    "mpm_event", "authn_core", "authz_core", "authz_user", "alias", "allowmethods", "headers", "reqtimeout", "proxy", "proxy_http", "auth_openidc", "auth_mellon",
+    "mpm_event", "authn_core", "authz_core", "authz_user", "alias", "allowmethods", "headers", "reqtimeout", "proxy",
+    "proxy_http", "auth_openidc", "auth_mellon",
 )  # fmt: skip
 _LIBRARIES: Final = "/usr/lib/apache2/modules"
 _TEMPORARY: Final = "/tmp"  # noqa: S108 - private to the pod

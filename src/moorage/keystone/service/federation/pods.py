@@ -127,17 +127,23 @@ def _proxy(keystone: Keystone, sidecar: Sidecar, *, serves_saml: bool) -> JsonOb
         "resources": _RESOURCES if resources is None else resources.to_wire(),
         # Detects Keystone's first response sooner than the readiness probe's five-second period.
         "startupProbe": {
-            "httpGet": {"path": "/v3", "port": PORT}, "periodSeconds": 2, "timeoutSeconds": 8, "failureThreshold": 150,
+            "httpGet": {"path": "/v3", "port": PORT},
+            "periodSeconds": 2,
+            "timeoutSeconds": 8,
+            "failureThreshold": 150,
         },
         "readinessProbe": {
-            "httpGet": {"path": "/v3", "port": PORT}, "periodSeconds": 5, "timeoutSeconds": 8, "failureThreshold": 3,
+            "httpGet": {"path": "/v3", "port": PORT},
+            "periodSeconds": 5,
+            "timeoutSeconds": 8,
+            "failureThreshold": 3,
         },
         "livenessProbe": {"tcpSocket": {"port": PORT}, "initialDelaySeconds": 15, "periodSeconds": 20},
         "lifecycle": {"preStop": {"exec": {"command": draining.proxy_hook(keystone.spec)}}},
         "volumeMounts": mounts,
         "securityContext": SECURITY_CONTEXT,
         "terminationMessagePolicy": "FallbackToLogsOnError",
-    }  # fmt: skip
+    }
 
 
 def _mount(volume: str, part: str) -> JsonObject:

@@ -252,7 +252,10 @@ def _fitting(
     total = _size(builder.files(())) + (len(builder.sp.document) if builder.sp else 0) + _GLOBALS
     for name, found in sorted(served, key=lambda item: order.index(item[0])):
         if total + _projected_size(found) > MAX_SECRET_BYTES:
-            why = f"all files of the sidecar together would have more than {MAX_SECRET_BYTES} bytes; active backends take priority: {_SIZE_HINT}"
+            why = (
+                f"all files of the sidecar together would have more than {MAX_SECRET_BYTES} bytes;"
+                f" active backends take priority: {_SIZE_HINT}"
+            )
             excluded.append(ExcludedBackend(name, why, fault=True, reason="TooLarge"))
         else:
             total += _projected_size(found)

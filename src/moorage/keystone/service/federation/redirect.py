@@ -14,8 +14,8 @@ from moorage.keystone.backend.federation.sidecar import REDIRECT_PATH
 from moorage.render import apache
 
 _COMMANDS: Final = (
-    "disc_user", "auth_request_params", "scopes", "login_hint", "jwks", "session", "refresh", "request_uri", "remove_at_cache",
-    "revoke_session", "info", "dpop", "metrics", "status",
+    "disc_user", "auth_request_params", "scopes", "login_hint", "jwks", "session", "refresh", "request_uri",
+    "remove_at_cache", "revoke_session", "info", "dpop", "metrics", "status",
 )  # fmt: skip
 """Denied query parameters. `logout` is allowed, and OIDCRedirectURLsAllowed limits its target."""
 _ISSUER: Final = "iss"

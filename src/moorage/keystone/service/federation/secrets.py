@@ -45,7 +45,10 @@ def _pair_lost(state: KeystoneState) -> tuple[Warn, ...]:
     live = state.child(SECRET, f"{state.name}{METADATA_SUFFIX}")
     if live is None or not state.owns(live):
         return ()
-    text = f'Secret "{state.name}{PAIR_SUFFIX}" was missing, so a new key pair was generated: register the new SP metadata at the identity provider'
+    text = (
+        f'Secret "{state.name}{PAIR_SUFFIX}" was missing, so a new key pair was generated:'
+        " register the new SP metadata at the identity provider"
+    )
     return (Warn("SAMLKeyPairLost", text),)
 
 
@@ -53,7 +56,10 @@ def _passphrase_lost(state: KeystoneState) -> tuple[Warn, ...]:
     """Warn when replacing a lost passphrase that was in use."""
     if not any(item.projected and item.backend.spec.oidc for item in state.inputs.backends):
         return ()
-    text = f'Secret "{state.name}{PASSPHRASE_SECRET}" was missing, so a new passphrase was generated: OIDC users must sign in again'
+    text = (
+        f'Secret "{state.name}{PASSPHRASE_SECRET}" was missing, so a new passphrase was generated:'
+        " OIDC users must sign in again"
+    )
     return (Warn("OIDCPassphraseLost", text),)
 
 
@@ -85,7 +91,10 @@ def exported(state: KeystoneState) -> Satisfied | Plan | Waiting:
     name, desired = f"{state.name}{METADATA_SUFFIX}", state.desired.federation.sp
     live = state.child(SECRET, name)
     if live is not None and not state.owns(live):
-        why = f'Secret "{name}" exists and is not owned by this resource; delete or rename it: the name is needed for the SP metadata'
+        why = (
+            f'Secret "{name}" exists and is not owned by this resource;'
+            " delete or rename it: the name is needed for the SP metadata"
+        )
         return Waiting("WaitingForBackends", why)
     if desired is not None:
         return Satisfied("SPMetadataExported") if "SPMetadata" in state.done else _export(state, live)
@@ -101,7 +110,10 @@ def _export(state: KeystoneState, live: JsonObject | None) -> Plan:
     before = ((data_of(live) or {}).get("entityID") or b"").decode(errors="replace")
     if before in ("", desired.entity_id):
         return Plan("SPMetadata", (ensure,))
-    text = f"the entityID of the service provider was {before} and is {desired.entity_id}: register the new SP metadata at the identity provider"
+    text = (
+        f"the entityID of the service provider was {before} and is {desired.entity_id}:"
+        " register the new SP metadata at the identity provider"
+    )
     return Plan("SPMetadata", (ensure, Warn("SAMLEntityIDChanged", text)))
 
 

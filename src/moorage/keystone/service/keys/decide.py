@@ -1,7 +1,7 @@
 """Rules that create and rotate the Fernet and credential key repositories (ADR 0010).
 
-A Fernet key can be dropped once its tokens have expired. Credential keys protect database rows, so a Job must re-encrypt
-all credentials with the primary key before each rotation.
+A Fernet key can be dropped once its tokens have expired. Credential keys protect database rows, so a Job must
+re-encrypt all credentials with the primary key before each rotation.
 
 Each kubelet refreshes a mounted Secret in its own time, so a rotation and its Job wait until the previous change has
 reached every pod. Pods are then at most one rotation apart, and each has the primary key of any other.

@@ -74,7 +74,8 @@ def ensure_encryption_key(state: InstanceState, deployed: WorkloadState) -> Deci
     if len(text_of(live, KEY_TOKEN)) < MIN_KEY_LENGTH:
         return Stalled(
             "EncryptionKeyInvalid",
-            f'Secret "{name}", key "{KEY_TOKEN}": the encryption key must have at least {MIN_KEY_LENGTH} characters; restore the Secret from a backup',
+            f'Secret "{name}", key "{KEY_TOKEN}":'
+            f" the encryption key must have at least {MIN_KEY_LENGTH} characters; restore the Secret from a backup",
         )
     held = data_text(live, KEY_TOKEN, whole=True)
     return _ensure_once(deployed, "EncryptionKey", lambda: render.encryption_key(state.instance, SecretText(held)))

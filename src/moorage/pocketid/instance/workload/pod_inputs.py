@@ -1,4 +1,7 @@
-"""Check the Secrets and ConfigMaps that the pod reads itself. The old pod stops first, so a missing one is an outage."""
+"""Check the Secrets and ConfigMaps that the pod reads itself.
+
+The old pod stops first, so a missing one is an outage.
+"""
 
 from __future__ import annotations
 

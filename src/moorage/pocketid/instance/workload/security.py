@@ -69,7 +69,10 @@ def root_warnings(spec: Spec) -> Iterator[str]:
     }
     for field, context in contexts.items():
         if _is_root(context or {}):
-            yield f"spec.{field}.runAsUser: starts the server as root, which Pod Security level restricted refuses; use {UID}"
+            yield (
+                f"spec.{field}.runAsUser:"
+                f" starts the server as root, which Pod Security level restricted refuses; use {UID}"
+            )
         if value_at(context, "privileged"):
             yield f"spec.{field}.privileged: gives the server control of its node; remove it"
 

@@ -104,37 +104,62 @@ _PROCESS: Final[Mapping[str, Constraint]] = {
     "LOG_LEVEL": _matches(r"(trace|debug|info|warn|err|fatal|panic).*", "must be debug, info, warn or error"),
     **dict.fromkeys(
         (
-            "ALLOW_DOWNGRADE", "ALLOW_INSECURE_CALLBACK_URLS", "ANALYTICS_DISABLED", "DISABLE_RATE_LIMITING", "LOG_JSON",
-            "LOG_QUERY_ARGS", "S3_DISABLE_DEFAULT_INTEGRITY_CHECKS", "S3_FORCE_PATH_STYLE", "SYSTEMD_SOCKET",
-            "UI_CONFIG_DISABLED", "VERSION_CHECK_DISABLED",
+            "ALLOW_DOWNGRADE",
+            "ALLOW_INSECURE_CALLBACK_URLS",
+            "ANALYTICS_DISABLED",
+            "DISABLE_RATE_LIMITING",
+            "LOG_JSON",
+            "LOG_QUERY_ARGS",
+            "S3_DISABLE_DEFAULT_INTEGRITY_CHECKS",
+            "S3_FORCE_PATH_STYLE",
+            "SYSTEMD_SOCKET",
+            "UI_CONFIG_DISABLED",
+            "VERSION_CHECK_DISABLED",
         ),
         Constraint((*_TRUE, *_FALSE).__contains__, "must be true or false"),
     ),
-}  # fmt: skip
+}
 """Always read. An empty value counts as unset."""
 _APPLICATION: Final[Mapping[str, Constraint]] = {
     "APP_NAME": _matches(".{1,30}", "must have 1 to 30 characters"),
     "SESSION_DURATION": _matches("[-+]?[0-9]+", "must be a number of minutes"),
     "HOME_PAGE_URL": Constraint(bool, "must not be empty"),
     "ALLOW_USER_SIGNUPS": _one_of("disabled", "withToken", "open"),
-    "SIGNUP_DEFAULT_USER_GROUP_IDS": _json_list(lambda item: isinstance(item, str | None), "must be a JSON array of strings"),
-    "SIGNUP_DEFAULT_CUSTOM_CLAIMS": _json_list(_is_claim, "must be a JSON array of objects with the strings key and value"),
-    "SMTP_FROM": _matches(r'((".*"|[^\s@<>]+)@[^\s@<>.]+\.[^\s@<>]+)?', "must be a bare address such as id@example.org"),
+    "SIGNUP_DEFAULT_USER_GROUP_IDS": _json_list(
+        lambda item: isinstance(item, str | None), "must be a JSON array of strings"
+    ),
+    "SIGNUP_DEFAULT_CUSTOM_CLAIMS": _json_list(
+        _is_claim, "must be a JSON array of objects with the strings key and value"
+    ),
+    "SMTP_FROM": _matches(
+        r'((".*"|[^\s@<>]+)@[^\s@<>.]+\.[^\s@<>]+)?', "must be a bare address such as id@example.org"
+    ),
     "SMTP_TLS": _one_of("none", "starttls", "tls"),
     "WEBAUTHN_USER_VERIFICATION": _one_of("required", "preferred"),
     "WEBAUTHN_AUTHENTICATOR_ATTACHMENT": _one_of("any", "platform", "cross-platform"),
-    "CIMD_URL_ALLOWLIST": _json_list(_is_url_pattern, "must list URL patterns with a scheme, such as https://*.example.org/*"),
+    "CIMD_URL_ALLOWLIST": _json_list(
+        _is_url_pattern, "must list URL patterns with a scheme, such as https://*.example.org/*"
+    ),
     **dict.fromkeys(
         (
-            "ALLOW_OWN_ACCOUNT_EDIT", "DISABLE_ANIMATIONS", "EMAILS_VERIFIED", "EMAIL_API_KEY_EXPIRATION_ENABLED",
-            "EMAIL_LOGIN_NOTIFICATION_ENABLED", "EMAIL_ONE_TIME_ACCESS_AS_ADMIN_ENABLED",
-            "EMAIL_ONE_TIME_ACCESS_AS_UNAUTHENTICATED_ENABLED", "EMAIL_VERIFICATION_ENABLED", "LDAP_ENABLED",
-            "LDAP_SKIP_CERT_VERIFY", "LDAP_SOFT_DELETE_USERS", "REQUIRE_USER_EMAIL", "SMTP_SKIP_CERT_VERIFY",
+            "ALLOW_OWN_ACCOUNT_EDIT",
+            "DISABLE_ANIMATIONS",
+            "EMAILS_VERIFIED",
+            "EMAIL_API_KEY_EXPIRATION_ENABLED",
+            "EMAIL_LOGIN_NOTIFICATION_ENABLED",
+            "EMAIL_ONE_TIME_ACCESS_AS_ADMIN_ENABLED",
+            "EMAIL_ONE_TIME_ACCESS_AS_UNAUTHENTICATED_ENABLED",
+            "EMAIL_VERIFICATION_ENABLED",
+            "LDAP_ENABLED",
+            "LDAP_SKIP_CERT_VERIFY",
+            "LDAP_SOFT_DELETE_USERS",
+            "REQUIRE_USER_EMAIL",
+            "SMTP_SKIP_CERT_VERIFY",
             "WEBAUTHN_ALLOW_SYNCED_PASSKEYS",
         ),
         _one_of("true", "false"),
     ),
-}  # fmt: skip
+}
 """Read only while the admin page settings are disabled."""
 _TLS_PAIRS: Final = (("TLS_CERT", "TLS_KEY"), ("TLS_CERT_FILE", "TLS_KEY_FILE"))
 

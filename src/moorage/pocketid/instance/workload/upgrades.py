@@ -29,7 +29,10 @@ def default_is_held_back(state: InstanceState, deployed: WorkloadState) -> bool:
 
 def image_is_supported(state: InstanceState, deployed: WorkloadState) -> Outcome | None:
     if not deployed.image:
-        message = "spec.image is not set, and the operator has no image of its own: set spec.image, or POCKET_ID_IMAGE for the operator"
+        message = (
+            "spec.image is not set, and the operator has no image of its own:"
+            " set spec.image, or POCKET_ID_IMAGE for the operator"
+        )
         return Stalled("ImageNotSet", message)
 
     image = image_to_run(state, deployed)

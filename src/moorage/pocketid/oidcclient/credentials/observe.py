@@ -112,8 +112,8 @@ def _was_edited(
 ) -> bool:
     """Whether the stored value differs from the active secret that a fingerprint identifies.
 
-    A value with another secret's prefix is the user's choice, unless the identified secret is newer and shares that prefix.
-    Both fingerprints are checked, because a user who edits the Secret cannot edit the status.
+    A value with another secret's prefix is the user's choice, unless the identified secret is newer and shares that
+    prefix. Both fingerprints are checked, because a user who edits the Secret cannot edit the status.
     """
     if value is None:
         return False

@@ -72,7 +72,10 @@ def _clients_of(ctx: ReconcileContext, instance: Key) -> list[JsonObject]:
 
 
 def _older_secret_is_due(state: ClientState, clients: Sequence[JsonObject]) -> bool:
-    """Whether a client with an older secret could rotate now. Without this, the same clients would fill every window."""
+    """Whether a client with an older secret could rotate now.
+
+    Without this, the same clients would fill every window.
+    """
     own_time = next((_newest_secret_time(obj) for obj in clients if key_of(obj) == state.key), EPOCH)
     return any(
         _newest_secret_time(obj) < own_time and _is_due(obj, state)

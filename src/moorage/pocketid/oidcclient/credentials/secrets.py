@@ -176,8 +176,8 @@ def cap_plan(
         free = [*first, *(id for id in (*free, *spare, *needed) if id not in first)]
     if len(free) < excess:
         return Blocked(
-            f"the client holds {len(server_secrets)} secrets, as many as Pocket-ID allows, and each could be the stored one;"
-            " delete those that are not needed in Pocket-ID"
+            f"the client holds {len(server_secrets)} secrets, as many as Pocket-ID allows,"
+            " and each could be the stored one; delete those that are not needed in Pocket-ID"
         )
     return Delete(tuple(free[:excess]), Retired.CAP)
 
@@ -185,8 +185,8 @@ def cap_plan(
 def _redundant(rows: ServerSecrets, in_use_id: str, now: datetime) -> list[str]:
     """Return inactive secrets, then the middle copies of a repeatedly pushed value, newest first.
 
-    The first copy dates its predecessor's overlap and the last is in use. Secrets after `in_use_id` are unrecorded and are
-    not treated as copies. `rows` must be oldest first.
+    The first copy dates its predecessor's overlap and the last is in use. Secrets after `in_use_id` are unrecorded and
+    are not treated as copies. `rows` must be oldest first.
     """
     living = [row for row in rows if is_active(row, now)]
     last = next((index for index, row in enumerate(living) if row.id == in_use_id), 0)

@@ -102,8 +102,8 @@ def name_is_unambiguous(state: ClientState) -> Decision:
     if not isinstance(state.lookup, Ambiguous):
         return None
     message = (
-        f"{len(state.lookup.ids)} clients in Pocket-ID have the name {state.display_name!r} ({', '.join(state.lookup.ids[:8])});"
-        " rename all but one, or recreate this resource with spec.clientID"
+        f"{len(state.lookup.ids)} clients in Pocket-ID have the name {state.display_name!r}"
+        f" ({', '.join(state.lookup.ids[:8])}); rename all but one, or recreate this resource with spec.clientID"
     )
     return Waiting(Part.IDENTITY.reason, message, after=state.settings.resync)
 

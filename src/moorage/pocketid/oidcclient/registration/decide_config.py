@@ -37,12 +37,15 @@ def groups_are_resolved(state: ClientState) -> Decision:
         return unresolved_outcome(faults[0], present.difference(state.groups.ids), state.groups.references, state)
     if state.groups.pending and not state.groups.ids:
         names = ", ".join(state.groups.pending)
-        message = f"PocketIDUserGroup {names} lists this client and is not in Pocket-ID yet; until then the restriction stays as it is"
+        message = (
+            f"PocketIDUserGroup {names} lists this client and is not in Pocket-ID yet;"
+            " until then the restriction stays as it is"
+        )
         return Waiting("ReconcileError", message, after=state.settings.resync)
     if state.groups.vanished:
         message = (
-            "every PocketIDUserGroup that listed this client is gone; the restriction stays as it is until one lists it again, or"
-            " spec.allowedUserGroups says who may use it ([] for everybody)"
+            "every PocketIDUserGroup that listed this client is gone; the restriction stays as it is until one lists it"
+            " again, or spec.allowedUserGroups says who may use it ([] for everybody)"
         )
         return Waiting("UserGroupNotFound", message, after=state.settings.resync)
     return None
