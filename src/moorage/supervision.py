@@ -39,7 +39,8 @@ async def restarting(work: Callable[[], Awaitable[T]]) -> T:
 
     Use it inside a TaskGroup, not around one: before Python 3.13, a failed group leaves its task marked as cancelled.
     """
-    task, failures = asyncio.current_task(), 0
+    task = asyncio.current_task()
+    failures = 0
     assert task is not None
     while True:
         began = time.monotonic()

@@ -43,7 +43,8 @@ class Addresses:
         """Assign a Service's missing ClusterIP and node ports. Raises 422 if a requested one is unavailable."""
         if served.storage != "services":
             return
-        meta, spec = obj["metadata"], obj.setdefault("spec", {})
+        meta = obj["metadata"]
+        spec = obj.setdefault("spec", {})
         key = f"{meta.get('namespace', '')}/{meta.get('name', '')}"
         if spec.get("type") == "ExternalName":
             for name in ("clusterIP", "clusterIPs"):

@@ -23,7 +23,8 @@ from moorage.apiserver.webhook import Caller, CallFailed, ConditionFailed, Webho
 from moorage.core.meta import JsonObject
 
 _GROUP = "admissionregistration.k8s.io"
-_MUTATING, _VALIDATING = f"mutatingwebhookconfigurations.{_GROUP}", f"validatingwebhookconfigurations.{_GROUP}"
+_MUTATING = f"mutatingwebhookconfigurations.{_GROUP}"
+_VALIDATING = f"validatingwebhookconfigurations.{_GROUP}"
 _OPTIONS = {"CREATE": "CreateOptions", "UPDATE": "UpdateOptions", "DELETE": "DeleteOptions"}
 
 
@@ -89,7 +90,9 @@ class Webhooks:
     """The registered webhooks of one server."""
 
     def __init__(self, watch_cache: WatchCache, registry: Registry, caller: Caller) -> None:
-        self._watch_cache, self._registry, self._caller = watch_cache, registry, caller
+        self._watch_cache = watch_cache
+        self._registry = registry
+        self._caller = caller
         self._hooks: dict[str, list[Webhook]] = {}
         watch_cache.listeners.append(self._on_change)
         self.load()

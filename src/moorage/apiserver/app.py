@@ -39,8 +39,11 @@ log = structlog.get_logger(__name__)
 
 class App:
     def __init__(self, api: Api, authenticator: Authenticator, access: Access, pages: Pages, audit: Audit) -> None:
-        self._api, self._authenticator, self._access = api, authenticator, access
-        self._pages, self._audit = pages, audit
+        self._api = api
+        self._authenticator = authenticator
+        self._access = access
+        self._pages = pages
+        self._audit = audit
         self._in_flight = 0
 
     async def __call__(self, raw: web.BaseRequest) -> web.StreamResponse:

@@ -25,7 +25,8 @@ def _who_text(word: str, name: str, groups: tuple[str, ...]) -> str:
 
 
 def _who(request: Request) -> str:
-    actor, as_whom = request.actor or request.user, request.user
+    actor = request.actor or request.user
+    as_whom = request.user
     text = _who_text("user", actor.name, actor.groups)
     if request.actor is not None:
         text += "," + _who_text("impersonatedUser", as_whom.name, as_whom.groups)
@@ -48,11 +49,13 @@ class Audit:
 
     def _open(self) -> None:
         self._file = os.open(self._path, os.O_WRONLY | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, 0o600)
-        self._size, self._torn = os.fstat(self._file).st_size, False
+        self._size = os.fstat(self._file).st_size
+        self._torn = False
 
     def write(self, entry: Audited) -> None:
         """Log a request if it is auditable. A disk error loses the line, but does not fail the request."""
-        request, target = entry.request, entry.request.target
+        request = entry.request
+        target = entry.request.target
         if target.verb not in _WRITES and entry.status not in (401, 403) and target.resource != "secrets":
             return
         line = (

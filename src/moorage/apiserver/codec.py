@@ -213,7 +213,8 @@ def negotiate(headers: Mapping[str, str], query: Mapping[str, str]) -> Form:
     accept = headers.get("accept", "")
     if accept in ("", "*/*", "application/json") and "pretty" not in query:
         return _JSON
-    pretty, readable = query.get("pretty", "") in ("true", "1"), False
+    pretty = query.get("pretty", "") in ("true", "1")
+    readable = False
     for clause in (accept or "*/*").split(","):
         media, *parameters = [part.strip() for part in clause.split(";")]
         media = {"*/*": READABLE[0], "application/*": READABLE[0], "text/yaml": ""}.get(media, media)

@@ -27,7 +27,8 @@ log = structlog.get_logger(__name__)
 
 def served_type(crd: JsonObject, revision: int) -> ServedType:
     """The kind that a CRD defines."""
-    spec, names = crd["spec"], crd["spec"]["names"]
+    spec = crd["spec"]
+    names = crd["spec"]["names"]
     version = spec["versions"][0]
     subresources = frozenset(name for name in (version.get("subresources") or {}) if name in ("status", "scale"))
     rt = ResourceType(spec["group"], version["name"], names["kind"], names["plural"], spec["scope"] == "Namespaced")
@@ -137,7 +138,8 @@ class Definitions:
             self._serve(entry)
         desired = self._settled(crd)
         if desired != crd:
-            types, now = type_map(self._api, self._crds), self._api.now()
+            types = type_map(self._api, self._crds)
+            now = self._api.now()
             owned = track_update(crd, desired, manager=_MANAGER, types=types, now=now, subresource="status")
             await self._api.commit(self._crds, key, owned, entry.rev)
 

@@ -23,7 +23,10 @@ class StatusError(Exception):
         metadata: JsonObject | None = None,
     ) -> None:
         super().__init__(message)
-        self.code, self.reason, self.message, self.details = code, reason, message, details
+        self.code = code
+        self.reason = reason
+        self.message = message
+        self.details = details
         self.metadata = metadata or {}
 
     def to_wire(self) -> JsonObject:

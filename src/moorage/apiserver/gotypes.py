@@ -98,7 +98,8 @@ class _Traversal:
         return next((why for why in found if why), "")
 
     def _scalar(self, schema: JsonObject, value: Any, struct: str, path: str) -> str:
-        kind, form = schema.get("type"), schema.get("format")
+        kind = schema.get("type")
+        form = schema.get("format")
         if form == "int-or-string" or kind is None:
             return ""
         if kind == "string" and form == "byte" and isinstance(value, str):
@@ -174,7 +175,8 @@ def _time(value: Any) -> str:
     return ""
 
 
-_MICRO, _SECONDS = "2006-01-02T15:04:05.000000Z07:00", re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d")
+_MICRO = "2006-01-02T15:04:05.000000Z07:00"
+_SECONDS = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d")
 
 
 def _micro_time(value: Any) -> str:

@@ -25,7 +25,8 @@ def _headers(raw: web.BaseRequest) -> dict[str, str]:
     """Lowercase the names. The last value of a repeated header wins, except where Kubernetes reads all of them."""
     headers: dict[str, str] = {}
     for raw_name, raw_value in raw.raw_headers:
-        name, value = raw_name.decode("latin-1").lower(), raw_value.decode("latin-1")
+        name = raw_name.decode("latin-1").lower()
+        value = raw_value.decode("latin-1")
         if name in headers and name == "accept":
             headers[name] += "," + value
         elif name in headers and (name == "impersonate-group" or name.startswith("impersonate-extra-")):

@@ -44,7 +44,8 @@ def new_uid() -> str:
     """A random UUID (version 4); randomness is fetched from the system 4 KiB at a time."""
     if len(_entropy) < 16:
         _entropy.extend(os.urandom(4096))
-    text, variant = _entropy[-16:].hex(), "89ab"[_entropy[-8] >> 6]
+    text = _entropy[-16:].hex()
+    variant = "89ab"[_entropy[-8] >> 6]
     del _entropy[-16:]
     return f"{text[:8]}-{text[8:12]}-4{text[13:16]}-{variant}{text[17:20]}-{text[20:]}"
 
@@ -79,7 +80,8 @@ def check_name(obj: JsonObject, key: Key) -> None:
 
 def prepare_update(obj: JsonObject, old: JsonObject) -> None:
     """Restore immutable and omitted fields from the stored object."""
-    meta, before = obj["metadata"], old["metadata"]
+    meta = obj["metadata"]
+    before = old["metadata"]
     for name in ("creationTimestamp", "deletionGracePeriodSeconds", "generation"):
         if name in before:
             meta[name] = before[name]
@@ -220,7 +222,8 @@ def _in_order(owner: JsonObject) -> JsonObject:
 
 def validate_update(obj: JsonObject, old: JsonObject) -> list[FieldError]:
     """Reject changes to immutable metadata."""
-    meta, before = obj["metadata"], old["metadata"]
+    meta = obj["metadata"]
+    before = old["metadata"]
     found: list[FieldError] = []
     for name in ("name", "namespace", "uid", "creationTimestamp", "deletionTimestamp"):
         if meta.get(name) != before.get(name):

@@ -52,8 +52,10 @@ def list_options(request: Request) -> ListOptions:
         StatusError: 422 for combinations that Kubernetes refuses, 400 for values that cannot be read.
     """
     query = request.query
-    version, match = query.get("resourceVersion", ""), query.get("resourceVersionMatch", "")
-    token, limit = query.get("continue", ""), _number(query.get("limit", ""))
+    version = query.get("resourceVersion", "")
+    match = query.get("resourceVersionMatch", "")
+    token = query.get("continue", "")
+    limit = _number(query.get("limit", ""))
     _number(query.get("timeoutSeconds", ""))  # unused for lists, but still validated
     errors = _match_errors(version, match, token)
     if "sendInitialEvents" in query:
@@ -119,7 +121,8 @@ def read_token(token: str) -> tuple[int, str]:
 
 def check_write_options(request: Request) -> None:
     """Raises 422 for write parameters that Kubernetes refuses."""
-    query, errors = request.query, []
+    query = request.query
+    errors = []
     dry_run = query.get("dryRun")
     if dry_run is not None and dry_run != "All":
         errors.append(not_supported("dryRun", [dry_run], ("All",)))

@@ -65,7 +65,8 @@ def json_patch(obj: Any, ops: Any) -> Any:
 
 def _why(op: dict[str, Any], error: Exception) -> str:
     """Describe a failed operation for a client that cannot see the patch, such as a webhook's."""
-    kind, path = op.get("op"), op.get("path")
+    kind = op.get("op")
+    path = op.get("path")
     if not isinstance(error, KeyError):
         return f"error in {kind} for path: '{path}': {error}"
     key = str(error.args[0]) if error.args else ""
@@ -146,14 +147,16 @@ def _remove(document: Any, op: dict[str, Any]) -> Any:
 
 
 def _replace(document: Any, op: dict[str, Any]) -> Any:
-    segments, value = _pointer(op), copied(op.get("value"))
+    segments = _pointer(op)
+    value = copied(op.get("value"))
     parent, name = _parent(document, segments)
     parent[_index(parent, name) if isinstance(parent, list) else name] = value
     return document
 
 
 def _move(document: Any, op: dict[str, Any]) -> Any:
-    source, target = _pointer(op, "from"), _pointer(op)
+    source = _pointer(op, "from")
+    target = _pointer(op)
     if target[: len(source)] == source and target != source:
         raise _Refused("a value cannot move into itself")
     value = _lookup(document, source)

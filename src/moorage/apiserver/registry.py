@@ -88,7 +88,8 @@ def _types(
 class Registry:
     def __init__(self) -> None:
         built = _built_ins()
-        self.definitions, self.subresource_kinds = built.definitions, built.subresource_kinds
+        self.definitions = built.definitions
+        self.subresource_kinds = built.subresource_kinds
         self.object_meta = built.object_meta
         self._types: dict[tuple[str, str, str], ServedType] = {}
         self._by_storage: dict[str, ServedType] = {}
@@ -182,7 +183,8 @@ def key_of_target(served: ServedType, target: Target) -> Key:
 
 def check_patched_version(served: ServedType, obj: JsonObject) -> None:
     """Raise 422 if a patch changed a custom resource's apiVersion. A full body would get 400."""
-    rt, version = served.resource, obj.get("apiVersion")
+    rt = served.resource
+    version = obj.get("apiVersion")
     if served.custom and isinstance(version, str) and version and version != rt.api_version:
         shown = ResourceType(version.rpartition("/")[0], rt.version, rt.kind, rt.plural)
         name = (obj.get("metadata") or {}).get("name", "")
@@ -227,7 +229,8 @@ def _refuse_builtin(rt: ResourceType, api_version: str, kind: str) -> None:
 
 
 def _refuse_custom(rt: ResourceType, obj: JsonObject) -> None:
-    version, kind = obj.get("apiVersion"), obj.get("kind")
+    version = obj.get("apiVersion")
+    kind = obj.get("kind")
     if not isinstance(version, str) or not version or not isinstance(kind, str) or not kind:
         missing = "kind" if not kind else "apiVersion"
         text = json.dumps(obj, separators=(",", ":"), ensure_ascii=False)

@@ -101,9 +101,13 @@ def _read_target(method: str, raw_path: str, watches: bool, selected: str) -> Ta
     parts = [unquote(part) for part in raw_path.split("/") if part]
     path = unquote(raw_path)
     if len(parts) >= 3 and parts[0] == "api":
-        group, version, rest = "", parts[1], parts[2:]
+        group = ""
+        version = parts[1]
+        rest = parts[2:]
     elif len(parts) >= 4 and parts[0] == "apis":
-        group, version, rest = parts[1], parts[2], parts[3:]
+        group = parts[1]
+        version = parts[2]
+        rest = parts[3:]
     else:
         return Target(path, verb)
     watching = rest[0] == "watch" and len(rest) > 1

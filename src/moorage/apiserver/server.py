@@ -71,8 +71,12 @@ class Server:
         in_process: Mapping[str, Handler] | None = None,
         service_cidr: str = "127.112.0.0/16",
     ) -> None:
-        self._dir, self._host, self._port = data_dir, host, port
-        self._history, self._in_process, self._cidr = history, dict(in_process or {}), service_cidr
+        self._dir = data_dir
+        self._host = host
+        self._port = port
+        self._history = history
+        self._in_process = dict(in_process or {})
+        self._cidr = service_cidr
         self._tasks: list[asyncio.Task[None]] = []
         self._ready = "starting"
         self._names = (host, "127.0.0.1", "localhost", "kubernetes.default.svc", "kubernetes")

@@ -86,7 +86,8 @@ def _is_whole(registry: Registry, served: ServedType, request: Request, obj: Jso
         return False
     if not (meta.keys() <= _FREE if served.custom else _is_plain(served.structural.root, obj)):
         return False
-    tried, trial = copied(obj), Request(request.method, request.target, {"fieldValidation": "Strict"}, {})
+    tried = copied(obj)
+    trial = Request(request.method, request.target, {"fieldValidation": "Strict"}, {})
     try:
         tried = strategy.decode_object(registry, served, trial, (tried, []))
     except StatusError:

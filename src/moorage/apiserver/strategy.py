@@ -54,7 +54,8 @@ def decode_object(
 
 
 def _check_metadata_types(registry: Registry, served: ServedType, obj: JsonObject) -> None:
-    rt, meta = served.resource, obj["metadata"]
+    rt = served.resource
+    meta = obj["metadata"]
     if any(error.type is ErrorType.TYPE_INVALID for error in registry.object_meta.validate(meta).errors):
         schema = registry.definitions[OBJECT_META]
         if why := first_mismatch(schema, registry.definitions, {"kind": "ObjectMeta", **meta}):
@@ -212,7 +213,8 @@ def definition_errors(crd: JsonObject, old: JsonObject | None) -> list[FieldErro
         item["type"] == "Established" and item["status"] == "True"
         for item in (old.get("status") or {}).get("conditions") or ()
     )
-    spec, before = crd["spec"], old["spec"]
+    spec = crd["spec"]
+    before = old["spec"]
     pairs = [("spec.group", spec.get("group"), before["group"])]
     pairs.append(("spec.names.plural", spec["names"].get("plural"), before["names"]["plural"]))
     if established:

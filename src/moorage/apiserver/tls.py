@@ -131,7 +131,8 @@ def _load_leaf(folder: Path, name: str, authority: Pair, hosts: Sequence[str] = 
 
 
 def _load_pair(folder: Path, name: str, remedy: str) -> Pair:
-    path, key_path = folder / f"{name}.crt", folder / f"{name}.key"
+    path = folder / f"{name}.crt"
+    key_path = folder / f"{name}.key"
     key = _load_key(key_path, remedy)
     try:
         pair = Pair(path.read_text(), certificates.key_pem(key))

@@ -9,12 +9,15 @@ from contextlib import suppress
 from moorage.apiserver.selection import Selection
 from moorage.apiserver.storage.watch_cache import Change, Collection
 
-_MOST_EVENTS, _MOST_BYTES = 10_000, 16 * 1024 * 1024
+_MOST_EVENTS = 10_000
+_MOST_BYTES = 16 * 1024 * 1024
 
 
 class Watcher:
     def __init__(self, collection: Collection, chosen: Selection, user: str = "") -> None:
-        self._collection, self._chosen, self.user = collection, chosen, user
+        self._collection = collection
+        self._chosen = chosen
+        self.user = user
         self._queue: deque[Change] = deque()
         self._bytes = 0
         self._changed = asyncio.Event()

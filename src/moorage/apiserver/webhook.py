@@ -166,7 +166,8 @@ class Caller:
     """Calls webhooks, over https or in process."""
 
     def __init__(self, watch_cache: WatchCache, in_process: Mapping[str, Handler]) -> None:
-        self._watch_cache, self._in_process = watch_cache, in_process
+        self._watch_cache = watch_cache
+        self._in_process = in_process
 
     async def call(self, webhook: Webhook, review: JsonObject) -> JsonObject:
         """Return the AdmissionReview's `response`. Raises CallFailed."""

@@ -57,7 +57,9 @@ class Written:
 
 async def write_object(api: Api, edit: Edit) -> Written:
     """Perform an edit. Raises StatusError."""
-    served, storage, path = edit.served, edit.served.storage, str(edit.key)
+    served = edit.served
+    storage = edit.served.storage
+    path = str(edit.key)
     for _ in range(_ATTEMPTS):
         before = await api.watch_cache.settled(storage, path) if edit.key.name else None
         try:
@@ -78,7 +80,8 @@ async def create_object(api: Api, edit: Edit) -> Written:
 
 
 async def _create(api: Api, edit: Edit, *, fresh: bool = False) -> Written:
-    served, rt = edit.served, edit.served.resource
+    served = edit.served
+    rt = edit.served.resource
     if not fresh and not edit.may_create:
         raise not_found(rt, edit.key.name)
     size = len(edit.request.body)
@@ -128,7 +131,8 @@ def _accepted(edit: Edit, obj: JsonObject, old: JsonObject | None) -> JsonObject
 
 
 async def _update(api: Api, edit: Edit, before: Entry) -> Written:
-    served, size = edit.served, max(len(edit.request.body), len(before.raw))
+    served = edit.served
+    size = max(len(edit.request.body), len(before.raw))
     old, obj = await api.offload.run(size, lambda: _changed(api, edit, before))
     obj = await api.admission.mutate(edit.request, served, obj, old, edit.subresource)
     strategy.prepare_update(served, obj, old, edit.subresource)
@@ -222,7 +226,8 @@ def type_map(api: Api, served: ServedType) -> TypeMap:
 
 
 def _check_preconditions(edit: Edit, obj: JsonObject, old: JsonObject) -> None:
-    meta, rt = obj["metadata"], edit.served.resource
+    meta = obj["metadata"]
+    rt = edit.served.resource
     given = meta.get("resourceVersion")
     if given and given != old["metadata"]["resourceVersion"]:
         raise conflict(rt, edit.key.name)

@@ -76,14 +76,16 @@ def _other_cinder(backend: CinderBackend, first: CinderBackend) -> str:
 
 
 def _describe(backend: CinderBackend, references: References) -> VolumeBackend | str:
-    rbd, key = backend.spec.rbd, None
+    rbd = backend.spec.rbd
+    key = None
     storage: Nfs | CephFiles | None = backend.spec.nfs
     if rbd is not None:
         name = rbd.key_secret_ref.name
         found = ceph.read_key(references.secret(backend.key.namespace, name), name)
         if isinstance(found, SecretFault):
             return f"spec.rbd.keySecretRef: {found}; include the Secret with the cephx key in the files"
-        key, config = found, f"[global]\nmon_host = {','.join(rbd.monitors)}\n"
+        key = found
+        config = f"[global]\nmon_host = {','.join(rbd.monitors)}\n"
         storage = CephFiles(
             rbd, config, ceph.keyring_name(rbd.cluster_name, rbd.user), ceph.keyring_file(rbd.user, key)
         )

@@ -37,7 +37,8 @@ from .workload.baseline import Baseline
 
 def render(objects: Sequence[JsonObject], others: Iterable[JsonObject]) -> Rendered:
     """Render the children of the admitted Cinders and their backends, with the Secrets and ConfigMaps in `others`."""
-    references, output = References(others), Output()
+    references = References(others)
+    output = Output()
     cinders = {key_of(obj): CINDER.parse(obj).resolved() for obj in _of_kind(objects, CINDER.kind)}
     attached: dict[Key, list[AttachedBackend]] = {key: [] for key in cinders}
     files: dict[Key, Bundle] = {}
@@ -101,7 +102,8 @@ def _render_cinder(
     references: References,
     output: Output,
 ) -> Baseline | None:
-    spec, namespace = cinder.spec, cinder.metadata.namespace
+    spec = cinder.spec
+    namespace = cinder.metadata.namespace
     names = [*secret_names(spec), *([target.pool.key_secret_ref.name] if target and target.pool else [])]
     secrets: Secrets = {name: references.secret(namespace, name) for name in names}
     policy = spec.policy_overrides.config_map_ref if spec.policy_overrides else None

@@ -30,7 +30,8 @@ def find_secret_warnings(
     for obj in admitted:
         if (pool := _POOLS.get(obj["kind"])) is None:
             continue
-        key, name = key_of(obj), text_at(obj, *pool, "keySecretRef", "name")
+        key = key_of(obj)
+        name = text_at(obj, *pool, "keySecretRef", "name")
         secret = secrets.get((key.namespace, name)) if name else None
         if secret is not None and isinstance(fault := ceph.read_key(_as_stored(secret), name), SecretFault):
             yield obj["kind"], key, f"{'.'.join(pool)}.keySecretRef: {fault}"

@@ -91,7 +91,8 @@ def merge(
     before = {item.type: item for item in stored}
     merged = []
     for type_ in ordered:
-        want, old = by_type[type_], before.get(type_)
+        want = by_type[type_]
+        old = before.get(type_)
         same = old is not None and old.status == want.status and bool(old.last_transition_time)
         since = old.last_transition_time if same and old is not None else now
         observed = want.observed_generation or generation

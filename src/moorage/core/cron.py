@@ -76,7 +76,8 @@ def read(text: str, zone: tzinfo = UTC) -> Schedule:
     for prefix in _PREFIXES:
         if rest.startswith(prefix):
             name, _, rest = rest.removeprefix(prefix).partition(" ")
-            zone, rest = time_zone(name), rest.strip()
+            zone = time_zone(name)
+            rest = rest.strip()
             break
     try:
         found = _schedule(rest, zone)

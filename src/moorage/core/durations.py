@@ -13,7 +13,8 @@ def parse_duration(text: str) -> float:
     sign, rest = (-1.0, text[1:]) if text.startswith("-") else (1.0, text.removeprefix("+"))
     if rest == "0":
         return 0.0
-    total, end = 0.0, 0
+    total = 0.0
+    end = 0
     for part in _PART.finditer(rest):
         if part.start() != end:
             break

@@ -23,7 +23,9 @@ class MoorageError(Exception):
     code = "moorage_error"
 
     def __init__(self, what: str, why: str = "", fix: str = "") -> None:
-        self.what, self.why, self.fix = what, why, fix
+        self.what = what
+        self.why = why
+        self.fix = fix
         super().__init__(str(self))
 
     def __str__(self) -> str:

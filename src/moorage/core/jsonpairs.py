@@ -28,7 +28,8 @@ class JoinedText(NamedTuple):
         begins = [0, *(found.end() for found in _LINE.finditer(self.before))]
         if not self.pairs or not 0 < line <= len(begins):
             return column
-        begin, end = begins[line - 1], [*begins[1:], len(self.before)][line - 1]
+        begin = begins[line - 1]
+        end = [*begins[1:], len(self.before)][line - 1]
         for pair in self.pairs:
             if begin <= pair < end and pair - begin + 1 < column:
                 column += _SHORTER
@@ -57,7 +58,9 @@ def _escape(high: str, low: str) -> str:
 
 def _json_parts(text: str) -> list[tuple[int, int]]:
     """Find the span of each JSON document, up to its first syntax error."""
-    decoder, parts, done = json.JSONDecoder(), [], 0
+    decoder = json.JSONDecoder()
+    parts = []
+    done = 0
     for start in _START.finditer(text):
         if (begin := start.end()) < done:
             continue

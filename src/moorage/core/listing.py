@@ -5,5 +5,6 @@ from collections.abc import Sequence
 
 def join_limited(items: Sequence[object], limit: int, separator: str = ", ", *, before_rest: str = " ") -> str:
     """Format as `a, b and 3 more`. `before_rest` precedes the `and`."""
-    shown, rest = separator.join(map(str, items[:limit])), len(items) - limit
+    shown = separator.join(map(str, items[:limit]))
+    rest = len(items) - limit
     return f"{shown}{before_rest}and {rest} more" if rest > 0 else shown

@@ -11,10 +11,12 @@ def fields(data: bytes) -> Iterator[tuple[int, int | bytes]]:
     Raises:
         ValueError: the data is truncated or contains a group.
     """
-    at, end = 0, len(data)
+    at = 0
+    end = len(data)
     while at < end:
         tag, at = _varint(data, at)
-        number, wire = tag >> 3, tag & 7
+        number = tag >> 3
+        wire = tag & 7
         if wire == 0:
             value, at = _varint(data, at)
             yield number, value

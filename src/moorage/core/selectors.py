@@ -57,7 +57,8 @@ class LabelSelector:
 class _Parser:
     def __init__(self, text: str) -> None:
         self._tokens: list[str] = []
-        at, text = 0, text.strip()
+        at = 0
+        text = text.strip()
         while at < len(text) and (found := _TOKEN.match(text, at)) is not None:
             self._tokens.append(found["special"] or found["word"] or "")
             at = found.end()
@@ -176,7 +177,8 @@ def text_of(selector: Mapping[str, Any] | None) -> str:
     found = selector or {}
     parts = {name: f"{name}={value}" for name, value in (found.get("matchLabels") or {}).items()}
     for item in found.get("matchExpressions") or ():
-        name, values = item["key"], ",".join(sorted(item.get("values") or ()))
+        name = item["key"]
+        values = ",".join(sorted(item.get("values") or ()))
         forms = {
             "In": f"{name} in ({values})",
             "NotIn": f"{name} notin ({values})",
@@ -199,7 +201,8 @@ def parse_fields(text: str) -> tuple[tuple[str, bool, str], ...]:
 
 
 def _unescaped(value: str) -> str:
-    result, at = "", 0
+    result = ""
+    at = 0
     while at < len(value):
         sign = value[at]
         if sign == "\\":
@@ -209,5 +212,6 @@ def _unescaped(value: str) -> str:
                 raise ValueError(f"invalid field selector: invalid escape sequence: \\{sign}")
         elif sign in ",=":
             raise ValueError(f"invalid field selector: unescaped character in value: {ord(sign)}")
-        result, at = result + sign, at + 1
+        result = result + sign
+        at = at + 1
     return result

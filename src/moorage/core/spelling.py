@@ -17,7 +17,8 @@ _WORD: Final = re.compile(r"[A-Z]+(?![a-z])|[A-Z]?[a-z]+|[0-9]+")
 
 def correction(word: str, known: Iterable[str]) -> str:
     """Return the only known name that differs in case, separators and at most one typing error, or ""."""
-    plain, names = _plain(word), {name: _plain(name) for name in known}
+    plain = _plain(word)
+    names = {name: _plain(name) for name in known}
     found = [name for name, other in names.items() if other == plain]
     found = found or [name for name, other in names.items() if _is_typo(plain, other)]
     return found[0] if len(found) == 1 else ""
@@ -55,5 +56,6 @@ def _is_typo(word: str, name: str) -> bool:
     if max(len(word), len(name)) < _SHORTEST or re.findall(r"\d", word) != re.findall(r"\d", name):
         return False
     same = next((at for at, letter in enumerate(word) if letter != name[at : at + 1]), len(word))
-    word, name = word[same:], name[same:]
+    word = word[same:]
+    name = name[same:]
     return word[1:] in (name, name[1:]) or word == name[1:] or word[1::-1] + word[2:] == name

@@ -31,7 +31,8 @@ def url_fault(url: str) -> str:
         return "must not have a fragment (#): it is never sent to a server"
     try:
         parts = urlsplit(url)
-        host, port = parts.hostname or "", parts.port
+        host = parts.hostname or ""
+        port = parts.port
     except ValueError:
         return "must name a host, and a port from 1 to 65535 if any"
     if "@" in parts.netloc:

@@ -26,7 +26,8 @@ _DEPTH: Final = 200
 _MAP, _MERGE, _NULL = (f"tag:yaml.org,2002:{name}" for name in ("map", "merge", "null"))
 _BOOL, _INT, _FLOAT = (f"tag:yaml.org,2002:{name}" for name in ("bool", "int", "float"))
 _KNOWN = {_NULL, "tag:yaml.org,2002:str", "tag:yaml.org,2002:seq"}
-_TRUE, _FALSE = ("y", "yes", "true", "on"), ("n", "no", "false", "off")
+_TRUE = ("y", "yes", "true", "on")
+_FALSE = ("n", "no", "false", "off")
 _WORDS = [form for word in (*_TRUE, *_FALSE) for form in dict.fromkeys((word, word.title(), word.upper()))]
 INVISIBLE: Final = "\xa0\u1680\u2000-\u200b\u202f\u205f\u2060\u3000\ufeff"
 """A character class of the spaces that YAML reads as text."""
@@ -43,7 +44,9 @@ class Unreadable(ValueError):
 
     def __init__(self, why: str, line: int = 0, column: int = 0) -> None:
         super().__init__(why)
-        self.why, self.line, self.column = why, line, column
+        self.why = why
+        self.line = line
+        self.column = column
 
 
 class _Loader(_Base):  # type: ignore[misc]
@@ -60,7 +63,8 @@ class _Loader(_Base):  # type: ignore[misc]
         yield result
         own = sum(key.tag != _MERGE for key, _ in node.value)
         self.flatten_mapping(node)  # puts merged keys before the mapping's own
-        inherited, written = len(node.value) - own, set()
+        inherited = len(node.value) - own
+        written = set()
         for position, (key_node, value_node) in enumerate(node.value):
             if not isinstance(key_node, yaml.ScalarNode):
                 raise _at(key_node, "a key is not text; if this is a {{ template }}, render it first")
@@ -130,7 +134,8 @@ for _tag, _form, _firsts in (
 class _AnchorReusingLoader(_Loader):
     """Lets an anchor replace an earlier one of the same name, as YAML allows. libyaml's faster composer does not."""
 
-    check_node, get_node = yaml.composer.Composer.check_node, yaml.composer.Composer.get_node
+    check_node = yaml.composer.Composer.check_node
+    get_node = yaml.composer.Composer.get_node
     compose_document = yaml.composer.Composer.compose_document
     compose_scalar_node = yaml.composer.Composer.compose_scalar_node
     compose_sequence_node = yaml.composer.Composer.compose_sequence_node
@@ -179,7 +184,9 @@ def _split_json(text: str) -> list[str]:
     """Split concatenated JSON objects, as `jq` prints them. Any other text stays whole."""
     if not text.lstrip().startswith("{") or not _JSON_STREAM.search(text):
         return [text]
-    parts, end, decoder = [], 0, json.JSONDecoder()
+    parts = []
+    end = 0
+    decoder = json.JSONDecoder()
     try:
         while (start := text.find("{", end)) >= 0 and not text[end:start].strip():
             _, end = decoder.raw_decode(text, start)

@@ -160,7 +160,8 @@ def _batches(archive: Archive, known: Checkpoint) -> Iterator[dict[str, bytes | 
     for key, value in chain(copied, known.entries()):
         if len(batch) == _BATCH_KEYS or size + len(value) > _BATCH_BYTES:
             yield batch
-            batch, size = {}, 0
+            batch = {}
+            size = 0
         batch[key] = value
         size += len(key) + len(value)
     yield batch

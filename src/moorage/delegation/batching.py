@@ -38,7 +38,8 @@ class Batcher(Generic[T, R]):
     async def _work(self) -> None:
         try:
             while self._pending:
-                batch, self._pending = self._pending, []
+                batch = self._pending
+                self._pending = []
                 try:
                     results = await self._run([item for item, _ in batch])
                 except Exception as error:  # noqa: BLE001  each waiter receives it

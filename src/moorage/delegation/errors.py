@@ -17,7 +17,9 @@ class ApiError(MoorageError):
 
     def __init__(self, status: int, code: str, message: str, *, retry_after: int | None = None) -> None:
         super().__init__(message)
-        self.status, self.code, self.retry_after = status, code, retry_after
+        self.status = status
+        self.code = code
+        self.retry_after = retry_after
 
 
 class Unavailable(ApiError):
@@ -25,7 +27,8 @@ class Unavailable(ApiError):
 
     def __init__(self, dependency: str, detail: str) -> None:
         super().__init__(503, "temporarily_unavailable", f"{dependency} is unavailable; retry later", retry_after=1)
-        self.dependency, self.detail = dependency, detail
+        self.dependency = dependency
+        self.detail = detail
 
 
 class StoreRolledBack(Unavailable):

@@ -25,7 +25,8 @@ Convert: TypeAlias = Callable[[str, str], str]
 
 
 def _convert_keyring(entry: Entry, convert: Convert) -> bytes:
-    keyring, changes = Keyring.model_validate_json(entry.value), {}
+    keyring = Keyring.model_validate_json(entry.value)
+    changes = {}
     for name, key in (("primary", keyring.primary), ("next", keyring.next)):
         ciphertext = convert(key.encrypted_private_key, private_key_owner(keyring.domain_id, key.kid))
         changes[name] = key.model_copy(update={"encrypted_private_key": ciphertext})
@@ -79,7 +80,8 @@ async def key_usage(store: Store, master_key: MasterKey) -> list[KeyUse]:
     for prefix, convert_record in _ENCRYPTED_RECORDS.items():
         async for entry in iterate(store, prefix):
             convert_record(entry, count)
-    usage, state = [], "old"
+    usage = []
+    state = "old"
     for fingerprint in master_key.keys:
         active = fingerprint == master_key.fingerprint
         usage.append(KeyUse(key_id(fingerprint), "active" if active else state, counts[fingerprint]))
@@ -94,7 +96,8 @@ async def rotate(store: Store, master_key: MasterKey, audit: AuditLog) -> int:
     """
     await master_key.bind(store)
     await audit.transact(store, partial(_activate_newest, store, master_key))
-    changed, unreadable = 0, []
+    changed = 0
+    unreadable = []
     for prefix in _ENCRYPTED_RECORDS:
         async for entry in iterate(store, prefix):
             try:
@@ -113,7 +116,8 @@ class _Unreadable(Exception):
 
 async def _activate_newest(store: Store, master_key: MasterKey, transaction: Transaction) -> Event | None:
     await master_key.follow(store, transaction)
-    old, new = master_key.fingerprint, master_key.newest.fingerprint
+    old = master_key.fingerprint
+    new = master_key.newest.fingerprint
     if old == new:
         return None
     transaction.put(FINGERPRINT_KEY, new)

@@ -21,7 +21,8 @@ class Writability:
     """Free space is read on every check. Test writes are made only after a real one failed, until one succeeds."""
 
     def __init__(self, config: Config, store: Store, audit: AuditLog) -> None:
-        self._store, self._audit = store, audit
+        self._store = store
+        self._audit = audit
         self._directories = {_AUDIT_LOG: config.delegation.audit_directory}
         if config.storage.backend == "sqlite":
             self._directories[_STORE] = config.storage.path.resolve().parent
@@ -57,7 +58,8 @@ class Writability:
 
     def update_metrics(self) -> None:
         for dependency, directory in self._directories.items():
-            space, volume = disk.space(directory), dependency.removeprefix("the ")
+            space = disk.space(directory)
+            volume = dependency.removeprefix("the ")
             metrics.DISK_FREE.labels(volume).set(space.free)
             metrics.DISK_SIZE.labels(volume).set(space.size)
 

@@ -19,10 +19,15 @@ from moorage.demo.servers.ceph import Ceph, ceph
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 
-CINDERS, BACKENDS = kind_named("Cinder").resource, kind_named("CinderBackend").resource
-CINDER, BACKEND = Key(SPACE, "cinder"), Key(SPACE, "rbd-a")
-HOST, DEPLOYMENT = "cinder@rbd-a", "cinder-volume-rbd-a"
-POOL, USER, KEY_NAME = "volumes", "cinder", "ceph-client-cinder"
+CINDERS = kind_named("Cinder").resource
+BACKENDS = kind_named("CinderBackend").resource
+CINDER = Key(SPACE, "cinder")
+BACKEND = Key(SPACE, "rbd-a")
+HOST = "cinder@rbd-a"
+DEPLOYMENT = "cinder-volume-rbd-a"
+POOL = "volumes"
+USER = "cinder"
+KEY_NAME = "ceph-client-cinder"
 
 _COMMANDS = (
     f"moorage status -n {SPACE}",
@@ -79,7 +84,8 @@ class _Demo:
         self.console.expect(HOST in await self._hosts(), f"Cinder lists the volume service {HOST}")
 
     async def create_volume(self, name: str) -> None:
-        volume, status = await self.api.create("volume", name=name, size=1), "creating"
+        volume = await self.api.create("volume", name=name, size=1)
+        status = "creating"
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(TIMEOUT):
                 while status == "creating":

@@ -35,7 +35,8 @@ def condition(obj: JsonObject, type_: str, status: str = "True") -> bool:
 
 class Cloud:
     def __init__(self, client: Client, console: Console) -> None:
-        self.client, self.console = client, console
+        self.client = client
+        self.console = console
         self.backend = kind_named("KeystoneIdentityBackend").resource
         self.keystone = kind_named("Keystone").resource
         self._shown: dict[tuple[ResourceType, Key], dict[str, str]] = {}

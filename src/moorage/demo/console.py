@@ -33,7 +33,8 @@ class Console:
 
     def step(self, title: str) -> None:
         self._steps += 1
-        self._step_started, self.waiting_for = time.monotonic(), ""
+        self._step_started = time.monotonic()
+        self.waiting_for = ""
         self.print(f"{self._steps}. {title}")
 
     def result(self, text: str) -> None:

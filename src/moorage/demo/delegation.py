@@ -55,8 +55,11 @@ async def run(console: Console, folder: Path, keep: bool) -> None:
 
 class _Demo:
     def __init__(self, console: Console, folder: Path, admin: Session) -> None:
-        self.console, self.folder, self.admin = console, folder, admin
-        self.public_port, self.internal_port = free_port(), free_port()
+        self.console = console
+        self.folder = folder
+        self.admin = admin
+        self.public_port = free_port()
+        self.internal_port = free_port()
         self.public = f"http://127.0.0.1:{self.public_port}"
         self.token_url = f"https://127.0.0.1:{self.internal_port}/v4/oauth2/default/token"
         self.svids = folder / "delegation" / "dev"
@@ -68,7 +71,8 @@ class _Demo:
 
     async def create_accounts(self) -> None:
         """Create Alice and the service's account, and write their credentials."""
-        admin, passwords = self.admin, {name: secrets.token_hex(16) for name in ("alice", "delegation")}
+        admin = self.admin
+        passwords = {name: secrets.token_hex(16) for name in ("alice", "delegation")}
         users = {
             name: await admin.create("user", name=name, password=password, domain_id="default")
             for name, password in passwords.items()
@@ -186,7 +190,8 @@ class _Demo:
     async def _moorage(self, arguments: str) -> str:
         """Run `moorage delegation ARGUMENTS` and return its output."""
         self.console.log(f"  $ moorage delegation {arguments}")
-        pipe, argv = asyncio.subprocess.PIPE, [*MOORAGE, "delegation", *arguments.split()]
+        pipe = asyncio.subprocess.PIPE
+        argv = [*MOORAGE, "delegation", *arguments.split()]
         child = await asyncio.create_subprocess_exec(
             *argv, cwd=self.folder, env=self._environment, stdout=pipe, stderr=pipe
         )

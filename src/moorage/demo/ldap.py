@@ -20,7 +20,8 @@ from moorage.demo.servers.slapd import Slapd
 from moorage.kube.client import Client
 from moorage.kube.config import load_kubeconfig
 
-DOMAIN, SUFFIX = "planetexpress", "dc=planetexpress,dc=com"
+DOMAIN = "planetexpress"
+SUFFIX = "dc=planetexpress,dc=com"
 BACKEND = Key(SPACE, DOMAIN)
 EXAMPLE_PORT = 10389
 

@@ -86,7 +86,8 @@ async def machine(console: Console, data: Path) -> AsyncIterator[Path]:
             raise ExternalError(f"moorage up exited with status {process.returncode}", "\n".join(last)) from None
         raise
     finally:
-        stopping, console.waiting_for = True, "stopping the pods"
+        stopping = True
+        console.waiting_for = "stopping the pods"
         with contextlib.suppress(ProcessLookupError):
             process.terminate()
         await process.wait()

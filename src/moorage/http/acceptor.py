@@ -39,7 +39,9 @@ class Acceptor:
         tls: ssl.SSLContext | None,
         limit: SocketLimit | None = None,
     ) -> None:
-        self._socket, self._protocol, self._tls = bound, protocol, tls
+        self._socket = bound
+        self._protocol = protocol
+        self._tls = tls
         self._limit = limit
         self._loop = asyncio.get_running_loop()
         self._handshakes: set[asyncio.Task[None]] = set()

@@ -81,7 +81,9 @@ class Server:
         self._server_name = server_name
         self.host = parts.hostname or ""
         self.port = parts.port or (443 if parts.scheme == "https" else 80)
-        self._prefix, self._tls, self._fence = parts.path, tls, fence
+        self._prefix = parts.path
+        self._tls = tls
+        self._fence = fence
         self._slots = asyncio.Semaphore(_MAX_CONCURRENT)
         self._endpoint = Endpoint(url, keepalive=_KEEPALIVE, resolver=resolver, socket_factory=socket_factory)
 
@@ -143,7 +145,9 @@ class Calls:
         fence: Callable[[], None] | None = None,
         socket_factory: SocketFactoryType | None = None,
     ) -> None:
-        self._resolver, self._fence, self._socket_factory = resolver or SystemResolver(), fence, socket_factory
+        self._resolver = resolver or SystemResolver()
+        self._fence = fence
+        self._socket_factory = socket_factory
         self._servers: dict[tuple[str, ssl.SSLContext | None], Server] = {}
 
     async def __aenter__(self) -> Self:

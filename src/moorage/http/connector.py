@@ -47,5 +47,6 @@ class Connector(aiohttp.TCPConnector):
 def mark_used(connection: Connection) -> bool:
     """Record that a connection carries a request, and return whether it carried one before."""
     protocol = cast(_Protocol, connection.protocol)
-    before, protocol.used = protocol.used, True
+    before = protocol.used
+    protocol.used = True
     return before

@@ -24,7 +24,8 @@ class ServiceResolver(AbstractResolver):
     """Resolves `<service>.<namespace>.svc[.cluster.local]` in one-machine mode, and other names through `fallback`."""
 
     def __init__(self, lookup: Lookup, fallback: AbstractResolver | None = None) -> None:
-        self._lookup, self._fallback = lookup, fallback or ThreadedResolver()
+        self._lookup = lookup
+        self._fallback = fallback or ThreadedResolver()
 
     async def resolve(
         self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_INET
@@ -62,7 +63,8 @@ class SystemResolver(AbstractResolver):
                 result.set_result(found or [])
 
         def lookup() -> None:
-            found, failed = None, None
+            found = None
+            failed = None
             try:
                 found = _getaddrinfo(host, port, family)
             except OSError as error:

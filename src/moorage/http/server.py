@@ -113,8 +113,10 @@ class Listener:
         self._limit = (
             None if max_sockets is None else SocketLimit(lambda: max_sockets - len(self.connections), self._close_one)
         )
-        self.max_connections, self.max_header_bytes = max_connections, max_header_bytes
-        self.idle_timeout, self.unknown_method = idle_timeout, unknown_method
+        self.max_connections = max_connections
+        self.max_header_bytes = max_header_bytes
+        self.idle_timeout = idle_timeout
+        self.unknown_method = unknown_method
         self.connections: set[_Connection] = set()
         self.tasks: set[asyncio.Task[Any]] = set()
         self._requests: set[asyncio.Task[Any]] = set()

@@ -67,7 +67,8 @@ class Sessions:
         fence: Callable[[], None] | None = None,
         allowed: tuple[Network, ...] = (),
     ) -> None:
-        self._resolver, self._fence = resolver, fence
+        self._resolver = resolver
+        self._fence = fence
         self._guard = Guard(allowed, resolver)
         self.calls = Calls(resolver=resolver, fence=fence)
         self.guarded = Calls(resolver=resolver, fence=fence, socket_factory=self._guard.api_socket)

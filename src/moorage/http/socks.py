@@ -29,7 +29,8 @@ class SocksConnector(Connector):
         self, req: aiohttp.ClientRequest, traces: Any, timeout: aiohttp.ClientTimeout
     ) -> ResponseHandler:
         del traces, timeout  # the caller enforces the connect timeout
-        host, tls = req.url.raw_host or "", self._get_ssl_context(req)
+        host = req.url.raw_host or ""
+        tls = self._get_ssl_context(req)
         url = self._proxy
         proxy = Proxy(
             ProxyType.SOCKS5, url.raw_host or "", url.explicit_port or _DEFAULT_PORT, url.user, url.password, rdns=True

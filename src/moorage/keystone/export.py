@@ -130,7 +130,8 @@ def identity(
 def _orphans(objects: Sequence[JsonObject], keystones: set[Key]) -> Iterator[Skipped]:
     for obj in objects:
         if obj["kind"] == BACKEND.kind and is_external(obj):
-            key, name = namespaced_key(obj), keystone_key(obj).name
+            key = namespaced_key(obj)
+            name = keystone_key(obj).name
             if key._replace(name=name) not in keystones:
                 why = f'spec.keystoneRef: ExternalKeystone "{name}" is not among the files, or was refused'
                 yield Skipped(BACKEND.kind, key, why)

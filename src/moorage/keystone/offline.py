@@ -74,7 +74,8 @@ def render(
         for key in keystones
         for name, obj in placeholders.secrets(key).items()
     ]
-    references, fetched = References([*generated, *others]), Documents(documents or {}, now or datetime.now(UTC))
+    references = References([*generated, *others])
+    fetched = Documents(documents or {}, now or datetime.now(UTC))
     backends = [obj for obj in objects if obj["kind"] == BACKEND.kind and not is_external(obj)]
     children: list[JsonObject] = []
     files: dict[tuple[str, str, str], bytes] = {}
@@ -108,13 +109,15 @@ def external_keystones(
 
 def _render_external(objects: Sequence[JsonObject], others: Iterable[JsonObject], fetched: Documents) -> Rendered:
     """With `domainConfig: API` no Secret has the domain files, but they still show what Keystone is sent."""
-    references, known = References(others), set()
+    references = References(others)
+    known = set()
     result = Rendered((), {}, ())
     for keystone, backends in external_keystones(objects, references, fetched):
         known.add(keystone.key)
         namespace, name = keystone.key
         domains = project_all(backends)
-        files, excluded = {DOMAINS_SUFFIX: domains.files}, domains.excluded
+        files = {DOMAINS_SUFFIX: domains.files}
+        excluded = domains.excluded
         children = [secret(keystone, DOMAINS_SUFFIX, domains.files)] if keystone.spec.domain_config == "Files" else []
         if any(item.backend.spec.type != "LDAP" for item in backends):
             passphrase = passphrase_of(keystone, references.secret(namespace, name + PASSPHRASE_SECRET))
@@ -144,7 +147,8 @@ def _faults(found: DesiredState) -> Iterator[str]:
 
 
 def _children(inputs: Inputs, found: DesiredState) -> Iterator[JsonObject]:
-    keystone, sidecar = inputs.keystone, found.sidecar
+    keystone = inputs.keystone
+    sidecar = found.sidecar
     for ensured in (*base_children(keystone, found), *workload(keystone, found)):
         yield ensured.manifest
     for projected in bundles(keystone, found):
@@ -169,7 +173,9 @@ def _children(inputs: Inputs, found: DesiredState) -> Iterator[JsonObject]:
 
 
 def _inputs(keystone: Keystone, backends: Iterable[JsonObject], references: References, fetched: Documents) -> Inputs:
-    namespace, name, spec = keystone.metadata.namespace, keystone.metadata.name, keystone.spec
+    namespace = keystone.metadata.namespace
+    name = keystone.metadata.name
+    spec = keystone.spec
     policy = spec.policy_overrides.config_map_ref if spec.policy_overrides else None
     return Inputs(
         keystone=keystone,
@@ -209,7 +215,8 @@ def _document(
 
 
 def _orphan(obj: JsonObject) -> Skipped:
-    kind, name = keystone_type(obj).kind, keystone_key(obj).name
+    kind = keystone_type(obj).kind
+    name = keystone_key(obj).name
     return Skipped(BACKEND.kind, namespaced_key(obj), f'{kind} "{name}" is not among the files, or was refused')
 
 

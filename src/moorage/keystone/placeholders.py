@@ -73,7 +73,8 @@ def _pair() -> tuple[bytes, bytes]:
     public = rsa.RSAPublicNumbers(exponent, p * q)
     key = rsa.RSAPrivateNumbers(p, q, d, d % (p - 1), d % (q - 1), pow(q, -1, p), public).private_key()
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "made by the operator")])
-    long_ago, far_off = datetime(2000, 1, 1, tzinfo=UTC), datetime(2100, 1, 1, tzinfo=UTC)
+    long_ago = datetime(2000, 1, 1, tzinfo=UTC)
+    far_off = datetime(2100, 1, 1, tzinfo=UTC)
     certificate = x509.CertificateBuilder(name, name, key.public_key(), 1, long_ago, far_off).sign(key, hashes.SHA256())
     private = key.private_bytes(Encoding.PEM, PrivateFormat.TraditionalOpenSSL, NoEncryption())
     return certificate.public_bytes(Encoding.PEM), private

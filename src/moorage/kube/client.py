@@ -65,7 +65,8 @@ class Client:
         watch_timing: WatchTiming | None = None,
         patience: WatchTiming | None = None,  # the released name of watch_timing
     ) -> None:
-        self.connection, self.field_manager = connection, field_manager
+        self.connection = connection
+        self.field_manager = field_manager
         self.watch_timing = watch_timing or patience or WatchTiming()
         self.calls: Counter[tuple[str, str]] = Counter()
         self._transport = Transport(connection, limits)
@@ -150,12 +151,14 @@ class Client:
 
     async def pages(self, selection: Scope) -> AsyncGenerator[Listing[JsonObject], None]:
         """Yield a list page by page, so that the caller need not hold all of it. Raises Expired like `list`."""
-        resource, accept = selection.resource, selection.accept("PartialObjectMetadataList")
+        resource = selection.resource
+        accept = selection.accept("PartialObjectMetadataList")
         query = {**selection.query(), "limit": str(selection.page or PAGE)}
         while True:
             request = Request("GET", resource.path(selection.namespace), resource.plural, query, accept=accept)
             page = await self._call(request)
-            items, meta = tuple(page.get("items") or ()), page.get("metadata") or {}
+            items = tuple(page.get("items") or ())
+            meta = page.get("metadata") or {}
             for item in items:
                 item.setdefault("apiVersion", resource.api_version)
                 item.setdefault("kind", resource.kind)
@@ -188,7 +191,8 @@ class Client:
             AlreadyExists: an object of that name exists.
             Invalid: a rule or webhook refuses it.
         """
-        resource, wire = _resource(rt), _wire(rt, obj)
+        resource = _resource(rt)
+        wire = _wire(rt, obj)
         path = resource.path(wire["metadata"].get("namespace", ""))
         return _typed(rt, await self._write(Request("POST", path, resource.plural, self._query(dry_run), wire)))
 
@@ -200,8 +204,10 @@ class Client:
         self, rt: ResourceType | Kind[R], obj: JsonObject | R, *, dry_run: bool = False
     ) -> JsonObject | R:
         """Replace an object. Raises Conflict if its `resourceVersion` is out of date."""
-        resource, wire = _resource(rt), _wire(rt, obj)
-        key, guarded = key_of(wire), bool(wire["metadata"].get("resourceVersion"))
+        resource = _resource(rt)
+        wire = _wire(rt, obj)
+        key = key_of(wire)
+        guarded = bool(wire["metadata"].get("resourceVersion"))
         path = resource.path(key.namespace, key.name)
         request = Request("PUT", path, resource.plural, self._query(dry_run), wire, idempotent=guarded)
         return _typed(rt, await self._write(request))
@@ -225,7 +231,8 @@ class Client:
         if field_manager:
             query["fieldManager"] = field_manager
         body = {"apiVersion": rt.api_version, "kind": rt.kind, **obj}
-        path, counted = rt.path(key.namespace, key.name, subresource), _counted(rt, subresource)
+        path = rt.path(key.namespace, key.name, subresource)
+        counted = _counted(rt, subresource)
         request = Request("PATCH", path, counted, query, body, _APPLY, idempotent=True)
         return cast(JsonObject, await self._write(request))
 
@@ -243,7 +250,8 @@ class Client:
 
         With `strict`, the server refuses an unknown field instead of dropping it.
         """
-        path, counted = rt.path(key.namespace, key.name, subresource), _counted(rt, subresource)
+        path = rt.path(key.namespace, key.name, subresource)
+        counted = _counted(rt, subresource)
         idempotent = type is not PatchType.JSON
         query = {**self._managed, "fieldValidation": "Strict"} if strict else self._managed
         request = Request("PATCH", path, counted, query, patch, type.value, idempotent=idempotent)

@@ -48,8 +48,10 @@ def in_cluster(account: Path = _ACCOUNT, environ: Mapping[str, str] | None = Non
     Raises InputError if no service account is mounted.
     """
     env = os.environ if environ is None else environ
-    host, port = env.get("KUBERNETES_SERVICE_HOST"), env.get("KUBERNETES_SERVICE_PORT")
-    token, authorities = account / "token", account / "ca.crt"
+    host = env.get("KUBERNETES_SERVICE_HOST")
+    port = env.get("KUBERNETES_SERVICE_PORT")
+    token = account / "token"
+    authorities = account / "ca.crt"
     if not host or not port or not token.exists():
         raise InputError("in-cluster", "no service account is mounted here", "Pass --kubeconfig outside a cluster")
     namespace = account / "namespace"

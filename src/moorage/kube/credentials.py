@@ -201,7 +201,8 @@ def _status_of(output: bytes, spec: ExecSpec) -> Mapping[str, Any]:
 
 
 def _credential_of(status: Mapping[str, Any], command: str) -> tuple[Credential, datetime | None]:
-    token, certificate = status.get("token") or "", status.get("clientCertificateData") or ""
+    token = status.get("token") or ""
+    certificate = status.get("clientCertificateData") or ""
     if not token and not certificate:
         raise TransportError(command, "the credential plugin returned neither a token nor a certificate")
     header = bearer(token) if token else SecretText("")

@@ -20,7 +20,9 @@ class ApiError(TransportError):
     code = "api_error"
 
     def __init__(self, status: int, reason: str, message: str, details: Mapping[str, Any] | None = None) -> None:
-        self.status, self.reason, self.message = status, reason, message
+        self.status = status
+        self.reason = reason
+        self.message = message
         self.details: Mapping[str, Any] = details or {}
         super().__init__(message or f"the API server returned {status} {reason}".rstrip())
 

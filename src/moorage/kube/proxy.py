@@ -39,7 +39,8 @@ def _checked(source: str, url: str) -> SecretText:
 def _is_direct(server: str, no_proxy: str) -> bool:
     try:
         parts = urlsplit(server)
-        host, port = parts.hostname or "", parts.port or (80 if parts.scheme == "http" else 443)
+        host = parts.hostname or ""
+        port = parts.port or (80 if parts.scheme == "http" else 443)
     except ValueError:
         return True  # the request reports the address
     if host == "localhost" or _within(host, "127.0.0.0/8") or _within(host, "::1"):

@@ -109,7 +109,8 @@ class Transport:
 
     async def close(self) -> None:
         if self._endpoint is not None:
-            endpoint, self._endpoint = self._endpoint, None
+            endpoint = self._endpoint
+            self._endpoint = None
             await endpoint.aclose()
 
     async def json(self, request: Request, fence: Fence = UNFENCED) -> Any:
@@ -244,7 +245,8 @@ class _RetryAfter(Exception):
 
     def __init__(self, error: ApiError, seconds: float) -> None:
         super().__init__()
-        self.error, self.seconds = error, seconds
+        self.error = error
+        self.seconds = seconds
 
 
 def _retry_delay(response: Response, error: ApiError) -> float | None:

@@ -90,7 +90,8 @@ async def stream(
     query = {**scope.query(), "watch": "1", "allowWatchBookmarks": "true", "timeoutSeconds": str(max(1, lifetime))}
     if since:
         query["resourceVersion"] = since
-    path, accept = scope.resource.path(scope.namespace), scope.accept("PartialObjectMetadata")
+    path = scope.resource.path(scope.namespace)
+    accept = scope.accept("PartialObjectMetadata")
     request = Request("GET", path, scope.resource.plural, query, accept=accept)
     try:
         async with transport.stream(request, timing.silence) as body, aclosing(_lines(body)) as lines:

@@ -14,7 +14,8 @@ def tls_directory(instance: ServiceInstance) -> str:
 
 def tls_files(database: Database) -> dict[str, tuple[str, str]]:
     """Return the Secret and data key of each file."""
-    tls, files = database.active_tls, {}
+    tls = database.active_tls
+    files = {}
     if tls is not None and tls.ca_bundle_secret_ref is not None:
         files["ca.crt"] = (tls.ca_bundle_secret_ref.name, tls.ca_bundle_secret_ref.key or "ca.crt")
     if tls is not None and tls.client_cert_secret_ref is not None:
@@ -41,7 +42,8 @@ def tls_parameters(instance: ServiceInstance) -> dict[str, str]:
     if not mode.startswith("verify-"):
         paths.pop("ca.crt", None)  # both drivers verify as soon as they are given a CA
     if instance.database.engine == "PostgreSQL":
-        names, parameters = {"ca.crt": "sslrootcert", "tls.crt": "sslcert", "tls.key": "sslkey"}, {"sslmode": mode}
+        names = {"ca.crt": "sslrootcert", "tls.crt": "sslcert", "tls.key": "sslkey"}
+        parameters = {"sslmode": mode}
     else:
         # Not ssl_verify_cert: PyMySQL would then discard the files, which SQLAlchemy passes in another argument.
         names = {"ca.crt": "ssl_ca", "tls.crt": "ssl_cert", "tls.key": "ssl_key"}

@@ -26,7 +26,8 @@ def database_edits(old: object, new: object) -> Iterator[str]:
 
 def option_edits(old: Sections, new: Sections, defaults: Mapping[tuple[str, str], str], effect: str) -> list[Edit]:
     """Compare the options in `defaults`, which maps each section and name to its value when unset."""
-    before, after = normalized(old), normalized(new)
+    before = normalized(old)
+    after = normalized(new)
     found = []
     for (section, key), default in defaults.items():
         was, now = (_canonical(config.get(section, {}).get(key, default), default) for config in (before, after))

@@ -122,7 +122,8 @@ def manage_template(
     env: Sequence[JsonObject] = (),
 ) -> JsonObject:
     """Build the template of a Job that runs the service's management command."""
-    profile, settings = instance.profile, _job_settings(instance.jobs, settings)
+    profile = instance.profile
+    settings = _job_settings(instance.jobs, settings)
     container = {
         "name": profile.manage_command,
         "command": [profile.manage_command, f"--config-dir={profile.config_dir}", *map(literal, argv)],
@@ -137,7 +138,8 @@ def with_pull_policy(template: JsonObject, image: Image | None) -> JsonObject:
     """Return the template with the image's pull policy, if it has one, on each container that runs it."""
     if image is None or image.pull_policy is None:
         return template
-    pod, policy = template["spec"], {"imagePullPolicy": image.pull_policy}
+    pod = template["spec"]
+    policy = {"imagePullPolicy": image.pull_policy}
     containers = {
         group: [{**item, **policy} if item["image"] == image.reference else item for item in pod[group]]
         for group in ("initContainers", "containers")
@@ -160,7 +162,8 @@ def resources(settings: Deployment) -> JsonObject:
 def _pod_spec(
     instance: ServiceInstance, settings: Deployment, container: JsonObject, volumes: Sequence[Volume]
 ) -> JsonObject:
-    uid, embedded = instance.profile.uid, instance.database.embedded is not None
+    uid = instance.profile.uid
+    embedded = instance.database.embedded is not None
     pod: JsonObject = {
         "automountServiceAccountToken": False,
         "enableServiceLinks": False,

@@ -40,7 +40,8 @@ def major_of_tag(profile: ServiceProfile, tag: str | None) -> int | None:
 
 def upgrade_fault(installed: str, target: str) -> tuple[str, str] | None:
     """Return the reason and message if a service cannot move between two releases."""
-    start, end = _RELEASE.fullmatch(installed), _RELEASE.fullmatch(target)
+    start = _RELEASE.fullmatch(installed)
+    end = _RELEASE.fullmatch(target)
     if start is None or end is None:
         return (
             "VersionParseError",
@@ -60,7 +61,8 @@ def upgrade_fault(installed: str, target: str) -> tuple[str, str] | None:
 
 def tag_upgrade_fault(profile: ServiceProfile, installed: str | None, target: str | None) -> tuple[str, str] | None:
     """Like `upgrade_fault`, for image tags of either style. Tags that name no version cannot be checked, and pass."""
-    start, end = major_of_tag(profile, installed), major_of_tag(profile, target)
+    start = major_of_tag(profile, installed)
+    end = major_of_tag(profile, target)
     if start is None or end is None:
         return None
     return upgrade_fault(_release_of_major(profile, start), _release_of_major(profile, end))

@@ -72,7 +72,8 @@ def selector(obj: Any, review: Review) -> Iterator[Finding]:
 
 def renamed(path: str, name_of: Callable[[JsonObject], str | None], review: Review) -> Iterator[str]:
     """Warn about a changed name that tokens carry."""
-    before, after = name_of(review.old) if review.old else None, name_of(review.object)
+    before = name_of(review.old) if review.old else None
+    after = name_of(review.object)
     if before and after and before != after:
         effect = "applications that go by this claim, such as Keystone's mappings, no longer recognize it"
         yield str(Edit(path, before, after, effect))

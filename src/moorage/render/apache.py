@@ -26,7 +26,8 @@ class UnsafeText(ValueError):
     """A value that cannot be encoded. The message names the directive but never the value."""
 
     def __init__(self, directive: str, why: str) -> None:
-        self.directive, self.why = directive, why
+        self.directive = directive
+        self.why = why
         super().__init__(f"{directive}: a value {why}")
 
 

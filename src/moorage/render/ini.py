@@ -21,7 +21,8 @@ class UnsafeValue(ValueError):
     """A value or name that cannot be encoded. The message names the option but never the value."""
 
     def __init__(self, section: str, key: str) -> None:
-        self.section, self.key = section, key
+        self.section = section
+        self.key = key
         super().__init__(f"[{section}] {key}: control characters cannot be written to a configuration file")
 
 

@@ -175,7 +175,8 @@ async def create_or_read(
 
 async def remove(ctx: ReconcileContext, action: Remove) -> JsonObject | None:
     """Delete a child. Return it, with `kind` set, if finalizers still hold it."""
-    resource, key = action.resource, key_of(action.live)
+    resource = action.resource
+    key = key_of(action.live)
     await ctx.delete(resource, action.live, propagation=action.propagation)
     live = await ctx.read(resource, key)
     return {**live, "kind": resource.kind} if live is not None and is_terminating(live) else None

@@ -247,7 +247,8 @@ class ReconcileContext:
 
     async def delete(self, rt: ResourceType, obj: JsonObject, *, propagation: str | None = None) -> None:
         """Delete an object by UID. It is not an error if it was already deleted or replaced."""
-        key, uid = key_of(obj), str(obj["metadata"].get("uid", ""))
+        key = key_of(obj)
+        uid = str(obj["metadata"].get("uid", ""))
         try:
             response = await self.client.delete(rt, key, uid=uid or None, propagation=propagation)
         except (NotFound, Conflict):

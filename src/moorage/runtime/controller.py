@@ -71,7 +71,9 @@ class Controller:
         pace: Pace = _PACE,
         clusters: Clusters | None = None,
     ) -> None:
-        self.spec, self.ctx, self.pace = spec, ctx, pace
+        self.spec = spec
+        self.ctx = ctx
+        self.pace = pace
         self._metrics = metrics.controller(spec.name, pace.workers)
         limits = Limits.for_workers(pace.workers)
         self.queue = Queue(backoff=pace.backoff, watcher=self._metrics, limits=limits, server_of=self._server_of)
@@ -153,7 +155,8 @@ class Controller:
         return [key for key in found if self._cluster_of(key) == ctx.cluster] if ctx.cluster else found
 
     def _cluster_of(self, key: Key) -> str:
-        obj, placement = self.ctx.cache.get(self.spec.kind.resource, key), self.spec.placement
+        obj = self.ctx.cache.get(self.spec.kind.resource, key)
+        placement = self.spec.placement
         return placement.cluster(obj, self.ctx.cache) if obj and placement else ""
 
     async def _resync(self) -> None:

@@ -63,8 +63,10 @@ class Recorder:
         bounds: Bounds = _BOUNDS,
         dropped: Callable[[str], None] = lambda _cause: None,
     ) -> None:
-        self._client, self._component = client, component
-        self._bounds, self._dropped = bounds, dropped
+        self._client = client
+        self._component = component
+        self._bounds = bounds
+        self._dropped = dropped
         self._waiting: OrderedDict[tuple[Ref, Event], int] = OrderedDict()
         self._budgets = _Budgets(bounds)
         self._log = _log.bind()  # bound once, because a lazy logger is rebuilt for every line

@@ -58,7 +58,8 @@ class NotLoaded(Exception):
 
     def __init__(self, reflector: LazyReflector, keys: Sequence[Key]) -> None:
         super().__init__(f"{reflector.resource.kind} {keys[0]} is not loaded")
-        self.reflector, self.keys = reflector, keys
+        self.reflector = reflector
+        self.keys = keys
 
 
 class LazyReflector(Reflector):
@@ -80,7 +81,8 @@ class LazyReflector(Reflector):
     ) -> None:
         super().__init__(client, resource, namespace=namespace)
         self._scope = replace(self._scope, metadata_only=resource in METADATA_ONLY, page=_PAGE)
-        self._own_groups, self._retention = own_groups, retention
+        self._own_groups = own_groups
+        self._retention = retention
         self._used: set[Key] = set()
         self._fetching = KeyedLocks()
 
@@ -119,7 +121,8 @@ class LazyReflector(Reflector):
 
     async def load(self, keys: Iterable[Key]) -> None:
         """Fetch the objects that are stubs. Raises the first error, after the other fetchers have finished."""
-        waiting, errors = iter(keys), []
+        waiting = iter(keys)
+        errors = []
 
         async def work() -> None:
             for key in waiting:
@@ -164,7 +167,8 @@ class LazyReflector(Reflector):
 
     def drop_unused(self) -> None:
         """Reduce to stubs the objects that were not read or written since the last call."""
-        used, self._used = self._used, set()
+        used = self._used
+        self._used = set()
         for key, obj in tuple(self._objects.items()):
             if not (isinstance(obj, Stub) or key in used or self._is_kept_child(obj)):
                 self._put(key, Stub.of(obj))

@@ -110,9 +110,13 @@ class ControllerMetrics:
 
     def __init__(self, metrics: Metrics, name: str) -> None:
         self._results = {result: metrics.reconciles.labels(name, result) for result in RESULTS}
-        self._errors, self._seconds = metrics.errors.labels(name), metrics.seconds.labels(name)
-        self._name, self._all, self._retries = (name,), metrics, metrics.retries.labels(name)
-        self._waited, self._worked = metrics.waited.labels(name), metrics.worked.labels(name)
+        self._errors = metrics.errors.labels(name)
+        self._seconds = metrics.seconds.labels(name)
+        self._name = (name,)
+        self._all = metrics
+        self._retries = metrics.retries.labels(name)
+        self._waited = metrics.waited.labels(name)
+        self._worked = metrics.worked.labels(name)
 
     def added(self, depth: int) -> None:
         self._all.adds.inc(self._name)

@@ -72,7 +72,8 @@ class _Cluster:
 
     def store(self, admission: Admission, obj: JsonObject) -> None:
         """Keep the index entries of a replaced object: an extra sibling never changes a verdict."""
-        kind, key = admission.kind.kind, _key(obj)
+        kind = admission.kind.kind
+        key = _key(obj)
         self.stored[kind, key] = obj
         self._position.setdefault((kind, key), len(self._position))
         for value, agreement in _index_values(admission, obj):
@@ -80,7 +81,8 @@ class _Cluster:
 
     def siblings(self, admission: Admission, obj: JsonObject, old: JsonObject | None) -> tuple[JsonObject, ...]:
         """The objects that may conflict with the new or the stored object, oldest first."""
-        kind, key = admission.kind.kind, _key(obj)
+        kind = admission.kind.kind
+        key = _key(obj)
         values = _index_values(admission, obj) | (_index_values(admission, old) if old else set())
         found = {
             (kind, other)
@@ -211,7 +213,8 @@ def _admit(
         warnings += rules.warnings
     if not errors:
         operation: Literal["CREATE", "UPDATE"] = "CREATE" if stored is None else "UPDATE"
-        siblings, parent = cluster.siblings(admission, whole, stored), cluster.parent(admission, whole, key.namespace)
+        siblings = cluster.siblings(admission, whole, stored)
+        parent = cluster.parent(admission, whole, key.namespace)
         verdict = admission.judge(Review(operation, whole, stored, siblings, now, parent))
         errors += verdict.errors
         warnings += verdict.warnings

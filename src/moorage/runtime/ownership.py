@@ -14,7 +14,9 @@ class ForeignObject(TransportError):
     def __init__(self, rt: ResourceType, key: Key, owner: Ref | None) -> None:
         whose = f"{owner.kind} {owner.key.name}" if owner else "an unknown owner"
         super().__init__(f"{rt.kind} {key}", f"it exists and is controlled by {whose}", "Delete or rename it")
-        self.resource, self.key, self.owner = rt, key, owner
+        self.resource = rt
+        self.key = key
+        self.owner = owner
 
 
 def refuse_foreign(rt: ResourceType, live: JsonObject, desired: JsonObject) -> None:

@@ -97,7 +97,8 @@ def _works(pod: JsonObject) -> bool:
 
 
 def _causes(pod: JsonObject, clean: Clean) -> Iterator[str]:
-    status, scheduled = _status(pod), pod_condition(pod, "PodScheduled")
+    status = _status(pod)
+    scheduled = pod_condition(pod, "PodScheduled")
     if scheduled.get("status") == "False":
         detail = str(scheduled.get("message") or "").partition(" preemption: ")[0]
         detail = detail.removesuffix(" no new claims to deallocate,")  # about devices, which our pods do not claim
@@ -139,7 +140,8 @@ def _declared(pod: JsonObject, container: JsonObject) -> JsonObject:
 
 
 def _crash(pod: JsonObject, container: JsonObject, clean: Clean) -> str:
-    ended, backs_off = _last_exit(container), _waiting(container).get("reason") == _CRASH_LOOP
+    ended = _last_exit(container)
+    backs_off = _waiting(container).get("reason") == _CRASH_LOOP
     code = ended.get("exitCode")
     if _waiting_error(container) or not (code or backs_off):
         return ""
@@ -156,7 +158,8 @@ def _crash(pod: JsonObject, container: JsonObject, clean: Clean) -> str:
         how = f"was killed (exit code {code}), possibly after a failed probe"
     if line := clean(relevant_line(str(ended.get("message") or ""))):
         return f"{subject} {how}: {line}"
-    meta, previous = pod["metadata"], " --previous" if container.get("restartCount") else ""
+    meta = pod["metadata"]
+    previous = " --previous" if container.get("restartCount") else ""
     return f"{subject} {how}; see `kubectl logs -n {meta.get('namespace')} {meta['name']} -c {name}{previous}`"
 
 

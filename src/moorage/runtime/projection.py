@@ -22,7 +22,8 @@ _TYPES = {"Secret": SECRETS, "ConfigMap": CONFIG_MAPS}
 
 async def ensure_bundle(ctx: ReconcileContext, manifest: JsonObject) -> JsonObject:
     """Create an immutable bundle unless it exists. Raises ForeignObject if the name belongs to someone else."""
-    rt, key = _TYPES[manifest["kind"]], key_of(manifest)
+    rt = _TYPES[manifest["kind"]]
+    key = key_of(manifest)
     live = await ctx.read(rt, key) if ctx.cache.holds(rt) else None
     if live is None:
         try:

@@ -80,7 +80,8 @@ class Reconciler:
             try:
                 return await self._attempt(key)
             except NotLoaded as error:
-                reflector, keys = error.reflector, error.keys
+                reflector = error.reflector
+                keys = error.keys
             missed = misses.setdefault(reflector, Counter())
             missed[keys[0]] += 1
             if missed[keys[0]] > _LOADS_PER_OBJECT:
@@ -198,7 +199,8 @@ class Reconciler:
     async def _reconcile_on_target(self, key: Key, obj: JsonObject, placement: Placement, cluster: str) -> Outcome:
         """Reconcile with the target's context. A deletion runs the controller's cleanup, then deletes the children."""
         assert self.clusters is not None, "a controller with a placement needs the operator's clusters"
-        rt, ours = self.spec.kind.resource, self.spec.finalizer
+        rt = self.spec.kind.resource
+        ours = self.spec.finalizer
         if is_terminating(obj) and not {ours, REMOTE_CHILDREN} & set(_finalizers(obj)):
             self._leave_target(key)
             await self._without_finalizer(obj)  # a previous operator's
@@ -239,7 +241,8 @@ class Reconciler:
         """Report why the target is unavailable. A deletion waits for it, but not forever."""
         if not problem:
             return Waiting(UNAVAILABLE, f"connecting to target cluster {cluster}", after=_TARGET_POLL)
-        now, message = self.ctx.now(), f"target cluster {cluster} is unavailable: {problem}"
+        now = self.ctx.now()
+        message = f"target cluster {cluster} is unavailable: {problem}"
         if placement.is_forced(obj) or gives_up(obj, self._unavailable_since.setdefault(key_of(obj), now), now):
             text = f"target cluster {cluster} stayed unavailable, so {placement.left_behind}: {problem}"
             self._record_events(obj, (Event("Warning", placement.abandoned, text),), changed=True)
@@ -301,7 +304,8 @@ class Reconciler:
 
     async def _edit_finalizers(self, obj: JsonObject, edit: Callable[[list[str]], list[str]]) -> JsonObject | None:
         """Patch the finalizers, retrying a few conflicts. Returns None if the object no longer exists."""
-        rt, uid = self.spec.kind.resource, obj["metadata"].get("uid")
+        rt = self.spec.kind.resource
+        uid = obj["metadata"].get("uid")
         for _ in range(4):
             desired = edit(_finalizers(obj))
             if desired == _finalizers(obj):
@@ -328,8 +332,11 @@ class Reconciler:
         resourceVersion is the only precondition that the status subresource accepts, and it keeps the status off an
         object that was recreated under the same name. After a conflict, the patch is computed again.
         """
-        rt, uid, generation = self.spec.kind.resource, obj["metadata"].get("uid"), obj["metadata"].get("generation", 0)
-        now, key = format_timestamp(self.ctx.now()), key_of(obj)
+        rt = self.spec.kind.resource
+        uid = obj["metadata"].get("uid")
+        generation = obj["metadata"].get("generation", 0)
+        now = format_timestamp(self.ctx.now())
+        key = key_of(obj)
         live: JsonObject | None = self.ctx.cache.get(rt, key) or obj
         for _ in range(4):
             if live is None or live["metadata"].get("uid") != uid:

@@ -84,7 +84,8 @@ class Reflector:
 
     def note(self, obj: JsonObject) -> None:
         """Cache the response to our own write."""
-        key, version = key_of(obj), version_of(obj)
+        key = key_of(obj)
+        version = version_of(obj)
         if self.namespace not in ("", key.namespace):  # the watch would never update it
             return
         known = self._objects.get(key)
@@ -126,7 +127,8 @@ class Reflector:
 
     async def _is_absent(self) -> bool:
         """Ask discovery whether the type is missing, because a 404 could come from a proxy."""
-        group, version = self.resource.group, self.resource.version
+        group = self.resource.group
+        version = self.resource.version
         try:
             if not group:
                 served = await self._client.raw("GET", f"/api/{version}")
@@ -226,7 +228,8 @@ class _Index:
     """Keys by index value. Each key's previous values are stored, because computing them may need a full parse."""
 
     def __init__(self, values: Callable[[JsonObject], Iterable[str]], *, declared: bool) -> None:
-        self._values, self.declared = values, declared
+        self._values = values
+        self.declared = declared
         self._keys: dict[str, dict[Key, None]] = {}
         self._held: dict[Key, frozenset[str]] = {}
 
@@ -267,7 +270,8 @@ def _slim(obj: JsonObject) -> JsonObject:
 
 def _is_same_declaration(old: JsonObject, new: JsonObject) -> bool:
     """Whether UID and generation are unchanged. False for types without generations."""
-    before, after = old["metadata"], new["metadata"]
+    before = old["metadata"]
+    after = new["metadata"]
     generation = after.get("generation", 0)
     return bool(generation) and before.get("generation") == generation and before.get("uid") == after.get("uid")
 

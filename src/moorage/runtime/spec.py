@@ -71,7 +71,8 @@ def declared_change(old: JsonObject | None, new: JsonObject | None) -> bool:
     """Whether the spec, labels or annotations changed, or deletion began. Status and finalizers are ignored."""
     if old is None or new is None:
         return True
-    before, after = old["metadata"], new["metadata"]
+    before = old["metadata"]
+    after = new["metadata"]
     fields = ("uid", "generation", "labels", "annotations", "deletionTimestamp")
     return any(before.get(name) != after.get(name) for name in fields)
 

@@ -80,7 +80,8 @@ class System:
 
     def kind_constant(self, kind: str, name: str) -> Any:
         """Look up KIND, ADMISSION or CONTROLLER. Serves as the `__getattr__` of a kind's package."""
-        folder, name = self.folders[kind], current_name(name)
+        folder = self.folders[kind]
+        name = current_name(name)
         if name == "KIND":
             return self._import(self.types.format(folder=folder)).KIND
         if name in ("ADMISSION", "CONTROLLER"):

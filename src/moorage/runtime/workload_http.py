@@ -33,7 +33,8 @@ class DirectHttp:
         return self._sessions.calls.server(url, tls)
 
     async def get(self, url: str, timeout: float) -> Response:
-        session, limit = self._sessions.get("workloads"), exact_timeout(timeout, _CONNECT_TIMEOUT)
+        session = self._sessions.get("workloads")
+        limit = exact_timeout(timeout, _CONNECT_TIMEOUT)
         with translate_errors():
             async with session.get(url, timeout=limit, allow_redirects=False) as response:
                 return await read_response(response, RESPONSE_LIMIT)

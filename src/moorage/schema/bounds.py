@@ -116,7 +116,8 @@ def _float_check(value: Any, path: Path, out: list[FieldError]) -> None:
 
 def _number_check(bounds: dict[str, Any]) -> Check:
     least, most, factor = bounds.get("minimum"), bounds.get("maximum"), bounds.get("multipleOf")
-    above, below = "exclusiveMinimum" in bounds, "exclusiveMaximum" in bounds
+    above = "exclusiveMinimum" in bounds
+    below = "exclusiveMaximum" in bounds
 
     def check(value: Any, path: Path, out: list[FieldError]) -> None:
         if type(value) not in (int, float):

@@ -34,8 +34,10 @@ def check_embedded(node: Node, value: Any, path: Path, out: list[FieldError]) ->
 
 
 def _check_resource(value: dict[str, Any], path: Path, out: list[FieldError]) -> None:
-    version, kind = value.get("apiVersion"), value.get("kind")
-    at_version, at_kind = path_text((path, "apiVersion")), path_text((path, "kind"))
+    version = value.get("apiVersion")
+    kind = value.get("kind")
+    at_version = path_text((path, "apiVersion"))
+    at_kind = path_text((path, "kind"))
     if not version:
         out.append(required(at_version))
     elif isinstance(version, str) and version.count("/") > 1:
@@ -50,7 +52,8 @@ def _check_resource(value: dict[str, Any], path: Path, out: list[FieldError]) ->
 
 
 def _check_metadata(metadata: dict[str, Any], path: Path, out: list[FieldError]) -> None:
-    labels, annotations = metadata.get("labels"), metadata.get("annotations")
+    labels = metadata.get("labels")
+    annotations = metadata.get("annotations")
     if isinstance(labels, dict):
         where = path_text((path, "labels"))
         for key, value in labels.items():

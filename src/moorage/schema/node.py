@@ -197,9 +197,12 @@ def _read_type(node: Node, schema: JsonObject) -> None:
     node.nullable = bool(schema.get("nullable"))
     node.int_or_string = bool(schema.get("x-kubernetes-int-or-string")) or node.format == "int-or-string"
     if node.int_or_string:
-        node.type, node.kinds = "integer,string", _INT_OR_STRING
+        node.type = "integer,string"
+        node.kinds = _INT_OR_STRING
     elif not node.type and _alternatives(schema) == {"string", "number"}:
-        node.type, node.kinds, node.format = "string,number", _QUANTITY, QUANTITY
+        node.type = "string,number"
+        node.kinds = _QUANTITY
+        node.format = QUANTITY
     else:
         node.kinds = _KINDS.get(node.type, _ANY)
 
@@ -233,7 +236,9 @@ def anywhere(what: str, test: Callable[[Node], bool], node: Node) -> bool:
 
 def _search(what: str, test: Callable[[Node], bool], root: Node) -> None:
     """Visit each node once, even in cycles, then propagate matches to their ancestors."""
-    nodes, above, todo = {id(root): root}, dict[int, list[Node]](), [root]
+    nodes = {id(root): root}
+    above = dict[int, list[Node]]()
+    todo = [root]
     while todo:
         node = todo.pop()
         for child in () if what in node.cache else node.children():
@@ -241,7 +246,8 @@ def _search(what: str, test: Callable[[Node], bool], root: Node) -> None:
             if id(child) not in nodes:
                 nodes[id(child)] = child
                 todo.append(child)
-    found, passing = set[int](), [node for node in nodes.values() if node.cache.get(what, False) or test(node)]
+    found = set[int]()
+    passing = [node for node in nodes.values() if node.cache.get(what, False) or test(node)]
     while passing:
         node = passing.pop()
         if id(node) not in found:

@@ -78,7 +78,9 @@ def _visit(node: Node, value: Any, path: Path, traversal: _Traversal, *, resourc
 
 
 def _visit_object(node: Node, value: dict[str, Any], path: Path, traversal: _Traversal, resource: bool) -> None:
-    properties, additional, opaque = node.properties, node.additional, node.opaque
+    properties = node.properties
+    additional = node.additional
+    opaque = node.opaque
     gone: list[str] = []
     for key, item in value.items():
         child = properties.get(key, additional)

@@ -70,9 +70,11 @@ def _check_type(node: Node, value: Any, path: Path, found: Findings) -> None:
     kind = type(value)
     if kind is float and node.type == "integer" and value.is_integer() and (not node.format or abs(value) < 2**63):
         return
-    expected, got = node.type, _NAMES[kind]
+    expected = node.type
+    got = _NAMES[kind]
     if node.format in _NAMED_FORMATS and kind not in (str, list) and not node.int_or_string:
-        expected, got = node.format, _GO_NAMES.get(kind, "")
+        expected = node.format
+        got = _GO_NAMES.get(kind, "")
     where = path_text(path)
     found.errors.append(type_invalid(where, got, f'{where} in body must be of type {expected}: "{got}"'))
     if kind is float and node.type == "integer" and not node.format:
@@ -82,7 +84,8 @@ def _check_type(node: Node, value: Any, path: Path, found: Findings) -> None:
 
 def _check_object(node: Node, value: dict[str, Any], old: Any, path: Path, found: Findings) -> None:
     before = old if type(old) is dict else {}
-    properties, additional = node.properties, node.additional
+    properties = node.properties
+    additional = node.additional
     for key, item in value.items():
         child = properties.get(key, additional)
         if child is None or (child.plain and type(item) in child.kinds):

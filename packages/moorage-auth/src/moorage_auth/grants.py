@@ -29,7 +29,8 @@ class GrantClient:
     def __init__(self, url: str, credentials: Credentials, session: Session | None = None) -> None:
         """`session` supplies only the timeout and the default CA certificates."""
         self._endpoint = credentials.endpoint(url, "delegation_url")
-        self._credentials, self._session = credentials, session or Session()
+        self._credentials = credentials
+        self._session = session or Session()
 
     def client_id(self) -> str:
         """The ID of the client that is registered for this service's SVID."""

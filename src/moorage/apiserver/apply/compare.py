@@ -84,6 +84,7 @@ def _compare_maps(node: TypeNode, old: dict[str, Any], new: dict[str, Any], path
 
 
 def _compare_lists(node: TypeNode, old: list[Any], new: list[Any], path: Path, found: Difference) -> None:
-    left, right = index_items(node, old, path), index_items(node, new, path)
+    left = index_items(node, old, path)
+    right = index_items(node, new, path)
     for element in left.keys() | right.keys():
         _compare(node.item, left.get(element, ABSENT), right.get(element, ABSENT), (*path, element), found)

@@ -9,7 +9,8 @@ from typing import Any, TypeAlias
 from moorage.apiserver.apply.fieldset import FieldSet
 from moorage.core.meta import JsonObject
 
-APPLY, UPDATE = "Apply", "Update"
+APPLY = "Apply"
+UPDATE = "Update"
 MAX_UPDATE_MANAGERS = 10
 ANCIENT = "ancient-changes"
 BEFORE_FIRST_APPLY = "before-first-apply"
@@ -50,7 +51,8 @@ def decode(entries: Iterable[Mapping[str, Any]] | None) -> Managers:
     for entry in entries or ():
         if not entry:
             continue
-        operation, version = entry.get("operation", ""), entry.get("apiVersion", "")
+        operation = entry.get("operation", "")
+        version = entry.get("apiVersion", "")
         if operation not in (APPLY, UPDATE) or entry.get("fieldsType", "FieldsV1") != "FieldsV1":
             raise ValueError(
                 f"operation {operation!r} of managedFields is neither Apply nor Update, or fieldsType is not FieldsV1"

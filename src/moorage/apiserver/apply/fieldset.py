@@ -45,7 +45,8 @@ def path_text(path: Path) -> str:
 
 
 def _element_text(element: str) -> str:
-    mark, rest = element[0], element[2:]
+    mark = element[0]
+    rest = element[2:]
     if mark == "f":
         return f".{rest}"
     if mark == "k":
@@ -166,7 +167,9 @@ class FieldSet:
 
 
 def _canonical(element: str) -> str:
-    mark, colon, rest = element[:1], element[1:2], element[2:]
+    mark = element[:1]
+    colon = element[1:2]
+    rest = element[2:]
     if colon != ":" or mark not in _ORDER:
         raise ValueError(f"unknown path element {element!r}")
     return f"{mark}:{compact(json.loads(rest))}" if mark in "kv" else element

@@ -34,7 +34,8 @@ class ApplyConflict(Exception):
     """Other managers own fields that would change (409). `causes` has a (field path, message) pair for each."""
 
     def __init__(self, causes: tuple[tuple[str, str], ...], message: str) -> None:
-        self.causes, self.message = causes, message
+        self.causes = causes
+        self.message = message
         super().__init__(message)
 
 
@@ -189,6 +190,7 @@ def _note_last_applied(result: JsonObject, applied: JsonObject, write: _Write) -
 
 
 def _title(obj: Mapping[str, Any]) -> str:
-    metadata, version = obj.get("metadata") or {}, str(obj.get("apiVersion"))
+    metadata = obj.get("metadata") or {}
+    version = str(obj.get("apiVersion"))
     full = version if "/" in version else f"/{version}"
     return f"{metadata.get('namespace', '')}/{metadata.get('name', '')}; {full}, Kind={obj.get('kind')}"

@@ -82,7 +82,8 @@ def known(managers: Managers, api_version: str, types: TypeMap) -> Managers:
 
 
 def _fitted(node: TypeNode, fields: FieldSet) -> FieldSet:
-    members, children = fields.members, {}
+    members = fields.members
+    children = {}
     for element, below in fields.children.items():
         child = node.child(element[2:]) if element[0] == "f" else node.item
         if child.shape != "any" and child.atomic:

@@ -124,9 +124,12 @@ def merge(node: TypeNode, live: Any, applied: Any, path: Path = ()) -> Any:
 
 def _merge_list(node: TypeNode, live: list[Any], applied: Any, path: Path) -> list[Any]:
     """Applied items keep their order; live items that were not applied come as early as the shared ones allow."""
-    left, right = index_items(node, live, path), index_items(node, applied, path)
+    left = index_items(node, live, path)
+    right = index_items(node, applied, path)
     shared = [element for element in right if element in left]
-    ahead, behind, order = list(left), list(right), list[str]()
+    ahead = list(left)
+    behind = list(right)
+    order = list[str]()
     while ahead or behind:
         first = ahead[0] if ahead else None
         if first is not None and first not in right:

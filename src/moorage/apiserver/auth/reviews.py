@@ -21,7 +21,8 @@ from moorage.schema.fielderror import Verbatim, go_json
 
 class Reviews:
     def __init__(self, tokens: Tokens, access: Access) -> None:
-        self._tokens, self._access = tokens, access
+        self._tokens = tokens
+        self._access = access
 
     async def create(self, api: Api, request: Request, served: ServedType) -> Response:
         """Evaluate a review, and return it with its status."""
@@ -55,7 +56,8 @@ class Reviews:
         return Response(201, encode({**response, "status": status}))
 
     def _token(self, _request: Request, _served: ServedType, spec: JsonObject) -> JsonObject:
-        token, requested = spec.get("token") or "", tuple(spec.get("audiences") or (ISSUER,))
+        token = spec.get("token") or ""
+        requested = tuple(spec.get("audiences") or (ISSUER,))
         if not token:
             raise bad_request("token is required for TokenReview in authentication")
         known = self._tokens.audiences(token)
@@ -80,7 +82,8 @@ class Reviews:
             raise invalid(_nameless(served), "", errors)
         resource = spec.get("resourceAttributes") or {}
         if served.resource.namespaced and resource.get("namespace") != request.target.namespace:
-            path, why = "spec.resourceAttributes.namespace", "must match metadata.namespace"
+            path = "spec.resourceAttributes.namespace"
+            why = "must match metadata.namespace"
             raise invalid(_nameless(served), "", [invalid_value(path, resource.get("namespace") or "", why)])
         extra = {key: tuple(values) for key, values in (spec.get("extra") or {}).items()}
         user = User(spec.get("user", ""), tuple(spec.get("groups") or ()), spec.get("uid", ""), extra)
@@ -92,7 +95,8 @@ class Reviews:
         return self._decide(request.user, spec)
 
     def _decide(self, user: User, spec: JsonObject) -> JsonObject:
-        resource, path = spec.get("resourceAttributes"), spec.get("nonResourceAttributes")
+        resource = spec.get("resourceAttributes")
+        path = spec.get("nonResourceAttributes")
         if resource:
             target = Target(
                 "",
@@ -135,7 +139,8 @@ def _nameless(served: ServedType) -> ResourceType:
 
 
 def _attribute_errors(spec: JsonObject) -> list[FieldError]:
-    resource, path = spec.get("resourceAttributes"), spec.get("nonResourceAttributes")
+    resource = spec.get("resourceAttributes")
+    path = spec.get("nonResourceAttributes")
     why = "exactly one of nonResourceAttributes or resourceAttributes must be specified"
     if resource and path:
         shown = Verbatim(go_json({"Path": path.get("path", ""), "Verb": path.get("verb", "")}))

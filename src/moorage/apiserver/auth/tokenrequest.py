@@ -20,7 +20,9 @@ _REQUEST = ResourceType("authentication.k8s.io", "v1", "TokenRequest", "tokenreq
 _POD = ResourceType("", "v1", "Pod", "pods")
 _SECRET = ResourceType("", "v1", "Secret", "secrets")
 _SCHEMA = "io.k8s.api.authentication.v1.TokenRequest"
-_SHORTEST, _USUAL, _LONGEST = 600, 3600, 1 << 32
+_SHORTEST = 600
+_USUAL = 3600
+_LONGEST = 1 << 32
 
 
 async def create_token(api: Api, request: Request, served: ServedType) -> Response:
@@ -73,7 +75,8 @@ def _owned(api: Api, request: Request, schema: JsonObject, response: JsonObject)
 
 
 def _check(seconds: int) -> None:
-    path, errors = "spec.expirationSeconds", []
+    path = "spec.expirationSeconds"
+    errors = []
     if seconds < _SHORTEST:
         errors.append(invalid_value(path, seconds, "may not specify a duration less than 10 minutes"))
     if seconds > _LONGEST:

@@ -47,7 +47,9 @@ class Tokens:
     """Signs and checks tokens with the server's key."""
 
     def __init__(self, key: ec.EllipticCurvePrivateKey, watch_cache: WatchCache, clock: Callable[[], datetime]) -> None:
-        self._key, self._watch_cache, self._clock = key, watch_cache, clock
+        self._key = key
+        self._watch_cache = watch_cache
+        self._clock = clock
 
     def issue(self, claim: Claim) -> tuple[str, int]:
         """Return a token and its expiry as Unix time."""
@@ -78,10 +80,12 @@ class Tokens:
         body = self._verified(token)
         if body is None or not set(body["aud"]) & set(audiences):
             return None
-        now, about = self._clock().timestamp(), body["kubernetes.io"]
+        now = self._clock().timestamp()
+        about = body["kubernetes.io"]
         if not body["nbf"] - 60 <= now < body["exp"]:
             return None
-        namespace, account = about["namespace"], about["serviceaccount"]
+        namespace = about["namespace"]
+        account = about["serviceaccount"]
         if not self._alive("serviceaccounts", namespace, account):
             return None
         for kind, storage in (("pod", "pods"), ("secret", "secrets")):

@@ -58,7 +58,8 @@ def check_hooks(path: str, container: Mapping[str, Any]) -> Errors:
 def _ports(path: str, ports: Any) -> Errors:
     seen: set[str] = set()
     for index, item in enumerate(ports or ()):
-        item_path, name = f"{path}[{index}]", item.get("name") or ""
+        item_path = f"{path}[{index}]"
+        name = item.get("name") or ""
         if name:
             yield from port_name(f"{item_path}.name", name)
             if name in seen:
@@ -75,7 +76,8 @@ def _ports(path: str, ports: Any) -> Errors:
 
 def _environment(path: str, container: Mapping[str, Any]) -> Errors:
     for index, item in enumerate(container.get("env") or ()):
-        item_path, name = f"{path}.env[{index}]", item.get("name") or ""
+        item_path = f"{path}.env[{index}]"
+        name = item.get("name") or ""
         if not name:
             yield required(f"{item_path}.name")
         elif not (name.isascii() and name.isprintable()) or "=" in name:
@@ -112,7 +114,8 @@ def _reference(path: str, kind: str, source: Mapping[str, Any]) -> Errors:
             else:
                 yield from one_of(f"{path}.resource", source["resource"], *_RESOURCE_FIELDS)
         case _:
-            name, key = source.get("name") or "", source.get("key") or ""
+            name = source.get("name") or ""
+            key = source.get("key") or ""
             yield from invalid_each(f"{path}.name", name, names.dns1123_subdomain(name))
             yield from (
                 invalid_each(f"{path}.key", key, names.config_key(key)) if key else require_value(f"{path}.key", key)
@@ -132,7 +135,8 @@ def _bulk_source(path: str, index: int, item: Mapping[str, Any]) -> Errors:
 def _mounts(path: str, mounts: Any, volumes: frozenset[str]) -> Errors:
     places: set[str] = set()
     for index, mount in enumerate(mounts or ()):
-        item_path, place = f"{path}[{index}]", mount.get("mountPath") or ""
+        item_path = f"{path}[{index}]"
+        place = mount.get("mountPath") or ""
         yield from require_value(f"{item_path}.name", mount.get("name"))
         yield from known(f"{item_path}.name", mount.get("name") or "", volumes)
         yield from require_value(f"{item_path}.mountPath", place)
@@ -144,7 +148,8 @@ def _mounts(path: str, mounts: Any, volumes: frozenset[str]) -> Errors:
 
 
 def _resources(path: str, resources: Mapping[str, Any]) -> Errors:
-    limits, requests = resources.get("limits") or {}, resources.get("requests") or {}
+    limits = resources.get("limits") or {}
+    requests = resources.get("requests") or {}
     for name, value in limits.items():
         yield from _resource_name(f"{path}.limits[{name}]", name)
         yield from quantity(f"{path}.limits[{name}]", value)

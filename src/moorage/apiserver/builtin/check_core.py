@@ -63,7 +63,8 @@ def _frozen(obj: JsonObject, old: JsonObject | None, *fields: str) -> Errors:
 
 def check_config_map(obj: JsonObject, old: JsonObject | None) -> Errors:
     yield from _frozen(obj, old, "data", "binaryData")
-    data, binary = obj.get("data") or {}, obj.get("binaryData") or {}
+    data = obj.get("data") or {}
+    binary = obj.get("binaryData") or {}
     for key in data:
         yield from invalid_each(f"data[{key}]", key, names.config_key(key))
         if key in binary:
@@ -115,7 +116,8 @@ def _json_error(encoded: str) -> str:
 
 def check_service(obj: JsonObject, old: JsonObject | None) -> Errors:
     spec = obj["spec"]
-    ports, kind = spec.get("ports") or [], spec.get("type")
+    ports = spec.get("ports") or []
+    kind = spec.get("type")
     if not ports and kind != "ExternalName" and spec.get("clusterIP") != "None":
         yield required("spec.ports")
     if kind == "ExternalName" and spec.get("clusterIP"):
@@ -143,7 +145,8 @@ def _external_name(name: str) -> Errors:
 def _service_ports(ports: list[JsonObject]) -> Errors:
     seen_names: set[str] = set()
     for index, item in enumerate(ports):
-        item_path, name = f"spec.ports[{index}]", item.get("name") or ""
+        item_path = f"spec.ports[{index}]"
+        name = item.get("name") or ""
         if not name and len(ports) > 1:
             yield required(f"{item_path}.name")
         elif name and (wrong := names.dns1123_label(name)):
@@ -282,7 +285,8 @@ def _endpoint_address(path: str, address: str) -> Errors:
 
 def check_lease(obj: JsonObject, _old: JsonObject | None) -> Errors:
     spec = obj.get("spec") or {}
-    duration, transitions = spec.get("leaseDurationSeconds"), spec.get("leaseTransitions")
+    duration = spec.get("leaseDurationSeconds")
+    transitions = spec.get("leaseTransitions")
     if isinstance(duration, int) and duration <= 0:
         yield invalid("spec.leaseDurationSeconds", duration, "must be greater than 0")
     if isinstance(transitions, int) and transitions < 0:

@@ -85,7 +85,8 @@ def check_pod_spec(path: str, spec: Mapping[str, Any]) -> Errors:
 
 
 def _containers(path: str, spec: Mapping[str, Any]) -> Errors:
-    volumes, taken = frozenset(item.get("name") or "" for item in spec.get("volumes") or ()), set[str]()
+    volumes = frozenset(item.get("name") or "" for item in spec.get("volumes") or ())
+    taken = set[str]()
     containers = spec.get("containers") or ()
     if not containers:
         yield required(f"{path}.containers")

@@ -60,7 +60,8 @@ def check_network_policy(obj: JsonObject, _old: JsonObject | None) -> Errors:
 
 def _policy_port(path: str, item: Mapping[str, Any]) -> Errors:
     yield from one_of(f"{path}.protocol", item.get("protocol"), "SCTP", "TCP", "UDP")
-    number, last = item.get("port"), item.get("endPort")
+    number = item.get("port")
+    last = item.get("endPort")
     if number is not None:
         yield from port_or_name(f"{path}.port", number)
     if last is not None and isinstance(number, int) and last < number:
@@ -105,7 +106,8 @@ def _inside(inner: Any, outer: Any) -> bool:
 
 def check_role(obj: JsonObject, _old: JsonObject | None) -> Errors:
     for index, rule in enumerate(obj.get("rules") or ()):
-        path, paths = f"rules[{index}]", rule.get("nonResourceURLs") or []
+        path = f"rules[{index}]"
+        paths = rule.get("nonResourceURLs") or []
         if not rule.get("verbs"):
             yield required(f"{path}.verbs", "verbs must contain at least one value")
         if paths:
@@ -122,7 +124,8 @@ def check_role(obj: JsonObject, _old: JsonObject | None) -> Errors:
 
 
 def check_binding(obj: JsonObject, old: JsonObject | None) -> Errors:
-    role, namespaced = obj["roleRef"], obj.get("kind") == "RoleBinding"
+    role = obj["roleRef"]
+    namespaced = obj.get("kind") == "RoleBinding"
     yield from one_of("roleRef.apiGroup", role.get("apiGroup"), _RBAC)
     yield from one_of("roleRef.kind", role.get("kind"), *(("Role",) if namespaced else ()), "ClusterRole")
     yield from require_value("roleRef.name", role.get("name"))
@@ -134,7 +137,8 @@ def check_binding(obj: JsonObject, old: JsonObject | None) -> Errors:
 
 
 def _subject(path: str, subject: Mapping[str, Any], *, namespaced: bool) -> Errors:
-    kind, name = subject.get("kind") or "", subject.get("name") or ""
+    kind = subject.get("kind") or ""
+    name = subject.get("name") or ""
     yield from require_value(f"{path}.name", name)
     match kind:
         case "ServiceAccount":
@@ -152,7 +156,8 @@ def _subject(path: str, subject: Mapping[str, Any], *, namespaced: bool) -> Erro
 def check_webhooks(obj: JsonObject, _old: JsonObject | None) -> Errors:
     seen: set[str] = set()
     for index, hook in enumerate(obj.get("webhooks") or ()):
-        path, name = f"webhooks[{index}]", hook.get("name") or ""
+        path = f"webhooks[{index}]"
+        name = hook.get("name") or ""
         yield from _hook_name(f"{path}.name", name)
         for number, rule in enumerate(hook.get("rules") or ()):
             yield from _hook_rule(f"{path}.rules[{number}]", rule)
@@ -191,7 +196,8 @@ def _hook_name(path: str, name: str) -> Errors:
 
 
 def _hook_rule(path: str, rule: Mapping[str, Any]) -> Errors:
-    operations, resources = rule.get("operations") or [], rule.get("resources") or []
+    operations = rule.get("operations") or []
+    resources = rule.get("resources") or []
     if not operations:
         yield required(f"{path}.operations")
     elif "*" in operations and len(operations) > 1:
@@ -215,7 +221,8 @@ def _hook_rule(path: str, rule: Mapping[str, Any]) -> Errors:
 
 
 def _client(path: str, client: Mapping[str, Any]) -> Errors:
-    url, service = client.get("url"), client.get("service")
+    url = client.get("url")
+    service = client.get("service")
     if (url is None) == (service is None):
         yield required(path, "exactly one of url or service is required")
     elif url is not None:
@@ -231,7 +238,8 @@ def _client(path: str, client: Mapping[str, Any]) -> Errors:
 
 
 def _address(path: str, url: str) -> Errors:
-    parts, form = urlsplit(url), "; desired format: https://host[/path]"
+    parts = urlsplit(url)
+    form = "; desired format: https://host[/path]"
     if parts.scheme != "https":
         yield invalid(path, parts.scheme, f"'https' is the only allowed URL scheme{form}")
     if not parts.netloc:

@@ -84,7 +84,8 @@ def _counts(obj: JsonObject, old: JsonObject, *fields: str) -> Errors:
 
 
 def _strategy(strategy: Mapping[str, Any]) -> Errors:
-    rolling, path = strategy.get("rollingUpdate"), "spec.strategy.rollingUpdate"
+    rolling = strategy.get("rollingUpdate")
+    path = "spec.strategy.rollingUpdate"
     match strategy.get("type"):
         case "Recreate":
             if rolling is not None:
@@ -125,7 +126,8 @@ def check_job(obj: JsonObject, old: JsonObject | None) -> Errors:
 
 
 def _generated_selector(obj: JsonObject, *, created: bool) -> Errors:
-    spec, declared = obj["spec"], obj["spec"].get("selector")
+    spec = obj["spec"]
+    declared = obj["spec"].get("selector")
     if declared is None:
         yield required("spec.selector")
     else:
@@ -165,7 +167,8 @@ def _job_update(spec: Mapping[str, Any], old: Mapping[str, Any]) -> Errors:
 
 def check_cron_job(obj: JsonObject, old: JsonObject | None) -> Errors:
     """Validate a CronJob. Its name must leave space for its Jobs' suffix."""
-    spec, name = obj["spec"], obj["metadata"].get("name") or ""
+    spec = obj["spec"]
+    name = obj["metadata"].get("name") or ""
     if old is None and len(name) > 52:
         yield invalid("metadata.name", name, "must be no more than 52 characters")
     yield from _schedule(spec.get("schedule") or "")

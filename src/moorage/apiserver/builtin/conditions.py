@@ -20,7 +20,8 @@ def check_conditions(path: str, conditions: Sequence[Mapping[str, Any]]) -> Erro
         yield forbidden(path, f"must have at most {_MOST} items")
     seen: set[str] = set()
     for index, condition in enumerate(conditions):
-        item_path, name = f"{path}[{index}]", condition.get("name") or ""
+        item_path = f"{path}[{index}]"
+        name = condition.get("name") or ""
         expression = (condition.get("expression") or "").strip()
         if not expression:
             yield required(f"{item_path}.expression")

@@ -147,7 +147,8 @@ def qos_class(spec: JsonObject) -> str:
     if not any(name in item for item in amounts for name in ("cpu", "memory")):
         return "BestEffort"
     for item in requested:
-        limits, requests = item.get("limits") or {}, item.get("requests") or {}
+        limits = item.get("limits") or {}
+        requests = item.get("requests") or {}
         if not all(name in limits and requests.get(name, limits[name]) == limits[name] for name in ("cpu", "memory")):
             return "Burstable"
     return "Guaranteed"

@@ -35,16 +35,19 @@ def canonical(value: Any) -> Any:
 def _binary(number: int) -> str:
     power = 0
     while number % 1024 == 0 and power < len(_BINARY) - 1:
-        number, power = number // 1024, power + 1
+        number = number // 1024
+        power = power + 1
     return f"{number}{_BINARY[power]}"
 
 
 def _decimal(number: Decimal, *, exponent: bool) -> str:
     if not number:
         return "0"
-    scaled, power = int(number.scaleb(9).to_integral_value(rounding="ROUND_UP")), -9
+    scaled = int(number.scaleb(9).to_integral_value(rounding="ROUND_UP"))
+    power = -9
     while scaled % 1000 == 0:
-        scaled, power = scaled // 1000, power + 3
+        scaled = scaled // 1000
+        power = power + 3
     if exponent:
         return f"{scaled}e{power}" if power else str(scaled)
     return f"{scaled}{_DECIMAL.get(power, '')}"

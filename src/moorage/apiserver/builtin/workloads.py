@@ -70,10 +70,12 @@ def default_cron_job(obj: JsonObject) -> None:
 
 def label_job(obj: JsonObject) -> None:
     """A new Job without `manualSelector` selects its pods by its own uid; needs `metadata.uid` to be set."""
-    spec, meta = obj["spec"], obj["metadata"]
+    spec = obj["spec"]
+    meta = obj["metadata"]
     if spec.get("manualSelector"):
         return
-    uid, name = meta.get("uid", ""), meta.get("name", "")
+    uid = meta.get("uid", "")
+    name = meta.get("name", "")
     template = spec["template"].setdefault("metadata", {})
     labels = dict(zip(_JOB_LABELS, (uid, name, uid, name), strict=True))
     template["labels"] = {**(template.get("labels") or {}), **labels}

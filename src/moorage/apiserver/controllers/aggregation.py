@@ -18,7 +18,8 @@ log = structlog.get_logger(__name__)
 
 class Aggregation:
     def __init__(self, api: Api, access: Access) -> None:
-        self._api, self._access = api, access
+        self._api = api
+        self._access = access
         self._changed = asyncio.Event()
         api.watch_cache.listeners.append(self._on_change)
 

@@ -30,7 +30,8 @@ log = structlog.get_logger(__name__)
 
 class Namespaces:
     def __init__(self, api: Api, ca: str) -> None:
-        self._api, self._ca = api, ca
+        self._api = api
+        self._ca = ca
         self._queue: asyncio.Queue[str] = asyncio.Queue()
         self._namespaces = api.registry.builtin(NAMESPACES.group_resource)
         api.watch_cache.listeners.append(self._on_change)

@@ -10,7 +10,8 @@ from moorage.apiserver.api import Api
 from moorage.apiserver.errors import StatusError
 from moorage.apiserver.storage.watch_cache import Stale
 
-_EVENT_SECONDS, _EVERY = 3600.0, 60.0
+_EVENT_SECONDS = 3600.0
+_EVERY = 60.0
 log = structlog.get_logger(__name__)
 
 

@@ -59,7 +59,8 @@ def _errors(target: JsonObject) -> list[FieldError]:
 
 
 def _refused(pod: JsonObject) -> str:
-    name, node = pod["metadata"]["name"], pod["spec"].get("nodeName")
+    name = pod["metadata"]["name"]
+    node = pod["spec"].get("nodeName")
     if pod["metadata"].get("deletionTimestamp"):
         return f"pod {name} is being deleted, cannot be assigned to a host"
     return f'pod {name} is already assigned to node "{node}"' if node else ""

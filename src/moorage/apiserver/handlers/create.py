@@ -29,7 +29,8 @@ async def create(api: Api, request: Request, served: ServedType) -> Response:
 
 def _read(api: Api, request: Request, served: ServedType) -> tuple[JsonObject, Shape | None]:
     """Decode the body. Also return its shape if it needs no pruning or defaulting."""
-    media, kind = request.headers.get("content-type", ""), served.resource.kind
+    media = request.headers.get("content-type", "")
+    kind = served.resource.kind
     obj, repeated = decode(request.body, media, kind, binary=not served.custom)
     shape = None if repeated else api.created.whole(api.registry, served, request, obj)
     if shape is None:

@@ -17,7 +17,8 @@ from moorage.apiserver.views import ordered
 from moorage.apiserver.write import finished
 from moorage.core.meta import JsonObject, ResourceType
 
-FOREGROUND, ORPHAN = "foregroundDeletion", "orphan"
+FOREGROUND = "foregroundDeletion"
+ORPHAN = "orphan"
 _POLICY_FINALIZERS = {"Foreground": FOREGROUND, "Orphan": ORPHAN}
 _RETURNS_OBJECT = {"pods", "persistentvolumeclaims", "serviceaccounts", "services"}
 _ATTEMPTS = 10
@@ -77,17 +78,20 @@ async def delete_object(
 async def collect(api: Api, served: ServedType, path: str, options: DeleteOptions = _IN_BACKGROUND) -> None:
     """Delete an object on the server's own behalf."""
     rt = served.resource
-    target, headers = Target("", "delete", rt.group, rt.version, "", rt.plural), {"user-agent": "moorage-apiserver"}
+    target = Target("", "delete", rt.group, rt.version, "", rt.plural)
+    headers = {"user-agent": "moorage-apiserver"}
     await delete_object(api, Request("", target, {}, headers, user=_SERVER), served, path, options)
 
 
 def _check_preconditions(served: ServedType, old: JsonObject, options: DeleteOptions) -> None:
-    meta, rt = old["metadata"], served.resource
+    meta = old["metadata"]
+    rt = served.resource
     why = ""
     if options.uid is not None and options.uid != meta["uid"]:
         why = f"the UID in the precondition ({options.uid}) does not match the UID in record ({meta['uid']})"
     elif options.version is not None and options.version != meta["resourceVersion"]:
-        requested, have = options.version, meta["resourceVersion"]
+        requested = options.version
+        have = meta["resourceVersion"]
         why = (
             f"the ResourceVersion in the precondition ({requested}) does not match the"
             f" ResourceVersion in record ({have})"

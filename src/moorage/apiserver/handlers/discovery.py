@@ -164,8 +164,10 @@ def _aggregated_resource(registry: Registry, served: ServedType) -> JsonObject:
 
 
 def _aggregated_sub(registry: Registry, served: ServedType, name: str) -> JsonObject:
-    row, rt = _sub_row(registry, served, name), served.resource
-    group, version = row.get("group", rt.group), row.get("version", rt.version)
+    row = _sub_row(registry, served, name)
+    rt = served.resource
+    group = row.get("group", rt.group)
+    version = row.get("version", rt.version)
     kind = {"group": group, "version": version if group else "", "kind": row["kind"]}
     return {"subresource": name, "responseKind": kind, "verbs": row["verbs"]}
 

@@ -23,7 +23,8 @@ from moorage.schema import invalid as invalid_value
 
 _OPTIONS = ResourceType("", "v1", "PodLogOptions", "podlogoptions")
 _LINE = re.compile(rb"(\d{4}-\d\d-\d\dT\S+) (?:stdout|stderr) [FP] ")
-_CHUNK, _POLL = 256 * 1024, 0.2
+_CHUNK = 256 * 1024
+_POLL = 0.2
 _PLAIN = "text/plain"
 
 
@@ -62,7 +63,8 @@ async def read_log(api: Api, request: Request, served: ServedType) -> Response:
 
 
 def _options(api: Api, request: Request, pod: JsonObject) -> LogOptions:
-    query, errors = request.query, list[FieldError]()
+    query = request.query
+    errors = list[FieldError]()
     tail = _number(query.get("tailLines"), "tailLines", 0, errors)
     limit = _number(query.get("limitBytes"), "limitBytes", 1, errors)
     seconds = _number(query.get("sinceSeconds"), "sinceSeconds", 1, errors)
@@ -178,7 +180,8 @@ async def _follow(api: Api, key: str, options: LogOptions, place: _Place) -> Asy
         if data:
             *lines, rest = (rest + data).splitlines(keepends=True)
             if rest.endswith(b"\n"):
-                lines, rest = [*lines, rest], b""
+                lines = [*lines, rest]
+                rest = b""
             if lines:
                 yield b"".join(_shown(line, options) for line in lines)
             continue

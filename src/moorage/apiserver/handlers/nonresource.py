@@ -16,7 +16,9 @@ from moorage.apiserver.request import Request, Response
 from moorage.apiserver.resource_info import ServedType
 from moorage.apiserver.storage.watch_cache import WatchCache, encode
 
-MAJOR, MINOR, PATCH = "1", "36", "3"
+MAJOR = "1"
+MINOR = "36"
+PATCH = "3"
 DISK = "/readyz/disk"
 """Reports whether the data directory has free space, for `moorage status`."""
 _GO_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
@@ -43,7 +45,10 @@ class Pages:
     def __init__(
         self, watch_cache: WatchCache, registry: Registry, ready: Callable[[], str], disk_full: Callable[[], bool]
     ) -> None:
-        self._watch_cache, self._registry, self._ready, self._disk_full = watch_cache, registry, ready, disk_full
+        self._watch_cache = watch_cache
+        self._registry = registry
+        self._ready = ready
+        self._disk_full = disk_full
         self._requests: Counter[tuple[str, str, int]] = Counter()
         self._seconds: Counter[tuple[str, int]] = Counter()
         self._spent: Counter[str] = Counter()

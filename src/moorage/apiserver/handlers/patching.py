@@ -212,7 +212,8 @@ def _named(rt: ResourceType, result: JsonObject, key: Key, *, created: bool) -> 
 def _check_applied(served: ServedType, applied: JsonObject, key: Key) -> None:
     """Raise 400 if the configuration's kind or name differs from the path."""
     rt = served.resource
-    version, kind = applied.get("apiVersion") or "", applied.get("kind") or ""
+    version = applied.get("apiVersion") or ""
+    kind = applied.get("kind") or ""
     if (version, kind) != (rt.api_version, rt.kind):
         group, _, number = str(version).rpartition("/")
         raise bad_request(f"invalid object type: {group}/{number}, Kind={kind}")

@@ -121,7 +121,8 @@ async def _write(api: Api, request: Request, served: ServedType, change: Any) ->
 
 
 def _not_a_scale(served: ServedType, scale: JsonObject) -> str:
-    kind, version = scale["kind"], str(scale.get("apiVersion") or "").rpartition("/")[2]
+    kind = scale["kind"]
+    version = str(scale.get("apiVersion") or "").rpartition("/")[2]
     if served.custom:
         return f"expected input object type to be Scale, but {kind}"
     head = f'{kind} in version "{version}" cannot be handled as a Scale: '

@@ -27,7 +27,8 @@ async def update(api: Api, request: Request, served: ServedType) -> Response:
     negotiate(request.headers, request.query)
     check_write_options(request)
     obj = await api.offload.run(len(request.body), lambda: _read(api, request, served))
-    key, sub = key_of_target(served, request.target), request.target.subresource
+    key = key_of_target(served, request.target)
+    sub = request.target.subresource
     metadata.require_name(obj["metadata"], key)
     metadata.check_name(obj, key)
     if unconditional_refused(served) and not obj["metadata"].get("resourceVersion"):
@@ -43,7 +44,8 @@ async def update(api: Api, request: Request, served: ServedType) -> Response:
 
 
 def _read(api: Api, request: Request, served: ServedType) -> JsonObject:
-    media, kind = request.headers.get("content-type", ""), served.resource.kind
+    media = request.headers.get("content-type", "")
+    kind = served.resource.kind
     body = decode(request.body, media, kind, binary=not served.custom)
     return strategy.decode_object(api.registry, served, request, body)
 

@@ -26,7 +26,8 @@ from moorage.schema import FieldError, forbidden, not_supported
 
 _LIST_OPTIONS = ResourceType("meta.k8s.io", "v1", "ListOptions", "listoptions")
 _WRITE = 64 * 1024
-_BOOKMARK_EVERY, _SHORT = 60.0, 2.0
+_BOOKMARK_EVERY = 60.0
+_SHORT = 2.0
 """Seconds between bookmarks, and the watch duration below which no final bookmark is sent."""
 _END_OF_INITIAL = "k8s.io/initial-events-end"
 
@@ -62,7 +63,8 @@ async def watch(api: Api, request: Request, served: ServedType) -> Response:
 
 def _options(api: Api, request: Request) -> WatchOptions:
     query = request.query
-    version, match = query.get("resourceVersion", ""), query.get("resourceVersionMatch", "")
+    version = query.get("resourceVersion", "")
+    match = query.get("resourceVersionMatch", "")
     requested = request.flag("sendInitialEvents") if "sendInitialEvents" in query else None
     bookmarks = request.flag("allowWatchBookmarks")
     errors = _errors(match, requested)
@@ -99,7 +101,11 @@ class _Stream:
     """One client's stream."""
 
     def __init__(self, api: Api, request: Request, served: ServedType, chosen: Selection, form: Form) -> None:
-        self._api, self._request, self._served, self._chosen, self._form = api, request, served, chosen, form
+        self._api = api
+        self._request = request
+        self._served = served
+        self._chosen = chosen
+        self._form = form
         self._columns_sent = False
         self._sent = 0
 
@@ -164,7 +170,8 @@ class _Stream:
             size += len(piece)
             if size >= _WRITE:
                 yield b"".join(pieces)
-                pieces, size = [], 0
+                pieces = []
+                size = 0
         if pieces:
             yield b"".join(pieces)
 

@@ -10,7 +10,8 @@ from moorage.core.meta import JsonObject
 
 PREFIX = "#/components/schemas/"
 _META = "io.k8s.apimachinery.pkg.apis.meta.v1."
-OBJECT_META, LIST_META = f"{_META}ObjectMeta", f"{_META}ListMeta"
+OBJECT_META = f"{_META}ObjectMeta"
+LIST_META = f"{_META}ListMeta"
 _TEXTS = {
     "apiVersion": "The versioned schema of this representation of an object, `group/version`.",
     "kind": "The kind of resource that this object represents, in CamelCase. It cannot be updated.",

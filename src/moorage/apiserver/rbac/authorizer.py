@@ -33,7 +33,8 @@ class _Grant:
     subject: JsonObject
 
     def reason(self) -> str:
-        meta, role = self.binding["metadata"], self.binding["roleRef"]
+        meta = self.binding["metadata"]
+        role = self.binding["roleRef"]
         inside = meta.get("namespace")
         where = f'RoleBinding "{meta["name"]}/{inside}"' if inside else f'ClusterRoleBinding "{meta["name"]}"'
         whom = self.subject["name"]
@@ -48,7 +49,8 @@ def aggregate(role: JsonObject, cluster_roles: Iterable[JsonObject]) -> list[Jso
 
 
 def _gathered(role: JsonObject, others: list[JsonObject], seen: frozenset[str]) -> list[JsonObject]:
-    rule, name = role.get("aggregationRule"), role["metadata"]["name"]
+    rule = role.get("aggregationRule")
+    name = role["metadata"]["name"]
     if rule is None:
         return list(role.get("rules") or ())
     result: list[JsonObject] = []
@@ -80,9 +82,11 @@ class Authorizer:
 
     def _note(self, binding: JsonObject, subject: JsonObject) -> None:
         inside = binding["metadata"].get("namespace", "")
-        kind, name = subject["kind"], subject["name"]
+        kind = subject["kind"]
+        name = subject["name"]
         if kind == "ServiceAccount":
-            kind, name = "User", f"{_ACCOUNT}{subject.get('namespace') or inside}:{name}"
+            kind = "User"
+            name = f"{_ACCOUNT}{subject.get('namespace') or inside}:{name}"
         self._grants.setdefault((inside, kind, name), []).append(_Grant(binding, subject))
 
     def allowed(self, wanted: Attributes) -> bool:
@@ -168,7 +172,8 @@ class Authorizer:
         return self._roles.get((inside, role["name"]))
 
     def _rules_of(self, binding: JsonObject) -> list[JsonObject]:
-        role, inside = binding["roleRef"], binding["metadata"].get("namespace", "")
+        role = binding["roleRef"]
+        inside = binding["metadata"].get("namespace", "")
         key = (role["kind"], inside if role["kind"] == "Role" else "", role["name"])
         if key not in self._rules:
             found = self._find(role, inside)

@@ -5,7 +5,9 @@ from __future__ import annotations
 from moorage.core.meta import JsonObject
 
 RBAC = "rbac.authorization.k8s.io"
-AUTHENTICATED, UNAUTHENTICATED, MASTERS = "system:authenticated", "system:unauthenticated", "system:masters"
+AUTHENTICATED = "system:authenticated"
+UNAUTHENTICATED = "system:unauthenticated"
+MASTERS = "system:masters"
 
 _READ = "get list watch"
 _WRITE = "create delete deletecollection patch update"

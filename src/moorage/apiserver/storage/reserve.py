@@ -10,7 +10,8 @@ SIZE = 4 * 1024 * 1024
 
 class Reserve:
     def __init__(self, path: Path, size: int = SIZE) -> None:
-        self._path, self._size = path, size
+        self._path = path
+        self._size = size
 
     @property
     def kept(self) -> bool:

@@ -93,7 +93,8 @@ class Store:
     """
 
     def __init__(self, path: Path, committed: Committed) -> None:
-        self._path, self._committed = path, committed
+        self._path = path
+        self._committed = committed
         self._queue: queue.SimpleQueue[list[Record] | Callable[[sqlite3.Connection], None] | None] = queue.SimpleQueue()
         self._gathered: list[Record] = []
         self._seen = self._expected = self._in_flight = 0
@@ -238,7 +239,8 @@ class Store:
             self._flush()
 
     def _flush(self) -> None:
-        batch, self._gathered = self._gathered, []
+        batch = self._gathered
+        self._gathered = []
         if batch:
             self._in_flight += len(batch)
             self._queue.put(batch)

@@ -41,7 +41,9 @@ class Entry:
     __slots__ = ("_labels", "key", "raw", "read", "rev")
 
     def __init__(self, key: str, rev: int, raw: bytes) -> None:
-        self.key, self.rev, self.raw = key, rev, raw
+        self.key = key
+        self.rev = rev
+        self.raw = raw
         self.read: tuple[object, bytes] | None = None  # cached conversion: (served type, bytes)
         self._labels: dict[str, str] | None = None
 
@@ -68,7 +70,10 @@ class Change:
     __slots__ = ("before", "entry", "storage", "type")
 
     def __init__(self, type_: EventType, storage: str, entry: Entry, before: Entry | None) -> None:
-        self.type, self.storage, self.entry, self.before = type_, storage, entry, before
+        self.type = type_
+        self.storage = storage
+        self.entry = entry
+        self.before = before
 
     @property
     def rev(self) -> int:

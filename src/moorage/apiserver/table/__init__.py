@@ -104,7 +104,8 @@ def _cell(column: JsonObject, obj: JsonObject, now: datetime) -> Any:
         return None
     if not found or found[0] is None:
         return None
-    value, kind = found[0], column["type"]
+    value = found[0]
+    kind = column["type"]
     if kind == "date":
         return cells.since(value, now, "<invalid>") if isinstance(value, str) else None
     if kind == "string":

@@ -12,7 +12,8 @@ from moorage.core.meta import JsonObject
 from moorage.core.selectors import text_of
 
 Cells: TypeAlias = list[Any]
-_NONE, _UNKNOWN = "<none>", "<unknown>"
+_NONE = "<none>"
+_UNKNOWN = "<unknown>"
 _MODES = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "RWX", "ReadWriteOncePod": "RWOP"}
 
 
@@ -56,7 +57,9 @@ def _name(obj: JsonObject) -> str:
 
 
 def pod(obj: JsonObject, now: datetime) -> Cells:
-    found, spec, status = summarize(obj), obj.get("spec") or {}, obj.get("status") or {}
+    found = summarize(obj)
+    spec = obj.get("spec") or {}
+    status = obj.get("status") or {}
     restarts = str(found.restarts)
     if found.restarts and found.last_restart:
         restarts += f" ({since(found.last_restart, now)} ago)"
@@ -67,7 +70,8 @@ def pod(obj: JsonObject, now: datetime) -> Cells:
 
 
 def deployment(obj: JsonObject, now: datetime) -> Cells:
-    spec, status = obj["spec"], obj.get("status") or {}
+    spec = obj["spec"]
+    status = obj.get("status") or {}
     ready = f"{status.get('readyReplicas', 0)}/{spec.get('replicas', 0)}"
     counts = [status.get("updatedReplicas", 0), status.get("availableReplicas", 0)]
     return [
@@ -81,7 +85,8 @@ def deployment(obj: JsonObject, now: datetime) -> Cells:
 
 
 def replica_set(obj: JsonObject, now: datetime) -> Cells:
-    spec, status = obj["spec"], obj.get("status") or {}
+    spec = obj["spec"]
+    status = obj.get("status") or {}
     counts = [spec.get("replicas", 0), status.get("replicas", 0), status.get("readyReplicas", 0)]
     return [_name(obj), *counts, age(obj, now), *_containers(spec["template"]), selector_text(spec.get("selector"))]
 
@@ -102,22 +107,27 @@ def _job_status(obj: JsonObject) -> str:
 
 
 def job(obj: JsonObject, now: datetime) -> Cells:
-    spec, status = obj["spec"], obj.get("status") or {}
-    done, parallel = status.get("succeeded", 0), spec.get("parallelism") or 0
+    spec = obj["spec"]
+    status = obj.get("status") or {}
+    done = status.get("succeeded", 0)
+    parallel = spec.get("parallelism") or 0
     if spec.get("completions") is not None:
         progress = f"{done}/{spec['completions']}"
     else:
         progress = f"{done}/1 of {parallel}" if parallel > 1 else f"{done}/1"
-    start, end = parse_time(status.get("startTime", "")), parse_time(status.get("completionTime", ""))
+    start = parse_time(status.get("startTime", ""))
+    end = parse_time(status.get("completionTime", ""))
     duration = format_age(((end or now) - start).total_seconds()) if start else ""
     head = [_name(obj), _job_status(obj), progress, duration, age(obj, now)]
     return [*head, *_containers(spec["template"]), selector_text(spec.get("selector"))]
 
 
 def cron_job(obj: JsonObject, now: datetime) -> Cells:
-    spec, status = obj["spec"], obj.get("status") or {}
+    spec = obj["spec"]
+    status = obj.get("status") or {}
     job_spec = spec["jobTemplate"]["spec"]
-    zone, suspended = spec.get("timeZone") or _NONE, "True" if spec.get("suspend") else "False"
+    zone = spec.get("timeZone") or _NONE
+    suspended = "True" if spec.get("suspend") else "False"
     last = since(status.get("lastScheduleTime"), now, _NONE)
     head = [_name(obj), spec.get("schedule", ""), zone, suspended, len(status.get("active") or ()), last, age(obj, now)]
     return [*head, *_containers(job_spec["template"]), selector_text(job_spec.get("selector"))]
@@ -129,7 +139,8 @@ def _service_port(item: JsonObject) -> str:
 
 
 def _external(obj: JsonObject) -> str:
-    spec, outer = obj["spec"], obj["spec"].get("externalIPs") or []
+    spec = obj["spec"]
+    outer = obj["spec"].get("externalIPs") or []
     match spec.get("type"):
         case "ExternalName":
             return str(spec.get("externalName") or _NONE)
@@ -162,7 +173,8 @@ def namespace(obj: JsonObject, now: datetime) -> Cells:
 
 
 def claim(obj: JsonObject, now: datetime) -> Cells:
-    spec, status = obj["spec"], obj.get("status") or {}
+    spec = obj["spec"]
+    status = obj.get("status") or {}
     phase = "Terminating" if obj["metadata"].get("deletionTimestamp") else status.get("phase", "")
     volume = spec.get("volumeName") or ""
     capacity = str((status.get("capacity") or {}).get("storage", "0")) if volume else ""
@@ -195,12 +207,11 @@ def event(obj: JsonObject, now: datetime) -> Cells:
     about = obj.get("involvedObject") or obj.get("regarding") or {}
     source = obj.get("source") or obj.get("deprecatedSource") or {}
     first = obj.get("firstTimestamp") or obj.get("deprecatedFirstTimestamp") or obj.get("eventTime")
-    last, count = (
-        obj.get("lastTimestamp") or obj.get("deprecatedLastTimestamp"),
-        obj.get("count") or obj.get("deprecatedCount"),
-    )
+    last = obj.get("lastTimestamp") or obj.get("deprecatedLastTimestamp")
+    count = obj.get("count") or obj.get("deprecatedCount")
     if series := obj.get("series"):
-        last, count = last or series.get("lastObservedTime"), series.get("count", count)
+        last = last or series.get("lastObservedTime")
+        count = series.get("count", count)
     what = (
         f"{about.get('kind', '').lower()}/{about.get('name', '')}"
         if about.get("name")
@@ -239,7 +250,8 @@ def plain(obj: JsonObject, now: datetime) -> Cells:
 
 
 def binding(obj: JsonObject, now: datetime) -> Cells:
-    role, subjects = obj.get("roleRef") or {}, obj.get("subjects") or ()
+    role = obj.get("roleRef") or {}
+    subjects = obj.get("subjects") or ()
     users = ", ".join(item["name"] for item in subjects if item["kind"] == "User")
     groups = ", ".join(item["name"] for item in subjects if item["kind"] == "Group")
     accounts = ", ".join(

@@ -33,7 +33,8 @@ def steps(expression: str) -> tuple[Step, ...]:
     """The compiled expression; braces around it are allowed."""
     text = expression.strip().removeprefix("{").removesuffix("}")
     text = text if text.startswith((".", "[")) else f".{text}"
-    result, position = [], 0
+    result = []
+    position = 0
     for match in _TOKEN.finditer(text):
         if match.start() != position:
             break
@@ -93,7 +94,8 @@ def _compare(found: Any, op: str, expected: Any) -> bool:
     if op in ("==", "!="):
         return (found == expected) is (op == "==")
     try:
-        below, equal = found < expected, found == expected
+        below = found < expected
+        equal = found == expected
     except TypeError:
         return False
     return bool({"<": below, "<=": below or equal, ">": not below and not equal, ">=": not below}[op])

@@ -24,7 +24,8 @@ class PodSummary:
 
 
 def summarize(pod: JsonObject) -> PodSummary:
-    spec, status = pod.get("spec") or {}, pod.get("status") or {}
+    spec = pod.get("spec") or {}
+    status = pod.get("status") or {}
     sidecars = {item.get("name") for item in spec.get("initContainers") or () if item.get("restartPolicy") == "Always"}
     found = PodSummary(total=len(spec.get("containers") or ()) + len(sidecars))
     found.reason = status.get("reason") or status.get("phase") or ""
@@ -51,7 +52,8 @@ def _initializing(found: PodSummary, spec: JsonObject, status: JsonObject, sidec
     for index, item in enumerate(status.get("initContainerStatuses") or ()):
         found._count(item)
         state = item.get("state") or {}
-        ended, waiting = state.get("terminated"), state.get("waiting") or {}
+        ended = state.get("terminated")
+        waiting = state.get("waiting") or {}
         if ended is not None and not ended.get("exitCode"):
             continue
         if item.get("name") in sidecars and item.get("started"):
@@ -69,7 +71,8 @@ def _initializing(found: PodSummary, spec: JsonObject, status: JsonObject, sidec
 
 def _running(found: PodSummary, status: JsonObject, sidecars: set[Any]) -> None:
     counted = [item for item in status.get("initContainerStatuses") or () if item.get("name") in sidecars]
-    found.restarts, found.last_restart = 0, ""
+    found.restarts = 0
+    found.last_restart = ""
     for item in counted:
         found._count(item)
     running = False

@@ -76,7 +76,8 @@ def _edit_warnings(spec: CinderBackendSpec, old: JsonObject | None) -> Iterator[
 
 def _check_extra_options(spec: CinderBackendSpec, old: JsonObject | None) -> Iterator[Finding]:
     def check_value(path: str, key: str, value: str) -> Iterator[Finding]:
-        section, stored = catalog.driver_section(spec.type), is_stored(old, value, "extraOptions", key)
+        section = catalog.driver_section(spec.type)
+        stored = is_stored(old, value, "extraOptions", key)
         yield from check_option(catalog.BACKEND_TYPES, path, section, key, value, stored=stored)
         yield from _option_warnings(path, key, value)
 
@@ -96,7 +97,8 @@ def _option_warnings(path: str, key: str, value: str) -> Iterator[str]:
 def _cache_warnings(spec: CinderBackendSpec, cinder: JsonObject | None) -> Iterator[str]:
     if spec.image_volume_cache is None or not spec.image_volume_cache.enabled:
         return
-    path, name = "spec.imageVolumeCache.enabled", spec.cinder_ref.name
+    path = "spec.imageVolumeCache.enabled"
+    name = spec.cinder_ref.name
     if cinder is None:
         yield f"{path}: the cache stays inactive unless Cinder {name}, which was not found, sets spec.internalTenant"
     elif not value_at(cinder, "spec", "internalTenant"):

@@ -30,7 +30,8 @@ def decide(state: BackendState) -> Plan | Outcome | Finalized:
         return Failed(state.refusal.reason, state.refusal.message)
     if state.deleting:
         return detach(state)
-    cinder, files = state.cinder, state.files
+    cinder = state.cinder
+    files = state.files
     if cinder is None:
         return Waiting(state.credentials.reason, state.credentials.message, after=POLL)
     if files is None and not edit_lacks_key(state):

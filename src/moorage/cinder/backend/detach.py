@@ -73,7 +73,8 @@ def _remove_service(state: BackendState, cinder: Cinder) -> Plan | Waiting | Non
             message = f'Cinder "{cinder.metadata.name}" is not deployed, so its registry cannot be reached; fix it, '
             return Waiting("Detaching", message + _ESCAPE, after=_POLL)
         return Plan("ServiceRemove", (Create(JOB, removal_job(cinder, state.backend, state.baseline)),))
-    name, progress = job["metadata"]["name"], job_state(job)
+    name = job["metadata"]["name"]
+    progress = job_state(job)
     labels = job["metadata"].get("labels") or {}
     if not state.owns(job):
         return Waiting("ServiceRemoveJobFailed", f'Job "{name}" exists and is not ours; delete it', after=_POLL)

@@ -48,7 +48,8 @@ def pool_edits(path: str, old: CephPool, new: CephPool, what: str) -> Iterator[E
     if old.pool != new.pool:
         yield Edit(f"{path}.pool", old.pool, new.pool, effect)
     if not _hosts(old.monitors) & _hosts(new.monitors):
-        before, after = ", ".join(old.monitors), ", ".join(new.monitors)
+        before = ", ".join(old.monitors)
+        after = ", ".join(new.monitors)
         yield Edit(f"{path}.monitors", before, after, f"unless this is the same Ceph cluster, {effect}")
 
 

@@ -61,7 +61,8 @@ def volume_deployment(
     volumes = [*_file_volumes(backend, secret), *_ceph_volumes(cinder, backend, secret)]
     template = pods.service_template(instance, baseline, settings, names.VOLUME, container, volumes)
     pods.mount_sudo(template)
-    host, keyring = names.host(instance.name, backend.metadata.name), [item for item in volumes if item.name == "ceph"]
+    host = names.host(instance.name, backend.metadata.name)
+    keyring = [item for item in volumes if item.name == "ceph"]
     monitor = monitor_container(instance, baseline, host, _storage(backend), stale, keyring)
     if (resources := cinder.spec.volume.sidecar_resources) is not None:
         monitor["resources"] = resources.to_wire()
@@ -133,7 +134,8 @@ def _migration_secret(cinder: Cinder) -> str:
 
 def removal_job(cinder: Cinder, backend: CinderBackend, baseline: Baseline) -> JsonObject:
     """Build the Job that removes the service's row. It carries the backend's UID, because names are reused."""
-    name, marks = backend.metadata.name, labels(cinder, backend, names.SERVICE_REMOVE)
+    name = backend.metadata.name
+    marks = labels(cinder, backend, names.SERVICE_REMOVE)
     host = names.host(cinder.metadata.name, name)
     template = pods.manage_template(cinder, baseline, ())
     command = pods.script("remove_service.py", host, pods.CONFIG_FILE, "/dev/termination-log")

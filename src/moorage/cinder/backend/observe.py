@@ -61,7 +61,9 @@ async def observe(
 
 
 async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> BackendState:
-    backend, namespace, name = state.backend, cinder.metadata.namespace, cinder.metadata.name
+    backend = state.backend
+    namespace = cinder.metadata.namespace
+    name = cinder.metadata.name
     children = f"{cinder.metadata.uid}/{names.bounded(state.name)}"
     state = replace(
         state,
@@ -76,8 +78,10 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
         pods = PodReport() if state.owns(state.deployment) else await _remaining_pods(ctx, state, cinder)
         return replace(state, baseline=baseline, pods=pods)
     credentials, key = await resolve_key(ctx, backend)
-    deployment, mounted = state.active_deployment, state.mounted_files
-    host, selector = names.host(name, state.name), labels(cinder, backend, names.VOLUME)
+    deployment = state.active_deployment
+    mounted = state.mounted_files
+    host = names.host(name, state.name)
+    selector = labels(cinder, backend, names.VOLUME)
     state = replace(
         state,
         baseline=baseline,
@@ -92,7 +96,9 @@ async def _with_parent(health: HealthCache, ctx: ReconcileContext, state: Backen
 
 async def _key_change(ctx: ReconcileContext, state: BackendState, cinder: Cinder) -> KeyChange | None:
     """Return the change of key that needs a test, if any."""
-    files, deployment, mounted = state.files, state.active_deployment, state.mounted_secret
+    files = state.files
+    deployment = state.active_deployment
+    mounted = state.mounted_secret
     running = (state.mounted_files or {}).get("keyring")
     if not isinstance(files, Bundle) or deployment is None or mounted is None or running is None:
         return None
@@ -107,7 +113,8 @@ def _baseline(ctx: ReconcileContext, cinder: Cinder, deployment: JsonObject | No
     scheduler = ctx.cache.get(DEPLOYMENT, Key(cinder.metadata.namespace, f"{cinder.metadata.name}-{names.SCHEDULER}"))
     if scheduler is not None and not controlled_by(scheduler, cinder.metadata.uid):
         scheduler = None
-    offered, running = baseline_of(scheduler), baseline_of(deployment)
+    offered = baseline_of(scheduler)
+    running = baseline_of(deployment)
     return (offered or running) if rolled_out(scheduler) else (running or offered)
 
 
@@ -138,7 +145,8 @@ def _volumes_left(pods: Iterable[JsonObject]) -> int | None:
 
 
 def _measure(state: BackendState) -> None:
-    key, diagnosis = state.backend.key, state.pods.diagnosis or Diagnosis(host="")
+    key = state.backend.key
+    diagnosis = state.pods.diagnosis or Diagnosis(host="")
     up = rolled_out(state.active_deployment) and not diagnosis.reason
     metrics.set_gauge(metrics.BACKEND_UP, key, None if state.deleting else up)
     metrics.set_gauge(metrics.BACKEND_DETACHING, key, 1 if state.deleting else None)

@@ -27,7 +27,9 @@ def overlap_keys(obj: JsonObject) -> Iterator[str]:
 
 def agreements(obj: JsonObject) -> dict[str, Hashable]:
     """Backends may share a user or a libvirt secret without a warning, if these values are equal."""
-    cinder, user, uuid = text_at(obj, "spec", "cinderRef", "name"), _rbd(obj, "user"), _rbd(obj, "secretUUID")
+    cinder = text_at(obj, "spec", "cinderRef", "name")
+    user = _rbd(obj, "user")
+    uuid = _rbd(obj, "secretUUID")
     key_secret = text_at(obj, "spec", "rbd", "keySecretRef", "name")
     return {f"{cinder}/user/{user}": (uuid, key_secret), f"{cinder}/secretUUID/{uuid}": user}
 
@@ -65,7 +67,9 @@ def _shared_storage(obj: JsonObject, others: list[JsonObject]) -> Iterator[str]:
 
 
 def _libvirt_secrets(obj: JsonObject, others: list[JsonObject]) -> Iterator[str]:
-    user, uuid, monitors = _rbd(obj, "user"), _rbd(obj, "secretUUID"), _monitors(obj)
+    user = _rbd(obj, "user")
+    uuid = _rbd(obj, "secretUUID")
+    monitors = _monitors(obj)
     same_user = (other for other in others if _rbd(other, "user") == user)
     if names := _names(
         other for other in same_user if _rbd(other, "secretUUID") != uuid and monitors & _monitors(other)

@@ -40,8 +40,10 @@ def render_files(
     An unreadable option keeps its value from the `mounted` files, so that the service keeps running and still gets
     every other change, such as a new key.
     """
-    spec, name = backend.spec, backend.metadata.name
-    extra, running = _extra_options(backend), _running_options(name, mounted or {})
+    spec = backend.spec
+    name = backend.metadata.name
+    extra = _extra_options(backend)
+    running = _running_options(name, mounted or {})
     if mounted is None and (why := option_fault(backend, {})):
         return Unrenderable(why)
     for option in unreadable(BACKEND_TYPES, driver_section(spec.type), extra, running):
@@ -49,7 +51,8 @@ def render_files(
         extra |= {option: running[option]} if option in running else {}
     try:
         if spec.type == "NFS" and spec.nfs is not None:
-            options, files = _nfs_options(name, spec.nfs), {"shares": f"{spec.nfs.share}\n"}
+            options = _nfs_options(name, spec.nfs)
+            files = {"shares": f"{spec.nfs.share}\n"}
         elif spec.type == "RBD" and spec.rbd is not None and key is not None:
             options = _rbd_options(spec.rbd)
             files = {"ceph.conf": ceph.config_file(spec.rbd), "keyring": ceph.keyring_file(spec.rbd.user, key)}

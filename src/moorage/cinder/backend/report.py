@@ -48,7 +48,8 @@ def report(state: BackendState, outcome: Outcome) -> Report:
         return _detaching(state, outcome)
     projected = _config_projected(state, outcome)
     parts = [state.credentials, *([projected] if projected else [])]
-    ready, service = aggregate(parts, ("CredentialsReady", CONFIG_PROJECTED)), _service_up(state)
+    ready = aggregate(parts, ("CredentialsReady", CONFIG_PROJECTED))
+    service = _service_up(state)
     phase = _phase(state, outcome)
     cause = service if isinstance(outcome, Done) else outcome
     status = {
@@ -100,7 +101,9 @@ def _phase(state: BackendState, outcome: Outcome) -> Phase:
 
 
 def _service_up(state: BackendState) -> Condition:
-    deployment, diagnosis, failure = state.active_deployment, state.pods.diagnosis, state.pods.failure
+    deployment = state.active_deployment
+    diagnosis = state.pods.diagnosis
+    failure = state.pods.failure
     if deployment is None:
         return false(SERVICE_UP, "NotProjected", "the backend has no volume service")
     if diagnosis is not None and diagnosis.reason in DIAGNOSES and not (failure and _is_silent(diagnosis.reason)):
@@ -184,7 +187,8 @@ def _age_bucket(seconds: float) -> int:
 def _events(state: BackendState, phase: Phase, cause: str, service: Condition) -> Iterator[Event]:
     if state.cinder is None:
         return
-    cinder, before = state.cinder.ref, find(state.stored, SERVICE_UP)
+    cinder = state.cinder.ref
+    before = find(state.stored, SERVICE_UP)
     if phase == "Skipped":
         yield Event("Warning", "CinderBackendSkipped", f"Skipping backend {state.name}: {cause}", cinder)
     elif service.reason not in ("ServiceUp", "ServiceStarting", "NotProjected", before and before.reason):

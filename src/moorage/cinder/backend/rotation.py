@@ -21,7 +21,8 @@ def key_hold(state: BackendState) -> Hold | None:
         message = f"the service keeps its previous settings: spec.rbd.keySecretRef: {state.credentials.message}"
         return Hold(CHANGE_HELD_BACK, message)
 
-    cinder, change = state.cinder, state.key_change
+    cinder = state.cinder
+    change = state.key_change
     if cinder is None or change is None or state.baseline is None or change.new.secret == state.mounted_secret:
         return None
     name = key_check.job_name(names.volume_deployment(cinder.metadata.name, state.name))
@@ -44,7 +45,8 @@ def edit_lacks_key(state: BackendState) -> bool:
 
 def running_backend(state: BackendState) -> CinderBackend:
     """The backend with the Ceph user and pool of its mounted files, which may have been edited along with the key."""
-    backend, rbd = state.backend, state.backend.spec.rbd
+    backend = state.backend
+    rbd = state.backend.spec.rbd
     assert rbd is not None
     options = read_ini((state.mounted_files or {}).get("backend.conf", b"").decode(errors="replace")).get(
         state.name, {}

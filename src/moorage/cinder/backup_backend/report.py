@@ -12,7 +12,9 @@ from moorage.core.outcome import Outcome
 from moorage.runtime.clusters.placement import UNAVAILABLE
 from moorage.runtime.spec import Report
 
-_CREDENTIALS, _PROJECTED, _SERVICE = "CredentialsReady", "ConfigProjected", "ServiceUp"
+_CREDENTIALS = "CredentialsReady"
+_PROJECTED = "ConfigProjected"
+_SERVICE = "ServiceUp"
 REASONS: Final = {
     _CREDENTIALS: (
         "CredentialsNotRequired", "CredentialsAvailable", "WaitingForCredentials", "WaitingForParent", UNAVAILABLE,
@@ -36,12 +38,14 @@ class BackupBackendState:
     @property
     def target(self) -> BackupTargetStatus | None:
         """The Cinder's report on this generation of the backend, if there is one."""
-        found, meta = self.cinder.status.backup_target if self.cinder else None, self.backend.metadata
+        found = self.cinder.status.backup_target if self.cinder else None
+        meta = self.backend.metadata
         return found if found and (found.uid, found.generation) == (meta.uid, meta.generation) else None
 
     def explanation(self) -> str:
         """The message of the Cinder's BackupReady, or else of the condition that holds up the whole Cinder."""
-        backup, ready = find(self.conditions, "BackupReady"), find(self.conditions, "Ready")
+        backup = find(self.conditions, "BackupReady")
+        ready = find(self.conditions, "Ready")
         cause = backup if backup and not backup.is_true else ready if ready and not ready.is_true else None
         return cause.message if cause else "the Cinder has not applied it yet"
 

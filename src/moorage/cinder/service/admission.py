@@ -52,8 +52,10 @@ def _check_name(name: str) -> Iterator[FieldError]:
 
 
 def _check_upgrade(cinder: Cinder, old: JsonObject) -> Iterator[Finding]:
-    path, release = "spec.openStackRelease", cinder.spec.open_stack_release
-    installed, target = text_at(old, "status", "installedRelease"), text_at(old, "status", "targetRelease")
+    path = "spec.openStackRelease"
+    release = cinder.spec.open_stack_release
+    installed = text_at(old, "status", "installedRelease")
+    target = text_at(old, "status", "targetRelease")
     if installed and (fault := upgrade_fault(installed, release)):
         yield invalid(path, release, fault[1])
     elif target and target != release:
@@ -61,7 +63,8 @@ def _check_upgrade(cinder: Cinder, old: JsonObject) -> Iterator[Finding]:
 
 
 def _check_image(cinder: Cinder) -> Iterator[Finding]:
-    tag, release = cinder.spec.image.tag, cinder.spec.open_stack_release
+    tag = cinder.spec.image.tag
+    release = cinder.spec.open_stack_release
     if (tagged := release_of_tag(PROFILE, tag)) not in (None, release):
         detail = f"belongs to OpenStack {tagged}, but spec.openStackRelease is {release}; change both together"
         yield invalid("spec.image.tag", tag, detail)
@@ -115,7 +118,8 @@ def _check_urls(cinder: Cinder) -> Iterator[Finding]:
 
 def _check_text(cinder: Cinder) -> Iterator[Finding]:
     """Check text that becomes command arguments or configuration."""
-    spec, user = cinder.spec, cinder.spec.service_user
+    spec = cinder.spec
+    user = cinder.spec.service_user
     texts = {
         "spec.messaging.vhost": spec.messaging.vhost,
         "spec.serviceUser.username": user.username,

@@ -15,7 +15,8 @@ from .state import CinderState, Plan, RuleResult
 
 
 def database_check(state: CinderState) -> DatabaseCheck:
-    cinder, stored = state.cinder, find(state.stored, "DatabaseReady")
+    cinder = state.cinder
+    stored = find(state.stored, "DatabaseReady")
     assert isinstance(state.rendered, SharedObjects)
     return DatabaseCheck(
         instance=cinder.instance,
@@ -29,7 +30,8 @@ def database_check(state: CinderState) -> DatabaseCheck:
 
 
 def checked(state: CinderState) -> RuleResult:
-    check, cinder = database_check(state), state.cinder
+    check = database_check(state)
+    cinder = state.cinder
     if not check.required:
         return Plan("Database", leftovers) if (leftovers := check.leftovers()) else NOT_APPLICABLE
     consent = cinder.metadata.annotations.get(CONSENT, "")

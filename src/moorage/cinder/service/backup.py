@@ -93,8 +93,11 @@ def backup_deployment(
 
     In one-machine mode, `host_mounts` has the directory of each export that the host mounts.
     """
-    instance, settings = cinder.instance, pods.with_defaults(cinder.spec.backup.deployment, copies_data=True)
-    secret, target, stale = files.bundle.name, files.target, cinder.spec.volume.heartbeat_stale_seconds
+    instance = cinder.instance
+    settings = pods.with_defaults(cinder.spec.backup.deployment, copies_data=True)
+    secret = files.bundle.name
+    target = files.target
+    stale = cinder.spec.volume.heartbeat_stale_seconds
     ceph_files = {key.removeprefix(CEPH_PREFIX): key for key in files.bundle.data if key.startswith(CEPH_PREFIX)}
     keyrings = [secret_volume("ceph", ceph.CONFIG_DIR, secret, ceph_files)] if ceph_files else []
     volumes = (secret_volume(BACKUP, _CONFIG_DIR, secret, {CONFIG_FILE: CONFIG_FILE}), *keyrings)

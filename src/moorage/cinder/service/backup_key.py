@@ -42,13 +42,15 @@ def running_key(declared: BackupFiles, secret: str, mounted: Mapping[str, bytes]
     Another pool is another target. Holding that back would send backups to storage that is no longer declared.
     """
     text = {name: data.decode(errors="replace") for name, data in mounted.items()}
-    pool, options = declared.target.pool, read_ini(text.get(CONFIG_FILE, "")).get("DEFAULT", {})
+    pool = declared.target.pool
+    options = read_ini(text.get(CONFIG_FILE, "")).get("DEFAULT", {})
     if pool is None or options.get("backup_ceph_pool") != pool.pool:
         return None
     access = {name: options.get(name, "") for name in _ACCESS_OPTIONS}
     identity = {"cluster_name": PurePosixPath(access["backup_ceph_conf"]).stem, "user": access["backup_ceph_user"]}
     files = key_files(secret, pool.model_copy(update=identity))
-    keyring, monitors = text.get(files.keyring), read_ini(text.get(files.config, "")).get("global", {}).get("mon_host")
+    keyring = text.get(files.keyring)
+    monitors = read_ini(text.get(files.config, "")).get("global", {}).get("mon_host")
     if not keyring or not monitors or keyring.encode() == declared.bundle.data[key_files("", pool).keyring]:
         return None
     storage = pool.model_copy(update={**identity, "monitors": tuple(monitors.split(","))})

@@ -66,7 +66,8 @@ def config_files(
 
 def overridden(cinder: Cinder) -> tuple[str, ...]:
     """List the operator's options that extraConfig replaces, and the options that are dropped."""
-    owned, extra = _owned_sections(cinder), cinder.spec.extra_config or {}
+    owned = _owned_sections(cinder)
+    extra = cinder.spec.extra_config or {}
     applied = {section: allowed(options) for section, options in extra.items()}
     return (
         *oslo.matching_options(applied, lambda section, key: key in owned.get(section, ())),
@@ -82,7 +83,8 @@ def broker_ca_file(messaging: Messaging) -> str | None:
 
 
 def _owned_sections(cinder: Cinder) -> Sections:
-    spec, state = cinder.spec, PROFILE.state_dir
+    spec = cinder.spec
+    state = PROFILE.state_dir
     sections: Sections = {
         "DEFAULT": {
             "auth_strategy": "keystone",

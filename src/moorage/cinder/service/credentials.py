@@ -43,7 +43,8 @@ class Credentials:
 
     def secrets(self, cinder: Cinder, *, connect: bool, queue_type: QueueType | None = None) -> tuple[JsonObject, ...]:
         """Build the Secrets for the pods. They get the database only with `connect`."""
-        instance, password = cinder.instance, self.password.reveal()
+        instance = cinder.instance
+        password = self.password.reveal()
         # oslo.config expands `$name` in environment variables too. The URLs are percent-encoded.
         passwords = {"password": password, "escaped-password": password.replace("$", r"\$")}
         return (

@@ -81,8 +81,10 @@ def registered(state: CinderState) -> RuleResult:
 
 def release_fault(state: CinderState) -> Stalled | None:
     """Return why the declared release must not touch the database."""
-    spec, status = state.cinder.spec, state.cinder.status
-    target, tagged = spec.open_stack_release, releases.release_of_tag(PROFILE, spec.image.tag)
+    spec = state.cinder.spec
+    status = state.cinder.status
+    target = spec.open_stack_release
+    tagged = releases.release_of_tag(PROFILE, spec.image.tag)
     if tagged not in (None, target):
         message = f"image tag {spec.image.tag} is release {tagged}, but spec.openStackRelease is {target}"
         return Stalled("ImageReleaseMismatch", message)
@@ -110,7 +112,8 @@ def scheduler(state: CinderState) -> RuleResult:
 
 
 def backup(state: CinderState) -> RuleResult:
-    files, cinder = state.backup, state.cinder
+    files = state.backup
+    cinder = state.cinder
     if files is None:
         live = state.owned(DEPLOYMENT, BACKUP)
         stop = live and not is_terminating(live) and state.once("Backup", Remove(DEPLOYMENT, live, "Foreground"))
@@ -139,10 +142,12 @@ def backup(state: CinderState) -> RuleResult:
 
 
 def _backup_key_hold(state: CinderState, files: BackupFiles) -> key_check.Hold | None:
-    change, cinder = state.backup_key, state.cinder
+    change = state.backup_key
+    cinder = state.cinder
     if change is None or _runs_backup(state, files):
         return None
-    name, labels = key_check.job_name(f"{state.name}-{BACKUP}"), cinder.instance.selector(key_check.KEY_CHECK)
+    name = key_check.job_name(f"{state.name}-{BACKUP}")
+    labels = cinder.instance.selector(key_check.KEY_CHECK)
     live = state.live.get((JOB.kind, name))
     if job_state(live) in ("running", "failed"):
         change = replace(change, failure=state.pod_failures.get(name))
@@ -151,7 +156,8 @@ def _backup_key_hold(state: CinderState, files: BackupFiles) -> key_check.Hold |
 
 
 def _backup_fault(state: CinderState) -> Waiting | None:
-    diagnosis, failure = state.backup_pod.diagnosis, state.backup_pod.failure
+    diagnosis = state.backup_pod.diagnosis
+    failure = state.backup_pod.failure
     nfs = state.backup_target.nfs if state.backup_target else None
     if nfs and state.host_mounts and diagnosis is not None and diagnosis.reason == "ExportNotWritable":
         return Waiting(diagnosis.reason, one_machine_write_advice(state.host_mounts[nfs.share]), after=_POLL)
@@ -172,7 +178,8 @@ def _backup_fault(state: CinderState) -> Waiting | None:
 def api(state: CinderState) -> RuleResult:
     if waits_for := _rollout_waits_for(state, API):
         return Waiting("WaitingForDeployment", f"the change is rolled out to {waits_for} first", after=_POLL)
-    cinder, deployment = state.cinder, manifests.api(state.cinder, state.baseline)
+    cinder = state.cinder
+    deployment = manifests.api(state.cinder, state.baseline)
     plan = state.once(
         "APIDeployment",
         Ensure(SERVICE, workloads.service(cinder.instance)),

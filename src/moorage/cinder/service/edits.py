@@ -59,7 +59,8 @@ def _edits(old: CinderSpec, new: CinderSpec, name: str) -> Iterator[Edit]:
     if old.key_manager and old.key_manager != new.key_manager:
         effect = "unless Cinder still reaches the same Barbican, encrypted volumes become unreadable"
         endpoint = new.key_manager.barbican.endpoint if new.key_manager else ""
-        before, after = without_user(old.key_manager.barbican.endpoint), without_user(endpoint)
+        before = without_user(old.key_manager.barbican.endpoint)
+        after = without_user(endpoint)
         yield Edit("spec.keyManager.barbican.endpoint", before, after, effect)
     if old.internal_tenant and new.internal_tenant and old.internal_tenant.project_id != new.internal_tenant.project_id:
         effect = "cached image volumes stay in the previous project; delete them there"

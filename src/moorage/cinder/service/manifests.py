@@ -25,7 +25,8 @@ _DEFAULT_REGION: Final = "RegionOne"
 
 
 def api(cinder: Cinder, baseline: Baseline) -> JsonObject:
-    instance, settings = cinder.instance, pods.with_defaults(cinder.spec.api.deployment)
+    instance = cinder.instance
+    settings = pods.with_defaults(cinder.spec.api.deployment)
     container = api_container(instance, settings, cinder.spec.api.uwsgi, pods.credentials_env(instance))
     template = pods.service_template(instance, baseline, settings, API, container)
     if cinder.spec.delegation:
@@ -39,7 +40,8 @@ def disruption_budget(cinder: Cinder) -> JsonObject:
 
 
 def scheduler(cinder: Cinder, baseline: Baseline) -> JsonObject:
-    instance, settings = cinder.instance, pods.with_defaults(cinder.spec.scheduler.deployment)
+    instance = cinder.instance
+    settings = pods.with_defaults(cinder.spec.scheduler.deployment)
     container = pods.rpc_container(instance, baseline, settings, "cinder-scheduler")
     template = pods.service_template(instance, baseline, settings, SCHEDULER, container)
     files = filter(None, [pods.CONFIG_FILE, broker_ca_file(cinder.spec.messaging)])
@@ -78,7 +80,8 @@ def db_purge(cinder: Cinder, baseline: Baseline) -> JsonObject:
 
 def bootstrap(cinder: Cinder, baseline: Baseline) -> JsonObject | None:
     """Build the Job that registers the service user and the catalog entry, if the Cinder asks for it."""
-    spec, user = cinder.spec, cinder.spec.service_user
+    spec = cinder.spec
+    user = cinder.spec.service_user
     if spec.bootstrap is None:
         return None
     settings = {

@@ -20,7 +20,8 @@ from .transport import broker_addresses
 _CEPH_MONITOR_PORTS: Final = (3300, 6789)
 _CEPH_DAEMON_PORTS: Final = range(6800, 7569)
 """The default of `ms_bind_port_min` and `ms_bind_port_max`. Older releases stop at 7300."""
-_GLANCE_PORT, _NOVA_PORT = 9292, 8774
+_GLANCE_PORT = 9292
+_NOVA_PORT = 8774
 _NFS_PORT: Final = 2049
 _NFS3_PORTS: Final = (111, 20048)
 
@@ -54,7 +55,8 @@ def network_policy(
     networks = [item for backend in backends for item in backend.texts("rbd", "networks")]
     monitors = [item for backend in backends for item in backend.texts("rbd", "monitors")]
     if target := backup.pool if backup else None:
-        networks, monitors = [*networks, *target.networks], [*monitors, *target.monitors]
+        networks = [*networks, *target.networks]
+        monitors = [*monitors, *target.monitors]
     if cidrs := sorted(filter(_is_canonical, set(networks))):
         policy["spec"]["egress"].insert(2, _ceph_rule(cidrs, set(monitors)))
     return policy

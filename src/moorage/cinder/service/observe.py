@@ -154,7 +154,8 @@ def _with_backup_key(
     ctx: ReconcileContext, state: CinderState, deployment: JsonObject, mounted: MountedFiles, secrets: Secrets
 ) -> CinderState:
     """Add the change of the backup target's key, if it needs a test. The backends' keys reach the pod meanwhile."""
-    declared, name = state.backup, backup_secret(deployment)
+    declared = state.backup
+    name = backup_secret(deployment)
     if not isinstance(declared, BackupFiles) or declared.target.pool is None or name == declared.bundle.name:
         return state
     secret = ctx.cache.get(SECRET, Key(state.cinder.metadata.namespace, name))
@@ -262,7 +263,8 @@ async def _with_pods(ctx: ReconcileContext, state: CinderState, secrets: Secrets
 def _measure(state: CinderState) -> None:
     key = state.cinder.key
     metrics.set_gauge(metrics.DB_PURGE_FAILED, key, jobs.job_state(state.last_purge) == "failed")
-    job, before = state.owned(JOB, manifests.DB_SYNC), conditions.find(state.stored, "DatabaseReady")
+    job = state.owned(JOB, manifests.DB_SYNC)
+    before = conditions.find(state.stored, "DatabaseReady")
     if job is None or before is None or before.reason not in ("DBSyncInProgress", "ExpandInProgress"):
         return
     if result := {"complete": "success", "failed": "failure"}.get(jobs.job_state(job)):

@@ -48,7 +48,8 @@ def render_shared(
 
     `release` is installed, and `running` is its cinder.conf.
     """
-    spec, name = cinder.spec, cinder.metadata.name
+    spec = cinder.spec
+    name = cinder.metadata.name
     credentials = resolve(cinder, secrets)
     if isinstance(credentials, Waiting):
         return credentials

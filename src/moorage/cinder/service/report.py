@@ -128,7 +128,8 @@ def _status(state: CinderState, database: Condition | None) -> JsonObject:
 
 def _backup_target(state: CinderState) -> JsonObject | None:
     """Report on the CinderBackupBackend in use, whose own controller derives its conditions from this."""
-    backend, files = state.backup_target.backend if state.backup_target else None, state.backup
+    backend = state.backup_target.backend if state.backup_target else None
+    files = state.backup
     if backend is None:
         return None
     found = {"backend": backend.metadata.name, "uid": backend.metadata.uid, "generation": backend.metadata.generation}

@@ -416,7 +416,8 @@ class Cinder(Resource):
 
     def resolved(self, mariadb: JsonObject | None = None) -> Cinder:
         """Return a copy in which each `clusterRef` has its address."""
-        spec, namespace = self.spec, self.metadata.namespace
+        spec = self.spec
+        namespace = self.metadata.namespace
         resolved = {
             "database": resolve_database(spec.database, namespace, mariadb),
             "cache": resolve_cache(spec.cache, namespace),

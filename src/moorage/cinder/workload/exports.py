@@ -32,7 +32,8 @@ def mount_point(share: str) -> str:
 
 def add_mount_sidecar(template: JsonObject, monitor: JsonObject, own: Nfs | None, list_secret: str | None) -> None:
     """Mount the pod's `own` export, and those that `list_secret` lists under LIST_KEY."""
-    arguments, volumes = [], [_MOUNTS, MOUNT_STATUS]
+    arguments = []
+    volumes = [_MOUNTS, MOUNT_STATUS]
     mounts = [{**_MOUNTS.mount, "mountPropagation": "Bidirectional"}, MOUNT_STATUS.mount]
     if list_secret is not None:
         source = {"secretName": list_secret, "optional": True, "items": [{"key": LIST_KEY, "path": LIST_KEY}]}
@@ -43,7 +44,8 @@ def add_mount_sidecar(template: JsonObject, monitor: JsonObject, own: Nfs | None
         arguments += [own.share, mount_point(own.share), own.mount_options, MOUNT_ERROR]
     mounter = sidecar("mount", monitor["image"], pods.script("mount_nfs.py", *arguments), mounts)
     root = {"privileged": True, "runAsNonRoot": False, "runAsUser": 0}
-    pod, shared = template["spec"], {**_MOUNTS.mount, "mountPropagation": "HostToContainer"}
+    pod = template["spec"]
+    shared = {**_MOUNTS.mount, "mountPropagation": "HostToContainer"}
     pod["initContainers"].append({**mounter, "resources": monitor["resources"], "securityContext": root})
     pod["volumes"] += [{"name": volume.name, **volume.source} for volume in volumes]
     monitor["volumeMounts"] += [{**MOUNT_STATUS.mount, "readOnly": True}, shared]

@@ -56,13 +56,16 @@ class HealthCache:
         labels: Mapping[str, str],
     ) -> PodReport:
         """Report on the service `host`, whose pods have these labels. `key` names the resource that it belongs to."""
-        version, known = deployment["metadata"]["resourceVersion"], self._entries.get(key)
-        pod, report = None, PodReport()
+        version = deployment["metadata"]["resourceVersion"]
+        known = self._entries.get(key)
+        pod = None
+        report = PodReport()
         if known is not None and known.deployment_version == version:
             if ctx.now() < known.expires:
                 return known.report
             if known.pod is not None and known.report.diagnosis is not None and rolled_out(deployment):
-                pod, report = known.pod, PodReport(await _diagnosis(ctx, known.pod, host))
+                pod = known.pod
+                report = PodReport(await _diagnosis(ctx, known.pod, host))
         may_have_pods = replaced(deployment) or deployment["metadata"].get("generation", 1) > 1
         if report.diagnosis is None and may_have_pods:
             pod, report = await _find_pod(ctx, cinder, deployment, labels, host)

@@ -40,7 +40,8 @@ class AnonymousLimits:
     """Queues for anonymous requests, and the tokens that skip them. Skipping a queue authenticates nothing."""
 
     def __init__(self, keystone_calls: int, timeout: float) -> None:
-        self._slots, self._timeout = asyncio.Semaphore(keystone_calls), timeout
+        self._slots = asyncio.Semaphore(keystone_calls)
+        self._timeout = timeout
         self._turn = asyncio.Lock()
         self._workload_turn = asyncio.Lock()
         self._workload_pause = 0.0

@@ -81,7 +81,9 @@ async def _routing_errors(request: web.Request, handler: Handler) -> web.StreamR
 
 
 async def _handle(ctx: Context, route: Route, request: web.Request) -> web.Response:
-    started, operation, result = time.perf_counter(), route.handler.__name__, "ok"
+    started = time.perf_counter()
+    operation = route.handler.__name__
+    result = "ok"
     identifier = f"req-{uuid.uuid4()}"
     request_id.set(identifier)
     authenticated.set(None)
@@ -97,7 +99,8 @@ async def _handle(ctx: Context, route: Route, request: web.Request) -> web.Respo
         error = report_failure(exception, operation)
         ctx.writability.note(error)
         audit_refusal(ctx, request, operation, error)
-        response, result = error_response(error, oauth=route.auth == "client"), error.code
+        response = error_response(error, oauth=route.auth == "client")
+        result = error.code
         if error.code == "invalid_client":
             response.force_close()  # a new connection presents the client's current certificate
     response.headers.setdefault("Cache-Control", "no-store")
@@ -124,7 +127,8 @@ def report_failure(error: Exception, operation: str) -> ApiError:
 
 
 def _limit_address(ctx: Context, request: web.Request) -> None:
-    limiter, options = request.app.get(_ADDRESS_LIMITER), ctx.config.rate_limit_global_ip
+    limiter = request.app.get(_ADDRESS_LIMITER)
+    options = ctx.config.rate_limit_global_ip
     if limiter is not None and request.remote:
         forwarded_for = ",".join(request.headers.getall("X-Forwarded-For", ()))
         network = client_network(request.remote, forwarded_for, options.trusted_proxies)

@@ -27,7 +27,8 @@ class OwnClient(Record):
 
 async def create_client(ctx: Context, request: web.Request) -> web.Response:
     """Register a service."""
-    body, caller = await read_json(request, ClientCreateBody), await user(ctx, request)
+    body = await read_json(request, ClientCreateBody)
+    caller = await user(ctx, request)
     client = await operations.create_client(ctx, caller, request.match_info["domain_id"], body.oauth2_client)
     return _response(client, 201)
 
@@ -50,7 +51,8 @@ async def update_client(ctx: Context, request: web.Request) -> web.Response:
 
     Existing grants follow its role ceiling and switches, but keep their expiry.
     """
-    body, caller = await read_json(request, ClientUpdateBody), await user(ctx, request)
+    body = await read_json(request, ClientUpdateBody)
+    caller = await user(ctx, request)
     return _response(await operations.update_client(ctx, caller, *_address(request), body.oauth2_client))
 
 

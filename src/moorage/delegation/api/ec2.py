@@ -37,7 +37,8 @@ async def create_ec2_credential(ctx: Context, request: web.Request) -> web.Respo
     """Create an EC2 credential under the grant of the caller's token. The secret is shown only here."""
     if not is_delegated_token(ctx, bearer_token(request)):
         return await pass_through(ctx, request)
-    body, claims = await read_json(request, CredentialBody), await _grant_token(ctx, request)
+    body = await read_json(request, CredentialBody)
+    claims = await _grant_token(ctx, request)
     if body.tenant_id != claims.subject.project_id:
         raise forbidden("tenant_id: must be the grant's project")
     access, secret = await credentials.create_credential(ctx, claims)

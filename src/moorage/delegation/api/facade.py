@@ -77,7 +77,8 @@ async def log_in(ctx: Context, request: web.Request) -> web.Response:
 
     The catalog names this facade for identity.
     """
-    content, login = await read_body(request, "application/json"), None
+    content = await read_body(request, "application/json")
+    login = None
     with suppress(LookupError, TypeError, ValueError):  # Keystone reports a malformed body
         login = orjson.loads(content)
         if is_delegated_token(ctx, login["auth"]["identity"]["token"]["id"]):

@@ -28,7 +28,8 @@ class Grant(models.Grant):
 
 async def create_grant(ctx: Context, request: web.Request) -> web.Response:
     """Grant some of the caller's roles on one project. An `Idempotency-Key` header makes retries safe for a day."""
-    body, key = await read_json(request, GrantCreateBody), request.headers.get("Idempotency-Key", "")
+    body = await read_json(request, GrantCreateBody)
+    key = request.headers.get("Idempotency-Key", "")
     if not re.fullmatch(r"[ -~]{0,255}", key):
         raise invalid_request("Idempotency-Key: must be at most 255 ASCII characters")
     created = await creation.create_grant(ctx, await user(ctx, request), body.service_grant, key)
@@ -76,7 +77,8 @@ async def delete_grant(ctx: Context, request: web.Request) -> web.Response:
 
 
 async def _views(ctx: Context, request: web.Request, grants: Sequence[models.Grant]) -> list[JsonObject]:
-    url, paused = f"{request.app[LISTENER].endpoint}/v4/service-grants", await operations.paused_reasons(ctx, grants)
+    url = f"{request.app[LISTENER].endpoint}/v4/service-grants"
+    paused = await operations.paused_reasons(ctx, grants)
     clients = await operations.grantee_clients(ctx, grants)
     names = {id: client.policy.display_name for id, client in clients.items() if client}
 

@@ -57,7 +57,8 @@ async def jwks(ctx: Context, request: web.Request) -> web.Response:
 
 async def revoked_tokens(ctx: Context, request: web.Request) -> web.Response:
     """List the token IDs that emergency rotations revoked."""
-    revoked, now = (await _keyring(ctx, request)).revoked_jtis, time.time()
+    revoked = (await _keyring(ctx, request)).revoked_jtis
+    now = time.time()
     return _cacheable({"revoked_jtis": [jti for jti, until in revoked.items() if until > now]}, 60)
 
 
@@ -74,7 +75,8 @@ async def rotate_key(ctx: Context, request: web.Request) -> web.Response:
 
 async def confirm_rotation(ctx: Context, request: web.Request) -> web.Response:
     """Carry out an emergency rotation that another administrator staged."""
-    body, caller = await read_json(request, rotation.ConfirmBody), await user(ctx, request)
+    body = await read_json(request, rotation.ConfirmBody)
+    caller = await user(ctx, request)
     return _status(await rotation.confirm_rotation(ctx, caller, request.match_info["domain_id"], body))
 
 

@@ -53,7 +53,8 @@ async def pass_through(ctx: Context, request: web.Request) -> web.Response:
 
 async def _is_known(ctx: Context, request: web.Request) -> bool:
     """Validate a new token first, so that a user's slow request does not hold one of the few anonymous slots."""
-    limits, token = anonymous_limits(request), request.headers.get("X-Auth-Token", "")
+    limits = anonymous_limits(request)
+    token = request.headers.get("X-Auth-Token", "")
     if limits is not None and not limits.knows(token):
         try:
             await user(ctx, request)
@@ -78,7 +79,8 @@ async def forward(
     ctx: Context, request: web.Request, path: str, body: bytes | None = None, *, timeout: float | None = None
 ) -> web.Response:
     """Send a request with its query to `path`, which is encoded and relative to Keystone's `/v3`."""
-    limits, token = anonymous_limits(request), request.headers.get("X-Auth-Token", "")
+    limits = anonymous_limits(request)
+    token = request.headers.get("X-Auth-Token", "")
     if limits is None:
         return await _send(ctx, request, path, body, timeout)
     async with limits.keystone_call(token) as attempt:

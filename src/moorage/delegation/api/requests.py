@@ -116,7 +116,8 @@ def bearer_token(request: web.Request) -> str:
 
 
 async def user(ctx: Context, request: web.Request) -> Caller:
-    token, limits = bearer_token(request), anonymous_limits(request)
+    token = bearer_token(request)
+    limits = anonymous_limits(request)
     if limits is None or not token or is_delegated_token(ctx, token):
         return identified(await authenticate_user(ctx, token))
     async with limits.keystone_call(token) as attempt:

@@ -44,7 +44,8 @@ _log = structlog.get_logger(__name__)
 async def issue_token(ctx: Context, request: web.Request) -> web.Response:
     """Redeem a grant, or exchange a user's token on their behalf."""
     form = await read_form(request)
-    parsed, domain_id = parse_token_request(form), request.match_info["domain_id"]
+    parsed = parse_token_request(form)
+    domain_id = request.match_info["domain_id"]
     if "DPoP" in request.headers:
         raise invalid_request("DPoP: not supported; only bearer tokens are issued")
     service = await _authenticate_client(ctx, request, form)
@@ -96,7 +97,9 @@ async def revoke_operations(ctx: Context, request: web.Request) -> web.Response:
 
 async def _authenticate_client(ctx: Context, request: web.Request, form: Form) -> AuthenticatedClient | None:
     """Return None if the request has no SVID."""
-    spiffe_id, assertion, claimed_id = peer_svid(request), form.client_assertion(), form.optional("client_id")
+    spiffe_id = peer_svid(request)
+    assertion = form.client_assertion()
+    claimed_id = form.optional("client_id")
     other = "Authorization" in request.headers or "X-Auth-Token" in request.headers or form.optional("client_secret")
     if sum(map(bool, (spiffe_id, assertion, other))) > 1:
         raise invalid_request("use only one of a client certificate, client_assertion and an authorization header")

@@ -44,7 +44,8 @@ async def create_trust(ctx: Context, request: web.Request) -> web.Response:
     """Create a grant for a service in `os_trust.services`. For other services, Keystone creates a trust."""
     if (service := trust_service(ctx, request)) is None:
         return await pass_through(ctx, request)
-    body, caller = await read_json(request, TrustCreateBody), await user(ctx, request)
+    body = await read_json(request, TrustCreateBody)
+    caller = await user(ctx, request)
     try:
         # These services ask for all of the user's roles, so refusing those above the ceiling would lock users out.
         grant = await creation.create_grant(ctx, caller, grant_request(body.trust, caller, service), cap_roles=True)

@@ -77,7 +77,8 @@ def segments_before(directory: Path, day: date) -> set[str]:
         lines = (directory / INDEX_NAME).read_bytes().splitlines()
     except FileNotFoundError:
         return set()
-    start, end = str(parse_kept_from(lines) or ""), day.isoformat()
+    start = str(parse_kept_from(lines) or "")
+    end = day.isoformat()
     old = parse_positions(line for line in lines if line < end.encode())
     return {at.segment for at in old if at.segment >= start}
 

@@ -61,7 +61,8 @@ class AuditLog:
             create_directory(directory, 0o700)
         if not (directory.is_dir() and os.access(directory, os.W_OK)):
             raise InputError("delegation.audit_directory", f"cannot write to {directory}", "Check its permissions")
-        self._directory, self._key = directory, key
+        self._directory = directory
+        self._key = key
         self._guard = guard
         self.process_id = str(uuid.uuid4())
         self._observer = {"typeURI": "service/security", "id": self.process_id, "name": socket.gethostname()}
@@ -217,7 +218,9 @@ class AuditLog:
         today = utcnow().date().isoformat()
         if self._file is None or not self._segment.startswith(today) or self._was_rotated(self._file):
             self._close_file()
-            self._segment, self._sequence, self._size = f"{today}-{uuid.uuid4().hex[:12]}", 0, 0
+            self._segment = f"{today}-{uuid.uuid4().hex[:12]}"
+            self._sequence = 0
+            self._size = 0
             flags = os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_EXCL
             self._file = os.fdopen(os.open(self._path, flags, 0o600), "wb")
             sync_directory(self._directory)
@@ -235,7 +238,8 @@ class AuditLog:
         return self._directory / f"{self._segment}.jsonl"
 
     def _close_file(self) -> None:
-        file, self._file = self._file, None
+        file = self._file
+        self._file = None
         if file is None:
             return
         with suppress(OSError):

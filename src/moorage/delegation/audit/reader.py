@@ -138,7 +138,8 @@ def _read_file(path: Path, segment: str, key: Keys, coverage: Coverage) -> Itera
             break  # still being written, or cut by a crash before it was acknowledged
         where = f"{path}:{number}"
         event = _verify(line, where, key)
-        segment, seq = event["segment"], event["seq"]
+        segment = event["segment"]
+        seq = event["seq"]
         if segment in latest and seq <= latest[segment][0]:
             raise RefusedError(latest[segment][1], "events were reordered", "Use an intact copy of the file")
         latest[segment] = seq, where

@@ -53,7 +53,8 @@ def _files_before(directory: Path, day: date) -> dict[Path, str]:
 
 
 def _delete_before(directory: Path, day: date) -> None:
-    expired, indexed = _files_before(directory, day), index.segments_before(directory, day)
+    expired = _files_before(directory, day)
+    indexed = index.segments_before(directory, day)
     if not (expired or indexed):
         return
     # A restore detects a missing indexed file, so those are deleted first. This frees space for the new index.

@@ -77,7 +77,8 @@ async def use_assertion(ctx: Context, assertion: Assertion, caller: Caller, doma
     """Record the only use of a verified JWT-SVID, or raise `invalid_client`."""
     if assertion.issued_at <= ctx.restored_at:
         raise invalid_client("client_assertion: issued before the store was restored; fetch a new JWT-SVID")
-    key, transaction = f"assertion/{assertion.replay_id}", Transaction()
+    key = f"assertion/{assertion.replay_id}"
+    transaction = Transaction()
     transaction.expect(key, None)
     # One skew for the issuer's clock, one for that of the node that deletes the record, and one for slow requests.
     transaction.put(key, keep_until=assertion.expires_at + 3 * MAX_CLOCK_SKEW)

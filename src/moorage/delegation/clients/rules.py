@@ -96,7 +96,8 @@ def _problems(client: Client, config: Config) -> Iterator[str]:
     if policy.on_behalf_of:
         if client.token_endpoint_auth_method != "tls_client_auth":  # noqa: S105
             yield "delegation.on_behalf_of: requires token_endpoint_auth_method tls_client_auth"
-        low, high = config.delegation.service_token_lifetime, config.delegation.max_operation_lifetime_limit
+        low = config.delegation.service_token_lifetime
+        high = config.delegation.max_operation_lifetime_limit
         lifetime = policy.max_operation_lifetime
         if lifetime is None or not low <= lifetime <= high:
             yield (

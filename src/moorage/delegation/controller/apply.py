@@ -29,7 +29,8 @@ async def apply(ctx: ReconcileContext, state: Observed, write: Write) -> Observe
 
 
 def _event(state: Observed, write: Write) -> Event:
-    spec, previous = state.service.spec, state.service.status.client_id
+    spec = state.service.spec
+    previous = state.service.status.client_id
     if write.action == "Created" and previous:
         return Event("Warning", "ClientRecreated", f"Client {previous} no longer exists; users must create new grants")
     changed = f": {', '.join(write.fields)}" if write.action == "Updated" else ""

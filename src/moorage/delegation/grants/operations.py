@@ -108,7 +108,8 @@ async def delete_grant(ctx: Context, caller: Caller, grant_id: str) -> None:
 
 async def delete_own_grant(ctx: Context, claims: Claims) -> None:
     """Delete the grant that a validated token was issued under. This is the only change that such a token may make."""
-    caller, delegation = caller_from_claims(claims), claims.delegation_context
+    caller = caller_from_claims(claims)
+    delegation = claims.delegation_context
     grant = await ctx.grants.get(delegation.grant_id) if isinstance(delegation, GrantContext) else None
     grant = await _require_visible(ctx, caller, grant)
     await ctx.policy.enforce("service_grant:delete", caller, grant.attributes())
@@ -138,7 +139,8 @@ async def list_grants(
     include_workloads = include_workloads or query.workload is not None or query.grantee_type == "workload"
 
     found: list[Grant] = []
-    marker, batch = query.marker or "", max(query.limit + 1, 50)
+    marker = query.marker or ""
+    batch = max(query.limit + 1, 50)
     for _ in range(0, _MAX_EXAMINED, batch):
         ids = await ctx.grants.ids(prefixes, after=marker, limit=batch, reverse=query.page_reverse)
         for grant in await _filter_as_displayed(ctx, await ctx.grants.get_many(ids), query):

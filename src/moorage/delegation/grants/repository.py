@@ -169,7 +169,8 @@ class GrantRepository:
         elif old is not None:
             transaction.delete(record_key(old.id))
             transaction.put(f"grant-deleted/{old.id}", keep_until=time.time() + MAX_TOKEN_LIFETIME + MAX_CLOCK_SKEW)
-        old_keys, new_keys = _index_keys(old), _index_keys(new)
+        old_keys = _index_keys(old)
+        new_keys = _index_keys(new)
         for key in old_keys - new_keys:
             transaction.delete(key)
         for key in new_keys - old_keys:
@@ -177,7 +178,8 @@ class GrantRepository:
         if (grant := new or old) and grant.workload:
             await self._update_workload(transaction, grant.workload, grant.id, new)
 
-        changed, counts = sorted(_counters(old) ^ _counters(new)), {}
+        changed = sorted(_counters(old) ^ _counters(new))
+        counts = {}
         for key, entry in zip(changed, await self._store.get(*changed), strict=True):
             counts[key] = (int(entry.value) if entry else 0) + (1 if key in _counters(new) else -1)
             transaction.expect(key, entry)

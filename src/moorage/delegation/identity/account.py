@@ -74,7 +74,8 @@ class Account(Identity):
         )
         # `_log_in` delays retries itself, because only it notices a new password.
         super().__init__(http, login, Tokens(utcnow, refusal=timedelta()), _count, tls_context(options))
-        self._in_file, self._modified = login.password, 0
+        self._in_file = login.password
+        self._modified = 0
         self._accepted: SecretText | None = None
         self._retry_at: dict[SecretText, datetime] = {}
         self._can_be_locked = True

@@ -26,7 +26,8 @@ _log = structlog.get_logger(__name__)
 
 class DisabledProjects:
     def __init__(self, fetch: Callable[[], Awaitable[list[Project]]]) -> None:
-        self._fetch, self._reads = fetch, SharedReads()
+        self._fetch = fetch
+        self._reads = SharedReads()
         self._in_demand: Counter[str] = Counter()
         self._paused_until = 0.0
 

@@ -51,7 +51,8 @@ _REVOCATION_OVERLAP: Final = 300
 
 class Keystone:
     def __init__(self, client: Identity, timeout: float) -> None:
-        self.client, self._timeout = client, timeout
+        self.client = client
+        self._timeout = timeout
         self._reads = SharedReads()
         self._disabled = DisabledProjects(self._disabled_projects)
         self.implied_roles = Cached(self._implied_roles, max_age=60)

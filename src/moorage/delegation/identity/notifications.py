@@ -182,7 +182,8 @@ async def consume(options: NotificationOptions, recheck: Recheck) -> None:
 
 class _Consumer:
     def __init__(self, options: NotificationOptions, recheck: Recheck) -> None:
-        self._options, self._recheck = options, recheck
+        self._options = options
+        self._recheck = recheck
         self._sweep_needed = asyncio.Event()
         self._reported: set[str] = set()
 

@@ -38,7 +38,8 @@ class Cached(Generic[T]):
     """A value that is read again once it is `max_age` seconds old."""
 
     def __init__(self, fetch: Callable[[], Awaitable[T]], max_age: float) -> None:
-        self._fetch, self._max_age = fetch, max_age
+        self._fetch = fetch
+        self._max_age = max_age
         self._reads = SharedReads()
         self._cached: tuple[float, T] | None = None
 

@@ -67,7 +67,8 @@ def _read_overrides(path: Path) -> dict[str, str]:
 
 class OpaPolicy(Policy):
     def __init__(self, url: str, session: aiohttp.ClientSession) -> None:
-        self._url, self._session = f"{url}/v1/data/moorage/delegation/allow", session
+        self._url = f"{url}/v1/data/moorage/delegation/allow"
+        self._session = session
 
     async def allows(self, action: str, caller: Caller, target: JsonObject) -> bool:
         query = {"input": {"action": action, "credentials": credentials(caller), "target": without_empty(target)}}

@@ -39,7 +39,8 @@ class DevAuthority:
     @classmethod
     def create(cls, directory: Path, trust_domain: str) -> Self:
         """Generate an authority, and write bundle.json, ca.pem, ca.key and jwt.key."""
-        ca_key, jwt_key = ECKey.generate_key(), ECKey.generate_key()
+        ca_key = ECKey.generate_key()
+        jwt_key = ECKey.generate_key()
         assert ca_key.private_key
         name = _name(f"Moorage development CA {secrets.token_hex(4)}")
         certificate = (
@@ -85,7 +86,8 @@ class DevAuthority:
             .add_extension(x509.ExtendedKeyUsage(purposes), critical=False)
             .sign(self.ca_key.private_key, SHA256())
         )
-        cert_file, key_file = Path(f"{stem}.pem"), Path(f"{stem}.key")
+        cert_file = Path(f"{stem}.pem")
+        key_file = Path(f"{stem}.key")
         create_directory(stem.parent)
         write_atomic(key_file, key.as_pem(private=True))
         write_atomic(cert_file, certificate.public_bytes(Encoding.PEM), 0o644)

@@ -49,7 +49,8 @@ async def write_archive(path: Path, entries: AsyncIterable[Entry], master_key: M
         "created_at": datetime.now(UTC),
         "master_key_fingerprint": key.fingerprint.decode(),
     }
-    content, count = io.BytesIO(), 0
+    content = io.BytesIO()
+    count = 0
     content.write(orjson.dumps(header) + b"\n")
     with gzip.GzipFile(fileobj=content, mode="wb", compresslevel=3) as lines:
         async for entry in entries:
@@ -67,7 +68,8 @@ def read_archive(path: Path, master_key: MasterKey) -> Archive:
         header = file.readline(_MAX_HEADER_BYTES)
         created_at, key = _check_header(path, header, master_key)
         rest = file.read()
-    compressed, checksum = rest[:-_CHECKSUM_BYTES], rest[-_CHECKSUM_BYTES:]
+    compressed = rest[:-_CHECKSUM_BYTES]
+    checksum = rest[-_CHECKSUM_BYTES:]
     if not hmac.compare_digest(checksum, _checksum(header + compressed, key)):
         raise InputError(str(path), "is damaged: its checksum does not match", "Use another backup")
     return Archive(created_at, compressed)

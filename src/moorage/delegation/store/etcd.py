@@ -146,7 +146,8 @@ class EtcdStore:
     async def _call(self, method: str, request: _Message, *, repeatable: bool) -> _Message:
         """Try each member once. A write moves on only if the previous member cannot have applied it."""
         body = orjson.dumps(request)
-        first, count = self._current, len(self._endpoints)
+        first = self._current
+        count = len(self._endpoints)
         failures = []
         for offset in range(count):
             index = (first + offset) % count

@@ -40,7 +40,8 @@ def revokes(event: RevocationEvent, chain: Chain) -> bool:
     """Like Keystone, match if the root is old enough and every attribute that the event has agrees."""
     if event.trust_id or event.consumer_id or event.access_token_id or event.domain_scope_id:
         return False  # tokens of these kinds cannot start a chain
-    root, subject = chain.root, chain.subject
+    root = chain.root
+    subject = chain.subject
     return (
         root.auth_time <= event.issued_before.timestamp()
         and event.audit_id in (None, root.root_jti)

@@ -103,7 +103,8 @@ class Claims(Record):
 
     @model_validator(mode="after")
     def _check_invariants(self) -> Self:
-        delegation, scope = self.delegation_context, self.openstack_context
+        delegation = self.delegation_context
+        scope = self.openstack_context
         if self.sub != scope.user_id or delegation.delegated_project_id not in (None, scope.project_id):
             raise ValueError("the token's scope differs from what was delegated")
         if self.client_id != self.act.client_id or (self.act.sub_type == "spiffe") != bool(self.client_id):

@@ -124,7 +124,8 @@ class KeyRepository:
         async def prepare(transaction: Transaction) -> Keyring:
             keyring = await self.get(domain_id, transaction)
             if keyring is None:
-                primary, next_key = self.generate(domain_id), self.generate(domain_id)
+                primary = self.generate(domain_id)
+                next_key = self.generate(domain_id)
                 keyring = Keyring(domain_id=domain_id, primary=primary, next=next_key, rotated_at=int(time.time()))
                 self.save(transaction, keyring)
             return keyring
@@ -143,7 +144,8 @@ class KeyRepository:
         return SigningKey.model_validate(key.as_dict(private=False) | {"kid": kid, "encrypted_private_key": encrypted})
 
     def signing_key(self, keyring: Keyring) -> ECKey:
-        domain_id, primary = keyring.domain_id, keyring.primary
+        domain_id = keyring.domain_id
+        primary = keyring.primary
         cached = self._decrypted.get(domain_id)
         if cached is None or cached[0] != primary.kid:
             pem = self._master_key.decrypt(primary.encrypted_private_key, private_key_owner(domain_id, primary.kid))

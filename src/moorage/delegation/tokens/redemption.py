@@ -76,7 +76,8 @@ async def issue_for_grant(
     ctx: Context, grant_id: str, authorization: Authorization, caller: Caller, event_name: str = "service_grant.redeem"
 ) -> IssuedToken:
     # Read the grant again: it may have been deleted or disabled during the Keystone reads.
-    grant, now = await ctx.grants.get(grant_id), time.time()
+    grant = await ctx.grants.get(grant_id)
+    now = time.time()
     if grant is None:
         raise _unknown_grant()
     if refusal := rules.check_record(grant, now):

@@ -53,7 +53,8 @@ class Form:
                 raise invalid_request(f"{name}: not supported in this request; leave it out")
 
     def client_assertion(self) -> str:
-        assertion, assertion_type = self.optional("client_assertion"), self.optional("client_assertion_type")
+        assertion = self.optional("client_assertion")
+        assertion_type = self.optional("client_assertion_type")
         if (assertion or assertion_type) and not (assertion and assertion_type == JWT_BEARER):
             raise invalid_client(f"send client_assertion together with client_assertion_type={JWT_BEARER}")
         return assertion

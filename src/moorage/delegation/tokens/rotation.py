@@ -90,13 +90,15 @@ async def confirm_rotation(ctx: Context, caller: Caller, domain_id: str, request
     await ctx.policy.enforce_change("signing_key:rotate", caller, {"domain_id": domain_id})
 
     def confirm(old: Keyring) -> Keyring:
-        staged, now = old.emergency, int(time.time())
+        staged = old.emergency
+        now = int(time.time())
         if staged is None or staged.rotation_id != request.rotation_id or staged.expires_at <= now:
             raise invalid_request("rotation_id: no such rotation is waiting; stage it again")
         if staged.staged_by == caller.user_id:
             raise forbidden("another administrator must confirm this rotation", "dual_control")
         # Whoever stole the primary key may have the next one too, so both are replaced.
-        primary, next_key = ctx.keys.generate(domain_id), ctx.keys.generate(domain_id)
+        primary = ctx.keys.generate(domain_id)
+        next_key = ctx.keys.generate(domain_id)
         new = old.rotated(primary, next_key, now, withdraw=staged.withdraw_previous)
         revoked = dict.fromkeys((*staged.revoke_jtis, *request.revoke_jtis), now + RETIREMENT_DELAY)
         return new.model_copy(update={"emergency": None, "revoked_jtis": new.revoked_jtis | revoked})

@@ -62,7 +62,8 @@ async def issue(
     ctx: Context, authorization: Authorization, event_name: str, initiator: Caller, target_id: str
 ) -> IssuedToken:
     """Sign a token with the key of the user's domain, and audit it before anyone can use it."""
-    scope, options = OpenStackContext.from_access(authorization.access), ctx.config.delegation
+    scope = OpenStackContext.from_access(authorization.access)
+    options = ctx.config.delegation
     keyring = await ctx.keys.ensure(scope.user_domain_id)
     now = int(time.time())
     expiry = int(min([now + options.service_token_lifetime, *authorization.deadlines]))

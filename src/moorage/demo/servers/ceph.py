@@ -153,7 +153,9 @@ class Ceph:
         self.conf.write_text(
             CONF.format(fsid=self.fsid, addresses=addresses, host=self.host, folder=self.folder, size=20 * 2**30)
         )
-        keyring, monmap, osd_id = self.folder / "keyring", self.folder / "monmap", str(uuid.uuid4())
+        keyring = self.folder / "keyring"
+        monmap = self.folder / "monmap"
+        osd_id = str(uuid.uuid4())
         self.run("ceph-authtool", "--create-keyring", keyring)
         for name, caps in CAPS.items():
             options = [word for service, cap in caps.items() for word in ("--cap", service, cap)]

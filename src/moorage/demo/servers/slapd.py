@@ -20,7 +20,8 @@ from moorage.core.errors import ExternalError
 from moorage.demo.servers.ports import holds
 from moorage.demo.servers.process import Command, Process
 
-SLAPD, SLAPADD = Path("/usr/sbin/slapd"), Path("/usr/sbin/slapadd")
+SLAPD = Path("/usr/sbin/slapd")
+SLAPADD = Path("/usr/sbin/slapadd")
 ROOT_PASSWORD = "directory-manager"  # noqa: S105 - of a throwaway directory
 
 CONF = """\

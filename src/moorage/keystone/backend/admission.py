@@ -70,8 +70,10 @@ def revise(obj: JsonObject, old: JsonObject) -> JsonObject:
 
     A merge patch, or an apply by a manager that never set the URL, would otherwise keep the outdated value.
     """
-    new, stored = _oidc_block(obj), _oidc_block(old)
-    url, issuer = stored.get("providerMetadataURL"), stored.get("issuer")
+    new = _oidc_block(obj)
+    stored = _oidc_block(old)
+    url = stored.get("providerMetadataURL")
+    issuer = stored.get("issuer")
     is_derived = isinstance(issuer, str) and url == oidc.metadata_url(issuer)
     if (
         not is_derived
@@ -194,9 +196,11 @@ def _endpoint_warnings(spec: Spec, keystone: JsonObject | None) -> Iterator[str]
     if spec.type == "LDAP" or keystone is None:
         return
     if spec.keystone_ref.is_external:
-        field, url = "spec", text_at(keystone, "spec", "publicEndpoint") or text_at(keystone, "spec", "authURL")
+        field = "spec"
+        url = text_at(keystone, "spec", "publicEndpoint") or text_at(keystone, "spec", "authURL")
     else:
-        field, url = "bootstrap", text_at(keystone, "spec", "bootstrap", "publicEndpoint")
+        field = "bootstrap"
+        url = text_at(keystone, "spec", "bootstrap", "publicEndpoint")
     where = f"{field}.publicEndpoint of {spec.keystone_ref.label}"
     if url and (why := federation.endpoint_problem(url)):
         yield f"spec.keystoneRef: {where} {why}: the backend is not served, so logins through it fail"
@@ -274,8 +278,10 @@ def _spelling_hint(key: str, prefix: str) -> str:
 
 def _annotations(backend: KeystoneIdentityBackend) -> Iterator[str]:
     """Warn about annotations that have no effect."""
-    spec, found = backend.spec, backend.metadata.annotations or {}
-    adopt, rollover = found.get(ADOPT), found.get(ROLLOVER)
+    spec = backend.spec
+    found = backend.metadata.annotations or {}
+    adopt = found.get(ADOPT)
+    rollover = found.get(ROLLOVER)
     if adopt is not None and spec.type == "LDAP":
         yield f"metadata.annotations[{ADOPT}]: has no effect on type LDAP, which has no federation objects"
     elif adopt not in (None, "true", "false"):

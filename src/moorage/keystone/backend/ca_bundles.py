@@ -68,7 +68,8 @@ def _is_well_formed(content: bytes) -> bool:
             warnings.simplefilter("ignore")  # some public CAs have the serial number zero
             found = x509.load_der_x509_certificate(content)
             parts = found.public_key(), found.extensions, found.subject, found.issuer, found.signature_hash_algorithm
-            signed, lasts = found.tbs_certificate_bytes, found.not_valid_before_utc < found.not_valid_after_utc
+            signed = found.tbs_certificate_bytes
+            lasts = found.not_valid_before_utc < found.not_valid_after_utc
             extended = found.version is x509.Version.v3 or not len(found.extensions)
             numbered = found.serial_number >= 0
     except (ValueError, UnsupportedAlgorithm, x509.InvalidVersion, x509.DuplicateExtension):

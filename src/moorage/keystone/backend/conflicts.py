@@ -127,7 +127,8 @@ def _second_introspection(theirs: Sibling) -> FieldError:
 
 def others(obj: JsonObject, candidates: Sequence[JsonObject]) -> list[JsonObject]:
     """Return the other backends of the same Keystone that are not terminating."""
-    keystone, name = _keystone(obj), obj["metadata"].get("name")
+    keystone = _keystone(obj)
+    name = obj["metadata"].get("name")
     return [
         other
         for other in candidates
@@ -159,7 +160,8 @@ def conflict_keys(obj: JsonObject) -> Iterator[str]:
 
 def agreements(obj: JsonObject) -> dict[str, Hashable]:
     """Backends may map users into one foreign domain, and OIDC backends with equal settings may share a sidecar."""
-    mine, keystone = _facts_of(obj), _keystone(obj)
+    mine = _facts_of(obj)
+    keystone = _keystone(obj)
     foreign = set(_mapped(obj["spec"].get("mappings") or ())) - {mine.domain.lower()}
     values: dict[str, Hashable] = {f"{keystone}/{domain}": "mapped" for domain in foreign}
     if mine.type == "OIDC" and obj["spec"].get("oidc") and not mine.introspects:
@@ -258,7 +260,8 @@ def _items(value: object) -> Sequence[object]:
 def facts(backend: KeystoneIdentityBackend) -> Sibling:
     name = backend.metadata.name
     spec = backend.spec
-    oidc, block = spec.oidc, spec.oidc or spec.saml
+    oidc = spec.oidc
+    block = spec.oidc or spec.saml
     return Sibling(
         name=name,
         type=spec.type,
@@ -276,7 +279,8 @@ def facts(backend: KeystoneIdentityBackend) -> Sibling:
 
 def _facts_of(obj: JsonObject) -> Sibling:
     """A sibling may have been stored under another schema, so any field may be missing or of another type."""
-    spec, name = obj["spec"], text_at(obj, "metadata", "name")
+    spec = obj["spec"]
+    name = text_at(obj, "metadata", "name")
     oidc = spec.get("oidc")
     block = oidc or spec.get("saml")
     return Sibling(

@@ -49,11 +49,13 @@ def _keystone_of(backend: JsonObject) -> Iterable[str]:
 
 def _secrets_of(backend: JsonObject) -> Iterable[str]:
     """Yield the referenced Secrets from the raw object. This runs on every write, where parsing would be too slow."""
-    spec, type_ = backend["spec"], str(backend["spec"].get("type"))
+    spec = backend["spec"]
+    type_ = str(backend["spec"].get("type"))
     block = spec.get(type_.lower()) if type_ in VARIANTS else None
     if not isinstance(block, dict):
         return
-    keystone, namespace = spec["keystoneRef"]["name"], backend["metadata"].get("namespace", "")
+    keystone = spec["keystoneRef"]["name"]
+    namespace = backend["metadata"].get("namespace", "")
     names = list(_references(block))
     if type_ == "SAML":
         names += [f"{keystone}{PAIR_SUFFIX}", f"{keystone}{METADATA_SUFFIX}"]

@@ -148,7 +148,8 @@ def no_create_is_pending(state: BackendState) -> RuleResult:
 
 def _create_may_be_pending(state: BackendState) -> bool:
     """Whether no domain is recorded and the last reconcile failed, found Keystone down, or was interrupted."""
-    status, ready = state.backend.status, state.stored(DOMAIN_READY)
+    status = state.backend.status
+    ready = state.stored(DOMAIN_READY)
     if (status.domain_id and not status.domain_lost) or any(item.reason == "DomainDeleted" for item in state.events):
         return False
     return ready is None or ready.is_true or ready.reason in ("IdentityAPIError", "WaitingForKeystoneAPI")

@@ -88,7 +88,9 @@ def _attribute(block: LdapUsers | LdapGroups) -> str:
 
 
 def renames(old: KeystoneIdentityBackend, new: KeystoneIdentityBackend) -> Iterator[Edit]:
-    before, after, path = federated(old), federated(new), f"spec.{new.spec.type.lower()}"
+    before = federated(old)
+    after = federated(new)
+    path = f"spec.{new.spec.type.lower()}"
     if before is None or after is None:
         return
     if provider_name(old) != provider_name(new):
@@ -116,7 +118,8 @@ def risky_edits(old: Spec, new: Spec) -> Iterator[str]:
             "spec.ldap.groups: was removed:"
             " the directory's groups disappear, and members lose the roles of those groups"
         )
-    before, after = old.oidc or old.saml, new.oidc or new.saml
+    before = old.oidc or old.saml
+    after = new.oidc or new.saml
     if before and after and before.remote_id != after.remote_id:
         effect = (
             "unless this is the same provider, its users get new IDs,"
@@ -124,7 +127,8 @@ def risky_edits(old: Spec, new: Spec) -> Iterator[str]:
         )
         path = "spec.oidc.issuer" if new.oidc else "spec.saml.idpEntityID"
         yield str(Edit(path, without_user(before.remote_id), without_user(after.remote_id), effect))
-    was, now = id_sources(old), id_sources(new)
+    was = id_sources(old)
+    now = id_sources(new)
     if old.oidc and new.oidc and old.oidc.client_id != new.oidc.client_id and _SUBJECT.search("".join(now)):
         effect = f"if the provider issues a different sub to each client, {_NEW_USER_IDS}"
         yield str(Edit("spec.oidc.clientID", old.oidc.client_id, new.oidc.client_id, effect))

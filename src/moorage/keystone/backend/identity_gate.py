@@ -74,7 +74,8 @@ def accepted_backend(backend: KeystoneIdentityBackend) -> KeystoneIdentityBacken
 
 def _with_applied_names(backend: KeystoneIdentityBackend) -> KeystoneIdentityBackend | None:
     """Undo a rename of a working provider or protocol, if an earlier release or an old CRD left no other record."""
-    block, status = federated(backend), backend.status
+    block = federated(backend)
+    status = backend.status
     providers = status.applied.identity_providers if status.applied else ()
     works = any(item.type == FEDERATION_OBJECTS_READY and item.status == "True" for item in status.conditions)
     if block is None or not works or len(providers) != 1 or len(providers[0].protocols) != 1:
@@ -93,7 +94,8 @@ def pending_edits(previous: KeystoneIdentityBackend, backend: KeystoneIdentityBa
 
 def is_forced(backend: KeystoneIdentityBackend, edits: Sequence[Edit]) -> bool:
     """Whether the annotation was set for these edits, and is not left over from earlier ones."""
-    value, status = _annotation(backend), backend.status
+    value = _annotation(backend)
+    status = backend.status
     if value == "true":
         return not (status.accepted and status.accepted.forced)
     # If the directory rejects a forced edit, the user replaces the annotation with the revision of that rejection.

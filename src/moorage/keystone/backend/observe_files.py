@@ -106,7 +106,8 @@ def mount_of(ctx: ReconcileContext, backend: KeystoneIdentityBackend, desired: P
     """Combine the state of the API Deployment and, if there is one, the SAML Deployment (ADR 0012)."""
     if backend.spec.keystone_ref.is_external:
         return _published(ctx, backend, desired)
-    keystone, namespace = backend.spec.keystone_ref.name, backend.metadata.namespace
+    keystone = backend.spec.keystone_ref.name
+    namespace = backend.metadata.namespace
     deployment = ctx.cache.get(DEPLOYMENTS, Key(namespace, keystone))
     if deployment is None:
         return _NOTHING

@@ -25,7 +25,8 @@ _DEFAULT_GRACE_PERIOD: Final = 30
 
 async def old_pods_remain(ctx: ReconcileContext, backend: KeystoneIdentityBackend) -> bool:
     """Pods are not cached, so they are listed only during the grace period after a rollout."""
-    namespace, keystone = backend.metadata.namespace, backend.spec.keystone_ref.name
+    namespace = backend.metadata.namespace
+    keystone = backend.spec.keystone_ref.name
     for name in (keystone, keystone + SAML_SUFFIX):
         deployment = ctx.cache.get(DEPLOYMENTS, Key(namespace, name))
         if deployment is None or not _rolled_out_recently(deployment, ctx.now()):

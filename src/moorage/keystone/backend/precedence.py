@@ -32,7 +32,8 @@ def precedence(backend: KeystoneIdentityBackend) -> Precedence:
 
 def serving_rank(backend: KeystoneIdentityBackend) -> int:
     """Return SERVED, EDITED or NEW. A terminating backend may have mounted files, whatever its status."""
-    found, generation = EDITED if backend.metadata.deletion_timestamp else NEW, backend.metadata.generation
+    found = EDITED if backend.metadata.deletion_timestamp else NEW
+    generation = backend.metadata.generation
     for item in backend.status.conditions:
         if item.type == CONFIG_PROJECTED and (item.status == "True" or item.reason == "WaitingForRollout"):
             current = (item.observed_generation or 0) >= generation

@@ -393,7 +393,8 @@ def _details(state: BackendState) -> JsonObject:
     """Report metadata and certificate details. None removes a field."""
     if state.desired_objects is None:
         return {}
-    document, details = state.details.document, state.details
+    document = state.details.document
+    details = state.details
     shown: JsonObject = {}
     if document is not None and document.fetched is not None:
         shown["fetchedAt"] = format_timestamp(document.fetched)

@@ -119,7 +119,8 @@ def require_safe_names(backend: KeystoneIdentityBackend, errors: Iterable[FieldE
     """Skip the backend if it has errors, or names that are unsafe in files, paths or headers."""
     for error in errors:
         raise Skip("UnsafeValue", f"{error.path}: {error.detail}")
-    block, name = federation.federated(backend), backend.metadata.name
+    block = federation.federated(backend)
+    name = backend.metadata.name
     if not federation.PROVIDER_ID.fullmatch(federation.provider_name(backend)):
         raise Skip("UnsafeValue", "the provider name may contain only letters, digits, -, _ and, after the first, dots")
     if not federation.ID.fullmatch(block.protocol_id if block else ""):

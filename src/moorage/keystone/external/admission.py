@@ -46,7 +46,8 @@ def _check_urls(spec: Spec) -> Iterator[Finding]:
 
 
 def _check_credential(spec: Spec) -> Iterator[FieldError]:
-    path, credential = "spec.adminCredential", spec.admin_credential
+    path = "spec.adminCredential"
+    credential = spec.admin_credential
     yield from fixed_keys(
         f"{path}.applicationCredentialSecretRef", credential.application_credential_secret_ref, "id", "secret"
     )

@@ -26,7 +26,8 @@ async def check_api(ctx: ReconcileContext, keystone: ExternalKeystone) -> tuple[
 
     A rejected password is never sent again, also after a restart, because any number of retries may lock the account.
     """
-    identity, revision = identity_of(ctx, keystone), _credential_revision(ctx, keystone)
+    identity = identity_of(ctx, keystone)
+    revision = _credential_revision(ctx, keystone)
     if isinstance(identity, Fault):
         return _false(identity.reason, identity.message), ""
     if keystone.status.rejected_credential == revision:
@@ -77,7 +78,8 @@ def _rejected(keystone: ExternalKeystone) -> Condition:
 
 def _credential_revision(ctx: ReconcileContext, keystone: ExternalKeystone) -> str:
     """Identify the credential by its Secret's version, never by its content."""
-    declared, meta = keystone.spec.admin_credential, keystone.metadata
+    declared = keystone.spec.admin_credential
+    meta = keystone.metadata
     secret = ctx.cache.get(SECRETS, Key(meta.namespace, declared.secret_ref.name))
     version = text_at(secret, "metadata", "resourceVersion")
     return json_digest([declared.model_dump(mode="json"), version, (meta.annotations or {}).get(PROBE_AT, "")])

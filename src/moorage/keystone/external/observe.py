@@ -132,7 +132,8 @@ def _federation_secrets(
     ctx: ReconcileContext, keystone: ExternalKeystone, backends: Sequence[AttachedBackend], stored: Iterable[JsonObject]
 ) -> tuple[Sequence[Ensure | Create], tuple[ExcludedBackend, ...]]:
     """Once created, the Secret stays, because the cloud's Apache includes one of its files."""
-    live, passphrase = _secret(ctx, keystone, FEDERATION_SUFFIX), _secret(ctx, keystone, PASSPHRASE_SUFFIX)
+    live = _secret(ctx, keystone, FEDERATION_SUFFIX)
+    passphrase = _secret(ctx, keystone, PASSPHRASE_SUFFIX)
     released = released_backends(ctx, keystone, live, backends)
     backends = [*(item for item in backends if item.name not in released), *released.values()]
     types = {item.backend.spec.type for item in backends if not item.terminating}

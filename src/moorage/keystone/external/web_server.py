@@ -143,7 +143,8 @@ def _select(
     keystone: ExternalKeystone, order: Sequence[AttachedBackend], passphrase: str | Fault, directory: str
 ) -> tuple[dict[str, _Served], tuple[ExcludedBackend, ...]]:
     """Render the backends in priority order, for as long as they fit in one Secret."""
-    clashes, free_bytes = collisions(order), MAX_SECRET_BYTES - _SHARED_BYTES
+    clashes = collisions(order)
+    free_bytes = MAX_SECRET_BYTES - _SHARED_BYTES
     served: dict[str, _Served] = {}
     excluded: list[ExcludedBackend] = []
     for item in order:
@@ -170,7 +171,8 @@ def _render_one(
     found = project(item.backend, replace(item.inputs, base=keystone.public_base, directory=directory))
     if isinstance(found, Fault):
         return found
-    part, base = found.part, base_of(keystone.public_base)
+    part = found.part
+    base = base_of(keystone.public_base)
     assert part is not None
     assert base is not None
     documents = {name: found.files[key] for key, name in part.documents.items()}

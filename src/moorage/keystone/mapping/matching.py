@@ -88,7 +88,8 @@ def match_entry(
 
 
 def _evaluate(index: int, entry: JsonObject, asserted: Values, place: int, search: Search) -> EntryTrace:
-    kind, by = entry["type"], search if entry.get("regex", False) else None
+    kind = entry["type"]
+    by = search if entry.get("regex", False) else None
     for name in _CONDITIONS:
         if entry.get(name) is not None:
             held = _matches(entry[name], asserted, by)

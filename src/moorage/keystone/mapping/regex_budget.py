@@ -22,7 +22,8 @@ class RegexBudget:
     """The CPU time left for the searches of one command."""
 
     def __init__(self, one: float = SEARCH_SECONDS, together: float = TOTAL_SECONDS) -> None:
-        self._one, self._left = one, together
+        self._one = one
+        self._left = together
 
     def search(self, pattern: re.Pattern[str], value: str) -> bool:
         """Search the value, or raise TooSlow when the time limit expires."""

@@ -140,7 +140,8 @@ def _children(op: str, arg: Any) -> Iterable[Any]:
 
 class _Automaton:
     def __init__(self, samples: frozenset[str], flags: int) -> None:
-        self._samples, self._flags = samples, flags
+        self._samples = samples
+        self._flags = flags
         self._matches: list[frozenset[str]] = []
         self._steps: list[Counter[int]] = []
         self._loops: set[tuple[int, int]] = set()
@@ -286,7 +287,8 @@ def _matches(op: str, arg: Any, char: str, flags: int) -> bool:
 
 
 def _category(name: str, char: str, flags: int) -> bool:
-    plain, word = name.removeprefix("CATEGORY_"), name.rpartition("_")[2]
+    plain = name.removeprefix("CATEGORY_")
+    word = name.rpartition("_")[2]
     matched = {"DIGIT": char.isdecimal(), "SPACE": char.isspace(), "WORD": char.isalnum() or char == "_"}[word]
     return (matched and (char.isascii() or not flags & re.ASCII)) != plain.startswith("NOT_")
 

@@ -80,7 +80,8 @@ class _Loops:
         ) and any(position not in self.of.last for position in component)
 
     def _reached(self, component: frozenset[int]) -> frozenset[int]:
-        found, todo = set(component), list(component)
+        found = set(component)
+        todo = list(component)
         while todo:
             new = self.of.steps[todo.pop()] - found
             found |= new

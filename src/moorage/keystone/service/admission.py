@@ -79,7 +79,8 @@ def replicas(keystone: Keystone) -> Iterator[FieldError]:
 
 
 def workload(keystone: Keystone) -> Iterator[FieldError]:
-    spec, path = keystone.spec, "spec.deployment"
+    spec = keystone.spec
+    path = "spec.deployment"
     yield from validation.check_resources(path, spec.pods.resources)
     if spec.federation is not None:
         yield from validation.check_resources("spec.federation", spec.federation.proxy_resources, "proxyResources")

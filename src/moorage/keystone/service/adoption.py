@@ -20,7 +20,8 @@ from .upgrade.progress import owned
 
 
 def database_check(state: KeystoneState) -> DatabaseCheck:
-    keystone, stored = state.keystone, find(state.stored, "DatabaseReady")
+    keystone = state.keystone
+    stored = find(state.stored, "DatabaseReady")
     assert isinstance(state.desired.connection, SecretText)
     return DatabaseCheck(
         instance=keystone.instance,
@@ -43,7 +44,9 @@ def checked(state: KeystoneState) -> Satisfied | Plan | Waiting | Stalled:
 
 def _job(state: KeystoneState) -> JsonObject:
     """Keys are generated only after the check, so that users can supply the ones that belong to the database."""
-    keystone, keys, password = state.keystone, f"{state.name}-credential-keys", f"{state.name}-bootstrap"
+    keystone = state.keystone
+    keys = f"{state.name}-credential-keys"
+    password = f"{state.name}-bootstrap"
     identity = {
         "user": keystone.spec.bootstrap.admin_user,
         "passwordVersion": version_of(state.child(SECRET, password) or {"metadata": {}}),

@@ -171,7 +171,8 @@ async def _switch(ctx: ReconcileContext, action: SwitchPair, results: _Results) 
 
     After a crash both Secrets contain it, and the next reconcile removes the staged one.
     """
-    present, staged = action.present, action.staged
+    present = action.present
+    staged = action.staged
     if present["data"] != staged["data"]:
         body = {**present, "apiVersion": "v1", "kind": "Secret", "data": staged["data"]}
         results.record({**await ctx.replace(SECRET, body), "kind": SECRET.kind})

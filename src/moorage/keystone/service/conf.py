@@ -97,7 +97,8 @@ def _check_options(keystone: Keystone, running: Sections) -> None:
 
 def declared_options(keystone: Keystone) -> Sections:
     """Return the options of the plugins and extraConfig that are rendered."""
-    spec, ours = keystone.spec, owned(keystone, ConfigInputs())
+    spec = keystone.spec
+    ours = owned(keystone, ConfigInputs())
     found: dict[str, dict[str, str]] = {}
     for plugin in spec.plugins or ():
         config = allowed(plugin.config or {}).items()

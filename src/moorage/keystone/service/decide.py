@@ -79,7 +79,8 @@ def administrator(state: KeystoneState) -> RuleResult:
 
 
 def connection(state: KeystoneState) -> RuleResult:
-    connect, claim = not adoption.database_check(state).required, state.child(PVC, f"{state.name}-data")
+    connect = not adoption.database_check(state).required
+    claim = state.child(PVC, f"{state.name}-data")
     children = base_children(state.keystone, state.desired, connect=connect, claim=claim)
     return _ensured(state, "DBConnectionSecret", children) or Satisfied("SecretsAvailable")
 
@@ -109,7 +110,8 @@ def identity_backends(state: KeystoneState) -> RuleResult:
 
 def _not_rolled_out(state: KeystoneState) -> str:
     """Explain why the pods do not run the current projection yet, or return ""."""
-    files, live = state.desired, state.child(DEPLOYMENT, state.name)
+    files = state.desired
+    live = state.child(DEPLOYMENT, state.name)
     desired = {"domains": files.domain_files, "federation": files.federation_files}
     for what, volume in (("domains", "domains"), ("federation", CONFIG_VOLUME)):
         bundle = desired[what]
@@ -127,7 +129,8 @@ def _not_rolled_out(state: KeystoneState) -> str:
 
 
 def _saml_not_rolled_out(state: KeystoneState) -> str:
-    name, files = state.name + SAML_SUFFIX, state.desired.federation_files
+    name = state.name + SAML_SUFFIX
+    files = state.desired.federation_files
     live = state.child(DEPLOYMENT, name)
     if not state.forwards_saml:
         return f'Deployment "{name}" is still there' if live is not None and state.owns(live) else ""
@@ -172,7 +175,8 @@ def _endpoint_fault(state: KeystoneState) -> str:
 
 
 def network(state: KeystoneState) -> RuleResult:
-    live, desired = state.child(NETWORK_POLICY, state.name), old_pods.policy(state)
+    live = state.child(NETWORK_POLICY, state.name)
+    desired = old_pods.policy(state)
     if desired is not None:
         return _ensured(state, "NetworkPolicy", (Ensure(NETWORK_POLICY, desired),)) or Satisfied("NetworkPolicyReady")
     if live is not None and state.owns(live):
@@ -216,7 +220,8 @@ def saml_workload(state: KeystoneState) -> RuleResult:
     detail = f"{_replicas(state)} replicas run"
     if state.forwards_saml:
         if why := _saml_not_rolled_out(state):
-            live, cause = state.child(DEPLOYMENT, state.name + SAML_SUFFIX), state.pod_failures.get(SERVING)
+            live = state.child(DEPLOYMENT, state.name + SAML_SUFFIX)
+            cause = state.pod_failures.get(SERVING)
             return Waiting("WaitingForDeployment", with_rollout_causes(why, live, cause), after=10)
         return Satisfied("DeploymentReady", f"{detail}, and one pod handles SAML for all of them")
     found = [(kind, state.child(kind, state.name + SAML_SUFFIX)) for kind in (DEPLOYMENT, SERVICE)]
@@ -262,7 +267,8 @@ def api(state: KeystoneState) -> RuleResult:
 
 
 def bootstrapped(state: KeystoneState) -> RuleResult:
-    held, password = state.child(SECRET, f"{state.name}-bootstrap"), state.desired.password
+    held = state.child(SECRET, f"{state.name}-bootstrap")
+    password = state.desired.password
     if isinstance(password, SecretFault) and not (password.missing and held):
         return Stalled("AdminSecretInvalid", str(password))
     assert held is not None
@@ -337,7 +343,8 @@ def decide(state: KeystoneState) -> Plan | Outcome:
     if state.refusal is not None:
         return Failed(state.refusal.reason, state.refusal.message)
     # First, because the data must be safe from a deletion whatever else is wrong.
-    retention, terminating = state.keystone.retention, bool(state.keystone.metadata.deletion_timestamp)
+    retention = state.keystone.retention
+    terminating = bool(state.keystone.metadata.deletion_timestamp)
     patches = tuple(corrections(retention, state.child))
     if patches and not (terminating and retention.delete):  # that would undo a deletion that orphans the children
         return Plan("Retention", patches)

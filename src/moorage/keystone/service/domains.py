@@ -53,7 +53,9 @@ def project_all(backends: Iterable[AttachedBackend]) -> Domains:
     trust_conflicts = {**trust_conflicts, **_verification_conflicts(served)}
     served = [item for item in served if item.name not in trust_conflicts]
     verifying = next((item.name for item in served if _verifies(item)), "")
-    files, attached, excluded = _Files(public=any(map(_is_public, served))), [], []
+    files = _Files(public=any(map(_is_public, served)))
+    attached = []
+    excluded = []
     for item, found in projected:
         if item.name in trust_conflicts:
             excluded.append(ExcludedBackend(item.name, trust_conflicts[item.name], fault=True))

@@ -126,7 +126,8 @@ async def observe(cache: HealthCache, ctx: ReconcileContext, key: Key) -> Keysto
         return None
     keystone = KIND.parse(obj)
     cache.names[key] = keystone.metadata.uid
-    live, stored = _live(ctx, key), conditions.from_wire((obj.get("status") or {}).get("conditions"))
+    live = _live(ctx, key)
+    stored = conditions.from_wire((obj.get("status") or {}).get("conditions"))
     features = _features(ctx, keystone)
     external = await observe_features(ctx, key.namespace, features.values(), stored)
     inputs = await _with_holds(ctx, _inputs(ctx, keystone.resolved(referenced(external, features, "DatabaseCluster"))))
@@ -174,12 +175,14 @@ def _features(ctx: ReconcileContext, keystone: Keystone) -> dict[FeatureStep, Fe
 
 
 def _inputs(ctx: ReconcileContext, keystone: Keystone) -> Inputs:
-    spec, namespace = keystone.spec, keystone.metadata.namespace
+    spec = keystone.spec
+    namespace = keystone.metadata.namespace
     overrides = spec.policy_overrides
     policy = overrides.config_map_ref.name if overrides and overrides.config_map_ref else None
     found = ctx.cache.list(BACKEND.resource, index=BACKENDS_OF, value=f"{namespace}/{keystone.metadata.name}")
     domains = _secret(ctx, namespace, mounted(ctx.cache.get(DEPLOYMENT, keystone.key), "domains")) or {}
-    backends, unparseable = [], []
+    backends = []
+    unparseable = []
     for obj in found:
         try:
             backends.append(_attached(ctx, obj, domains.get("data") or {}))
@@ -267,7 +270,8 @@ def _has_unfinished_work(live: Mapping[tuple[str, str], JsonObject]) -> bool:
 
 async def _with_pods(ctx: ReconcileContext, state: KeystoneState) -> KeystoneState:
     """Add the pods and their redacted failure messages, if the operator may list pods."""
-    inputs, chosen = state.inputs, ",".join(f"{name}={value}" for name, value in PROFILE.selector(state.name).items())
+    inputs = state.inputs
+    chosen = ",".join(f"{name}={value}" for name, value in PROFILE.selector(state.name).items())
     try:
         found = await ctx.client.list(POD, state.key.namespace, labels=chosen)
     except Forbidden:
@@ -322,7 +326,8 @@ async def probe(ctx: ReconcileContext, action: Probe) -> Health:
     ok, reason, message = await check_api(ctx, action.url)
     if ok and not await _database_responds(ctx.workloads, action.url.removesuffix("/v3") + HEALTH_CHECK_PATH):
         reason = "DatabaseUnavailable"
-        ok, message = False, f"Keystone responds but cannot use its database ({action.database})"
+        ok = False
+        message = f"Keystone responds but cannot use its database ({action.database})"
     return Health(ok, reason, message, ctx.now())
 
 

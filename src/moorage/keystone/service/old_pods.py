@@ -39,7 +39,8 @@ def have_leftovers(state: KeystoneState) -> bool:
 
 def policy(state: KeystoneState) -> JsonObject | None:
     """Build the NetworkPolicy, if one is declared. Ports open before a rollout, and close after it."""
-    live, deployment = state.child(NETWORK_POLICY, state.name), state.child(DEPLOYMENT, state.name)
+    live = state.child(NETWORK_POLICY, state.name)
+    deployment = state.child(DEPLOYMENT, state.name)
     if state.keystone.spec.network_policy is None or deployment is None or _replaced(state, deployment):
         return _final_policy(state)
     ports = {_port(state), federated_pods.PORT if mounted(deployment, CONFIG_VOLUME) else PORT}
@@ -59,7 +60,8 @@ def _final_policy(state: KeystoneState) -> JsonObject | None:
 
 
 def _policy_narrows(state: KeystoneState) -> bool:
-    live, final = state.child(NETWORK_POLICY, state.name), _final_policy(state)
+    live = state.child(NETWORK_POLICY, state.name)
+    final = _final_policy(state)
     if live is None or final is None:
         return False
     return bool(_ingress_ports(live) - _ingress_ports(final) or allowed_ports(live) - allowed_ports(final))

@@ -54,7 +54,8 @@ def _blocks(keystone: Keystone) -> Iterator[tuple[str, str, Mapping[str, str]]]:
 
 def _lockout_warnings(config: Mapping[str, Mapping[str, str]]) -> Iterator[str]:
     """Warn about valid values with which Keystone runs, but refuses logins."""
-    methods, expiration = config.get("auth", {}).get("methods"), config.get("token", {}).get("expiration", "")
+    methods = config.get("auth", {}).get("methods")
+    expiration = config.get("token", {}).get("expiration", "")
     if methods is not None and "password" not in map(str.strip, methods.split(",")):
         yield "spec.extraConfig[auth][methods]: locks out the administrator, directory users and Moorage; add password"
     if re.fullmatch(r"\s*\+?0+\s*", expiration):

@@ -43,7 +43,8 @@ class Mounts:
 
 def api_template(keystone: Keystone, mounts: Mounts, connection: str) -> JsonObject:
     """Build the API template. Key Secrets have fixed names, so a rotation does not restart the pods."""
-    instance, spec = keystone.instance, keystone.spec
+    instance = keystone.instance
+    spec = keystone.spec
     container = api_container(instance, spec.pods, spec.uwsgi, _ldap_ca_env(mounts))
     return deployment_template(instance, spec.pods, container, _volumes(keystone, mounts), connection=connection)
 

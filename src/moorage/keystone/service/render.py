@@ -113,7 +113,8 @@ class DesiredState:
 def desired_state(inputs: Inputs) -> DesiredState:
     keystone = inputs.keystone
     name = keystone.metadata.name
-    domains, federation = domains_of(inputs.backends), federation_of(inputs.backends, sidecar_settings(inputs))
+    domains = domains_of(inputs.backends)
+    federation = federation_of(inputs.backends, sidecar_settings(inputs))
     if inputs.held_federation is not None:
         federation = held_back(federation, inputs.held_federation)
     facts = ConfigInputs(inputs.policy, bool(domains.files), federation.facts, inputs.running_config)
@@ -218,7 +219,8 @@ def base_children(
         connect: whether pods may be given the declared database.
         claim: the live object with the volume's name. A foreign one is applied with an owner, which refuses it.
     """
-    children, retention = [], keystone.retention
+    children = []
+    retention = keystone.retention
     if connect and isinstance(found.connection, SecretText):
         children.append(Ensure(SECRET, connection_secret(keystone.instance, found.connection.reveal())))
     if isinstance(found.password, SecretText):
@@ -249,7 +251,8 @@ def _bundle(keystone: Keystone, bundle: Bundle, *, secret: bool) -> JsonObject:
 def workload(keystone: Keystone, found: DesiredState) -> tuple[Ensure, ...]:
     """Return the Services, Deployments and disruption budget, with dependencies first."""
     assert isinstance(found.connection, SecretText)
-    plain, sidecar = pods.api_template(keystone, found.mounts, found.connection.reveal()), found.sidecar
+    plain = pods.api_template(keystone, found.mounts, found.connection.reveal())
+    sidecar = found.sidecar
     api = plain if sidecar is None else federated_pods.federated(keystone, plain, sidecar)
     return (
         Ensure(SERVICE, workloads.service(keystone.instance, sticky=sidecar is not None and sidecar.saml)),

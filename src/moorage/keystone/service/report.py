@@ -124,7 +124,8 @@ def _fallback(state: KeystoneState, type_: str) -> Condition | None:
 
 def _extra_config(state: KeystoneState) -> Condition:
     """Report overridden and unknown options. This does not affect Ready."""
-    overrides, unknown = state.desired.overridden, unknown_options(state.keystone)
+    overrides = state.desired.overridden
+    unknown = unknown_options(state.keystone)
     if overrides:
         return false(EXTRA_CONFIG, "OwnedKeyOverridden", f"extraConfig overrides {', '.join(overrides)}")
     if unknown:
@@ -133,7 +134,8 @@ def _extra_config(state: KeystoneState) -> Condition:
 
 
 def _status(state: KeystoneState) -> JsonObject:
-    stored, live = state.keystone.status, state.child(DEPLOYMENT, state.name)
+    stored = state.keystone.status
+    live = state.child(DEPLOYMENT, state.name)
     return {
         "endpoint": state.keystone.public_endpoint if live is not None else stored.endpoint,
         **upgrade_progress.status(state),
@@ -175,7 +177,8 @@ def _backend_events(state: KeystoneState) -> Iterator[Event]:
 
 def _events(state: KeystoneState, reported: tuple[Condition, ...]) -> Iterator[Event]:
     yield from _backend_events(state)
-    extra, known = find(reported, EXTRA_CONFIG), find(state.stored, EXTRA_CONFIG)
+    extra = find(reported, EXTRA_CONFIG)
+    known = find(state.stored, EXTRA_CONFIG)
     if extra and extra.reason == "OwnedKeyOverridden" and (known is None or known.message != extra.message):
         yield Event("Warning", "ExtraConfigOwnedKeyOverride", extra.message)
     for item in reported:

@@ -33,13 +33,15 @@ _CONDITION: Final = "PasswordRotationReady"
 
 def password_push_feature(keystone: Keystone, admin: JsonObject | None, staged: JsonObject | None) -> Feature:
     """Push only once there is a new password, because an empty one would replace the stored one."""
-    name, path = keystone.metadata.name, "spec.passwordRotation"
+    name = keystone.metadata.name
+    path = "spec.passwordRotation"
     if not _enabled(keystone) or not _is_synced(admin):
         return Feature(_CONDITION, path, unwanted=((PUSH_SECRET, f"{name}-admin-password-backup"),))
     if not ((staged or {}).get("data") or {}).get("password"):
         return Feature(_CONDITION, path)
     remote = {"remoteKey": f"bootstrap/{keystone.key}/admin", "property": "password"}
-    store, match = keystone.spec.secret_store_ref or _DEFAULT_STORE, {"secretKey": "password", "remoteRef": remote}
+    store = keystone.spec.secret_store_ref or _DEFAULT_STORE
+    match = {"secretKey": "password", "remoteRef": remote}
     return Feature(
         _CONDITION, path, (push_secret(keystone.instance, "admin-password-backup", store, name + NEXT_PASSWORD, match),)
     )
@@ -47,7 +49,8 @@ def password_push_feature(keystone: Keystone, admin: JsonObject | None, staged: 
 
 def password_rotation(state: KeystoneState) -> Satisfied | Plan | Stalled:
     """Rotate when the schedule is due. The first period starts when rotation is enabled."""
-    settings, admin = state.keystone.spec.password_rotation, state.inputs.admin
+    settings = state.keystone.spec.password_rotation
+    admin = state.inputs.admin
     staged = state.child(SECRET, state.name + NEXT_PASSWORD)
     if settings is None or not settings.enabled:
         stale = staged is not None and state.owns(staged) and "PasswordRotation" not in state.done

@@ -16,12 +16,14 @@ from .kinds import CERTIFICATE
 
 ISSUER: Final = "openstack-db-ca-issuer"
 _SUFFIX: Final = "db-client"
-_CONDITION, _PATH = "DatabaseTLSReady", "spec.database.tls"
+_CONDITION = "DatabaseTLSReady"
+_PATH = "spec.database.tls"
 
 
 def certificate_feature(instance: ServiceInstance) -> Feature:
     """Have cert-manager issue a `clusterRef` database's client certificate, if its Secret is `<name>-db-client`."""
-    tls, name = instance.database.active_tls, f"{instance.name}-{_SUFFIX}"
+    tls = instance.database.active_tls
+    name = f"{instance.name}-{_SUFFIX}"
     client = tls.client_cert_secret_ref if tls else None
     if instance.database.cluster_ref is None or client is None or client.name != name:
         return Feature(_CONDITION, _PATH, unwanted=((CERTIFICATE, name),))

@@ -24,7 +24,8 @@ _MAX_CONNECTIONS: Final = 1000
 
 def database_feature(instance: ServiceInstance) -> Feature:
     """Have mariadb-operator create the database and, unless its credentials are issued elsewhere, the user."""
-    database, name = instance.database, instance.name
+    database = instance.database
+    name = instance.name
     if database.cluster_ref is None or database.secret_ref is None:
         return Feature("DatabaseReady", "spec.database.clusterRef")
     specs: dict[ResourceType, JsonObject] = {

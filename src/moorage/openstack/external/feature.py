@@ -105,7 +105,8 @@ def _writes(need: Need, observed: Observed, owner_uid: str) -> tuple[Ensure | Re
 def _surplus(feature: Feature, observed: Observed) -> list[tuple[ResourceType, str]]:
     if feature.listed is None:
         return []
-    resource, needed = feature.listed[0], {need.name for need in feature.needs}
+    resource = feature.listed[0]
+    needed = {need.name for need in feature.needs}
     return [(resource, name) for kind, name in observed.live if kind == resource.kind and name not in needed]
 
 

@@ -33,7 +33,8 @@ def vertical_feature(instance: ServiceInstance, deployments: Mapping[str, Deploy
 
 
 def _autoscaler(instance: ServiceInstance, name: str, settings: VerticalAutoscaling) -> JsonObject:
-    declared, manifest = settings.to_wire(), instance.child(VPA)
+    declared = settings.to_wire()
+    manifest = instance.child(VPA)
     bounds = {key: declared.pop(key) for key in ("minAllowed", "maxAllowed") if key in declared}
     policy: JsonObject = {
         "containerName": "*",

@@ -106,13 +106,15 @@ class Access:
 
 
 def _path(grant: Grant) -> str:
-    scope, role = grant.scope, quoted(grant.role)
+    scope = grant.scope
+    role = quoted(grant.role)
     return f"/{scope.kind}s/{quoted(scope.id)}/groups/{quoted(grant.group)}/roles/{role}"
 
 
 def _grant(item: JsonObject) -> Grant | None:
     """Parse an assignment, ignoring user, system and inherited ones."""
-    scope, group = item.get("scope") or {}, (item.get("group") or {}).get("id")
+    scope = item.get("scope") or {}
+    group = (item.get("group") or {}).get("id")
     if not group or scope.get("OS-INHERIT:inherited_to"):
         return None
     role = str((item.get("role") or {}).get("id"))

@@ -55,7 +55,10 @@ class Caller:
         tls: ssl.SSLContext | None = None,
     ) -> None:
         self._tls = tls
-        self._http, self._login, self._tokens, self._counted = http, login, tokens, counted
+        self._http = http
+        self._login = login
+        self._tokens = tokens
+        self._counted = counted
         self._password = login.password
         self.calls: Counter[str] = Counter()
         """Request counts by method. Logins count as `login`."""
@@ -181,7 +184,8 @@ class Caller:
         text = response.headers.get("x-subject-token")
         if response.status != 201 or not text:
             raise InvalidResponse(request, f"the response ({response.status}) contains no token", response.status)
-        expires, token = _expiry(request, response.body), response.body["token"]
+        expires = _expiry(request, response.body)
+        token = response.body["token"]
         return Token(
             SecretText(text),
             expires,

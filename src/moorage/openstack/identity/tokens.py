@@ -64,7 +64,8 @@ class Tokens:
     """One token per login. Concurrent callers share one authentication request."""
 
     def __init__(self, now: Callable[[], datetime], refusal: timedelta = REFUSAL) -> None:
-        self._now, self._refusal = now, refusal
+        self._now = now
+        self._refusal = refusal
         self._slots: dict[Login, _Slot] = {}
 
     async def get(self, login: Login, fetch: Callable[[], Awaitable[Token]]) -> Token:

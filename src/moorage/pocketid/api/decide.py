@@ -67,7 +67,8 @@ def permissions_are_exact(state: ApiState) -> Decision[Plan]:
 
 def cimd_access_is_current(state: ApiState) -> Decision[Plan]:
     """Set access for metadata-document clients once the permissions exist. An unset field is left alone."""
-    api, desired = state.found, state.resource.spec.cimd_access
+    api = state.found
+    desired = state.resource.spec.cimd_access
     if api is None or desired is None or _comparable(api.permissions) != state.permissions:
         return None
     opened = tuple(sorted(item.key for item in api.permissions if item.allowed_for_cimd))

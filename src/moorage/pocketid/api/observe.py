@@ -99,7 +99,8 @@ async def _with_disallowed(ctx: ReconcileContext, state: ApiState, client: Pocke
 
 def _disallowed_clients(ctx: ReconcileContext, state: ApiState, holders: tuple[Holder, ...]) -> tuple[Holder, ...]:
     instances = ctx.cache.list(INSTANCE.resource)
-    api, instance = ctx.cache.get(KIND.resource, state.resource.key), bound_instance(state.binding.instance, instances)
+    api = ctx.cache.get(KIND.resource, state.resource.key)
+    instance = bound_instance(state.binding.instance, instances)
     if api is None or instance is None:
         return ()
     claimed = ClientClaims(

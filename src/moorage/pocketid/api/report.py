@@ -37,7 +37,8 @@ def report(state: ApiState, outcome: Outcome) -> Report:
 
 
 def _status(state: ApiState) -> dict[str, Any]:
-    api, stored = state.found, state.resource.status
+    api = state.found
+    stored = state.resource.status
     assert api is not None
     permissions = sorted(api.permissions, key=lambda item: item.key)
     return {

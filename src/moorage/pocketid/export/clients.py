@@ -64,7 +64,8 @@ def _plain_settings(client: Client, *, standard_only: bool) -> JsonObject:
 
 def _own(client: Client, name: str) -> JsonObject:
     """Return the settings of a standard client. Public clients have no secret and always use PKCE."""
-    raw, public = client.raw, client.is_public
+    raw = client.raw
+    public = client.is_public
     return omit_empty(
         name=None if client.name == name else client.name,
         callbackUrls=list(raw.get("callbackURLs") or ()),

@@ -82,7 +82,8 @@ def display_name(obj: Any) -> str:
 
 def export(inventory: Inventory, owners: Owners, destination: Destination, *, users: bool = True) -> Export:
     writer = _Writer(owners, destination)
-    refs, users_by_id = writer.refs, {user.id: user for user in inventory.users}
+    refs = writer.refs
+    users_by_id = {user.id: user for user in inventory.users}
     if users:
         writer.write(USER, inventory.users, user_draft)
     writer.write(GROUP, inventory.groups, lambda item, name: group_draft(item, name, users_by_id, refs))
@@ -95,7 +96,8 @@ class _Writer:
     """Collects manifests kind by kind. `refs` holds only accepted ones, so later references always resolve."""
 
     def __init__(self, owners: Owners, destination: Destination) -> None:
-        self._owners, self._place = owners, destination
+        self._owners = owners
+        self._place = destination
         self.result = Export()
         self.refs = {pair: self._ref(key) for pair, key in owners.by_id.items()}
         if destination.instance is not None:

@@ -66,7 +66,8 @@ async def export_of_instance(client: Client, name: str | None, namespace: str, *
     """Export the unowned objects of an existing instance."""
     instance = await choose_instance(client, name, namespace)
     connection = await connection_from_instance(client, instance)
-    key, all_instances = key_of(instance), await instances_of(client, "")
+    key = key_of(instance)
+    all_instances = await instances_of(client, "")
     destination = Destination(key.namespace, _selector(instance, all_instances))
     owners = owners_among(await resources_of(client), _same_server(instance, all_instances))
     async with read_only_client(connection) as remote:
@@ -75,7 +76,8 @@ async def export_of_instance(client: Client, name: str | None, namespace: str, *
 
 def _selector(instance: JsonObject, everything: tuple[JsonObject, ...]) -> Mapping[str, str]:
     """Return labels that select only this instance from its namespace, or raise `InputError`."""
-    key, labels = key_of(instance), instance["metadata"].get("labels") or {}
+    key = key_of(instance)
+    labels = instance["metadata"].get("labels") or {}
     for selector in ({}, labels):
         desired = LabelSelector(match_labels=dict(selector)) if selector else None
         found = select(desired, key.namespace, everything)

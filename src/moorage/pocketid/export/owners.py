@@ -61,7 +61,8 @@ def owners_among(resources: tuple[JsonObject, ...], instances: frozenset[Key]) -
     found: dict[tuple[str, str], Key] = {}
     for item in resources:
         status = item.get("status") or {}
-        bound, id = status.get("instance"), status.get(IDS[item["kind"]])
+        bound = status.get("instance")
+        id = status.get(IDS[item["kind"]])
         recorded = [(bound, id), *((way["instance"], way.get("clientID")) for way in status.get("moving") or ())]
         for where, result in recorded:
             if result and where and Key(where["namespace"], where["name"]) in instances:

@@ -82,7 +82,9 @@ async def _retain(ctx: ReconcileContext, deployed: WorkloadState, claim: JsonObj
 
 
 async def _set_key_finalizer(ctx: ReconcileContext, state: InstanceState, plan: SetKeyFinalizer) -> InstanceState:
-    meta, key, keys = plan.secret["metadata"], key_of(plan.secret), state.keys
+    meta = plan.secret["metadata"]
+    key = key_of(plan.secret)
+    keys = state.keys
     desired = with_finalizer(meta.get("finalizers") or (), KEY_FINALIZER, present=plan.held)
     result: JsonObject | None = None
     try:
@@ -169,8 +171,10 @@ async def _ensure(
     ctx: ReconcileContext, state: InstanceState, deployed: WorkloadState, step: Step, action: Ensure
 ) -> WorkloadState:
     """Apply a child. A retained child has no controller, so first check that no foreign object has its name."""
-    rt, manifest = action.resource, action.manifest
-    kind, name = rt.kind, manifest["metadata"]["name"]
+    rt = action.resource
+    manifest = action.manifest
+    kind = rt.kind
+    name = manifest["metadata"]["name"]
     if deployed.child(kind, name) is None and not _is_owned(manifest):
         found = await ctx.refresh(rt, key_of(manifest))
         if found is not None and not is_retained_by(found, state.instance):
@@ -186,6 +190,7 @@ def _is_owned(manifest: JsonObject) -> bool:
 
 
 async def _remove(ctx: ReconcileContext, deployed: WorkloadState, step: Step, action: Remove) -> WorkloadState:
-    kind, key = action.resource.kind, key_of(action.live)
+    kind = action.resource.kind
+    key = key_of(action.live)
     after = deployed.after(step, kind, key.name, await children.remove(ctx, action))
     return replace(after, done=deployed.done)

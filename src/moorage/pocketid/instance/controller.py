@@ -58,7 +58,8 @@ def _own_name(obj: JsonObject) -> str:
 
 
 def _report_with_metrics(state: InstanceState, outcome: Outcome) -> Report:
-    result, spec = report(state, outcome), state.instance.spec
+    result = report(state, outcome)
+    spec = state.instance.spec
     metrics.ready(KIND.kind, state.instance.key, all(item.is_true for item in result.conditions))
     if "version" in result.status:
         how = "External" if spec.external is not None else spec.deployment_type

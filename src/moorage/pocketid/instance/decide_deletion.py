@@ -32,7 +32,8 @@ Decision: TypeAlias = Plan | Outcome | Finalized | None
 def wait_for_dependents(state: InstanceState) -> Decision:
     if state.server_is_gone or state.instance.metadata.annotations.get(LEAVE) == "true":
         return None
-    passed, bound = _since(state.instance.metadata.deletion_timestamp, state.now), state.bound
+    passed = _since(state.instance.metadata.deletion_timestamp, state.now)
+    bound = state.bound
     if bound.deleting and passed < MAX_WAIT:
         message = (
             "waiting up to ten minutes for these to be deleted from the server:"

@@ -40,7 +40,9 @@ async def observe(ctx: ReconcileContext, key: Key) -> InstanceState | None:
         metrics.forget(KIND.kind, key)
         prune_caches(ctx)
         return None
-    instance, resync, now = KIND.parse(obj), settings().resync, ctx.now()
+    instance = KIND.parse(obj)
+    resync = settings().resync
+    now = ctx.now()
     bound = dependents_of(ctx, key) if instance.metadata.deletion_timestamp else Dependents()
     keys = keys_for(ctx, obj)
     if instance.spec.external is not None:
@@ -87,7 +89,8 @@ async def _observe_server(ctx: ReconcileContext, obj: JsonObject) -> tuple[str, 
 
 async def _issuer_warning(ctx: ReconcileContext, obj: JsonObject) -> str:
     """Compare the server's issuer with the one in client Secrets. Applications reject tokens if they differ."""
-    client, expected = build_client(ctx, obj), instance_info(obj).issuer
+    client = build_client(ctx, obj)
+    expected = instance_info(obj).issuer
     if isinstance(client, ClientUnavailable):
         return ""
     checked = server_cache(ctx, client.url).issuers_checked

@@ -42,7 +42,8 @@ async def perform(
         case PatchStatus():
             return await _patch(ctx, external.kind, state, {"status": dict(plan.fields)}, "status")
         case SetFinalizer(finalizer, on):
-            meta, kind = state.resource.metadata, external.kind
+            meta = state.resource.metadata
+            kind = external.kind
             desired = with_finalizer(meta.finalizers, finalizer, present=on)
             stored = await ctx.patch_finalizers(kind.resource, state.resource.key, desired, meta.resource_version)
             return replace(state, resource=kind.parse(stored))

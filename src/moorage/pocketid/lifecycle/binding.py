@@ -84,22 +84,27 @@ def bind_instance(
     ctx: ReconcileContext, resource: PocketIDOIDCClient | PocketIDUser | PocketIDUserGroup | PocketIDAPI
 ) -> InstanceBinding:
     """Follow the selector, or `status.instance` if the resource is being deleted."""
-    instances, bound = ctx.cache.list(INSTANCE.resource), resource.status.instance
-    namespace, deleting = resource.metadata.namespace, bool(resource.metadata.deletion_timestamp)
+    instances = ctx.cache.list(INSTANCE.resource)
+    bound = resource.status.instance
+    namespace = resource.metadata.namespace
+    deleting = bool(resource.metadata.deletion_timestamp)
     # Only a client can exist in Pocket-ID before its status names the instance.
     may_be_unrecorded = bound is None and bool(instances) and isinstance(resource, PocketIDOIDCClient)
     if deleting and not may_be_unrecorded:
-        obj, previous = bound_instance(bound, instances), None
+        obj = bound_instance(bound, instances)
+        previous = None
     else:
         selection = select(resource.spec.instance_selector, namespace, instances, bound)
         if isinstance(selection, NotSelected):
             watched = ctx.cache.reflector(INSTANCE.resource).namespace
             hint = f" (the operator watches only namespace {watched})" if watched else ""
             return InstanceBinding(instances, selection_error=selection.why + hint)
-        obj, previous = selection.instance, selection.left
+        obj = selection.instance
+        previous = selection.left
     if obj is None:
         return InstanceBinding(instances)
-    info, client = instance_info(obj), build_client(ctx, obj)
+    info = instance_info(obj)
+    client = build_client(ctx, obj)
     # A terminating instance still serves deletions.
     closed = info.terminating and not deleting
     return InstanceBinding(

@@ -177,7 +177,8 @@ _CACHES: Final[WeakKeyDictionary[Sessions, ServerCaches]] = WeakKeyDictionary()
 
 
 def instance_info(instance: JsonObject) -> InstanceInfo:
-    spec, status = instance["spec"], instance.get("status") or {}
+    spec = instance["spec"]
+    status = instance.get("status") or {}
     ready = conditions.find(conditions.from_wire(status.get("conditions")), READY)
     url = external_address(instance) or status.get("url") or ""
     recorded = status_is_current(instance)
@@ -197,7 +198,8 @@ def instance_info(instance: JsonObject) -> InstanceInfo:
 
 def key_source(instance: JsonObject) -> tuple[Key, str]:
     """Return the Secret and data key that hold the API key."""
-    external, name = instance["spec"].get("external"), instance["metadata"]["name"]
+    external = instance["spec"].get("external")
+    name = instance["metadata"]["name"]
     namespace = instance["metadata"]["namespace"]
     if external is not None:
         ref = external["apiKeySecretRef"]
@@ -245,7 +247,8 @@ def build_client(ctx: ReconcileContext, instance: JsonObject) -> PocketID | Clie
     api_key = data_text(secret, name)
     if not api_key:
         return ClientUnavailable(f"the API key under key {name} of Secret {source} is missing, empty or not UTF-8 text")
-    certificate, own = _certificate(ctx, instance), _serves_tls(instance)
+    certificate = _certificate(ctx, instance)
+    own = _serves_tls(instance)
     if own and certificate is None:
         return ClientUnavailable("the Secret that spec.tls names holds no certificate under tls.crt")
     server = Server(info.url, SecretText(api_key), certificate, own)

@@ -171,7 +171,8 @@ async def observe_deletion(
 
 
 def _lost_event(state: ExternalResourceState[Any, Any], external: ExternalKind) -> Event:
-    instance, bound = state.binding.instance, state.resource.status.instance
+    instance = state.binding.instance
+    bound = state.resource.status.instance
     if instance is not None and bound is not None and bound.url not in ("", instance.url):
         message = (
             f"{external.noun} {state.known_id} does not exist at the instance's new address {instance.url}; it remains"
@@ -194,7 +195,8 @@ def ownership_event(external: ExternalKind, item: Any, what: Literal["created", 
 
 def conflict_message(ctx: ReconcileContext, state: ExternalResourceState[Any, Any], external: ExternalKind) -> str:
     """Name the resource that owned the object first. Empty if there is none."""
-    meta, id = state.resource.metadata, state.found.id if state.found else ""
+    meta = state.resource.metadata
+    id = state.found.id if state.found else ""
     for other in other_owners(ctx, state, external, id):
         if state.known_id != id or age(other) < (meta.creation_timestamp or "", meta.uid):
             return (

@@ -109,7 +109,8 @@ def record_binding(*forget: str) -> SharedRule:
     """Build a rule that records the instance before any create. A move clears the `forget` status fields."""
 
     def check_binding(state: ExternalResourceState[Any, Any]) -> SharedDecision:
-        desired, stored = state.binding.instance, state.resource.status.instance
+        desired = state.binding.instance
+        stored = state.resource.status.instance
         if desired is None or (stored is not None and stored.to_wire() == desired.to_wire()):
             return None
         moved = tuple((name, None) for name in forget) if state.binding.previous else ()
@@ -127,7 +128,8 @@ def sync_finalizer(finalizer: str) -> SharedRule:
     """Build a rule that keeps the finalizer while any client references the resource."""
 
     def check_finalizer(state: ExternalResourceState[Any, Any]) -> SharedDecision:
-        meta, on = state.resource.metadata, bool(state.referring)
+        meta = state.resource.metadata
+        on = bool(state.referring)
         if (finalizer in meta.finalizers) == on or (on and meta.deletion_timestamp):
             return None
         return SetFinalizer(finalizer, on)

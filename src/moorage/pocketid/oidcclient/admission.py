@@ -184,7 +184,8 @@ def size(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
 
 def keys(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
     """Check that the keys of the credentials Secret are valid and unique."""
-    spec, chosen = client.spec, client.spec.credentials.key_names
+    spec = client.spec
+    chosen = client.spec.credentials.key_names
     fields = [(info.alias, getattr(chosen, name)) for name, info in SecretKeys.model_fields.items()]
     taken = [(f".{field}", name) for field, name in fields]
     yield from duplicates("spec.secret.keys", taken, "is the name of")
@@ -207,7 +208,8 @@ def apis(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
     own_namespace = client.metadata.namespace
     found: dict[str, str] = {}
     for index, access in enumerate(client.spec.api_access or ()):
-        name, namespace = access.api_ref.name, access.api_ref.namespace or own_namespace
+        name = access.api_ref.name
+        namespace = access.api_ref.namespace or own_namespace
         if found.setdefault(name, namespace) != namespace:
             detail = (
                 f"is already granted from namespace {found[name]}; both would use the same key in the credentials"
@@ -217,7 +219,9 @@ def apis(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
 
 
 def secret(client: PocketIDOIDCClient, _review: Review) -> Iterator[Finding]:
-    spec, desired, name = client.spec, client.spec.credentials, client.secret_name
+    spec = client.spec
+    desired = client.spec.credentials
+    name = client.secret_name
     if spec.client_secret_ref is not None and spec.client_secret_ref.name == name:
         detail = "is the credentials Secret of this client; the declared secret must come from another one"
         yield invalid("spec.clientSecretRef.name", name, detail)
@@ -302,7 +306,8 @@ def siblings(client: PocketIDOIDCClient, review: Review) -> Iterator[Finding]:
     for other in review.siblings:
         if is_terminating(other):
             continue
-        name, spec = other["metadata"]["name"], other["spec"]
+        name = other["metadata"]["name"]
+        spec = other["spec"]
         if _secret_name(other) == client.secret_name:
             path = "spec.secret.name" if client.spec.credentials.name else "metadata.name"
             yield duplicate(path, client.secret_name, f"is the credentials Secret of PocketIDOIDCClient {name}")

@@ -60,7 +60,8 @@ def _reference_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
 
 
 def _read(obj: JsonObject) -> object:
-    meta, status = obj["metadata"], obj.get("status") or {}
+    meta = obj["metadata"]
+    status = obj.get("status") or {}
     result = [(item["type"], item["status"]) for item in status.get("conditions") or ()]
     ids = tuple(status.get(name) for name in ("groupID", "apiID", "resource", "permissions", "instance"))
     return meta.get("generation"), meta.get("deletionTimestamp"), ids, result
@@ -80,7 +81,8 @@ def _claim_changed(old: JsonObject | None, new: JsonObject | None) -> bool:
 
 
 def _claims(obj: JsonObject) -> object:
-    meta, status = obj["metadata"], obj.get("status") or {}
+    meta = obj["metadata"]
+    status = obj.get("status") or {}
     has = status.get("clientID"), status.get("moving"), status.get("heldBackBy")
     return meta.get("uid"), meta.get("generation"), has, bool(meta.get("deletionTimestamp"))
 

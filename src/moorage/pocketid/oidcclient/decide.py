@@ -50,7 +50,8 @@ def decide(state: ClientState) -> Plan | Outcome | Finalized:
     result = cached_result(CLIENT_RULES, state)
     if result is not None:
         return result
-    parts, current = list(PARTS.values()), _current_part(state)
+    parts = list(PARTS.values())
+    current = _current_part(state)
     if (plan := _next_plan(parts[current:], state)) is not None:
         return plan
     if Part.LOOKUP not in state.failures and (lookup := read_back(state)) is not None:
@@ -115,7 +116,8 @@ def _requeue_after(state: ClientState) -> float:
 
     The resync counts from the shared list's fetch time, or drift could go unnoticed for two intervals.
     """
-    secrets, resync = state.secrets, state.settings.resync - int(state.list_age)
+    secrets = state.secrets
+    resync = state.settings.resync - int(state.list_age)
     if secrets is None:
         return resync
     times: list[float] = []

@@ -27,7 +27,8 @@ def wait_for_groups(state: ClientState) -> Decision:
 
 def check_unrecorded_create(state: ClientState) -> Decision:
     """Look up the client if the status has no ID, as after an interrupted create, or if the ID is unproven."""
-    spec, instance = state.client.spec, state.instance
+    spec = state.client.spec
+    instance = state.instance
     known = state.client.status.client_id and not state.is_unproven
     if known or state.lookup is not None or spec.is_document or spec.deletion_policy == "Retain":
         return None

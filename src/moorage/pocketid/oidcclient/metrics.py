@@ -90,7 +90,8 @@ def _begin(of: Labels) -> None:
 
 def _values(state: ClientState) -> dict[str, float | None]:
     """Return gauge values, with None for those that do not apply."""
-    found, secrets = state.found, state.secrets
+    found = state.found
+    secrets = state.secrets
     rotated_at = past_time(state.history.rotated_at, state.now)
     return {
         "secrets": len(secrets.server_secrets) if secrets is not None else None,

@@ -38,7 +38,8 @@ async def observe(ctx: ReconcileContext, key: Key) -> ClientState | None:
     client = KIND.parse(obj)
     binding = bind_instance(ctx, client)
     state = ClientState(client, settings(), ctx.now(), binding, annotations=client.metadata.annotations)
-    instance, remote = binding.info, binding.client
+    instance = binding.info
+    remote = binding.client
     if instance is not None and instance.ready:
         state = replace(
             state, unsupported=server_cache(ctx, instance.url).unsupported_features(instance.version, state.now)

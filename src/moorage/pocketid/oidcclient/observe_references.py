@@ -58,7 +58,8 @@ async def _declared(ctx: ReconcileContext, client: PocketIDOIDCClient) -> Declar
     ref = client.spec.client_secret_ref
     if ref is None:
         return None
-    value, revision = None, ""
+    value = None
+    revision = ""
     try:
         secret = await ctx.client.get(SECRETS, Key(client.metadata.namespace, ref.name))
     except NoObject:

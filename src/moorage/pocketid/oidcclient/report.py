@@ -164,7 +164,8 @@ def _status(state: ClientState, *, lasting: bool) -> JsonObject:
 
 def _unproven_status(state: ClientState) -> JsonObject:
     """Mark a declared ID as unproven when the resource's own spec kept the client from being observed."""
-    spec, status = state.client.spec, state.client.status
+    spec = state.client.spec
+    status = state.client.status
     if spec.client_id is None or not (state.binding.selection_error or state.held_back or state.moved or excess(spec)):
         return {}
     unproven_fields: JsonObject = {"unproven": True} if status.client_id else {}
@@ -249,7 +250,8 @@ def _source(state: ClientState) -> str | None:
     """Record a pushed revision only once its value is stored."""
     if state.declared is None:
         return None
-    secrets, pushed = state.secrets, status_mark(state)
+    secrets = state.secrets
+    pushed = status_mark(state)
     settled = secrets is None or not secrets.stores_value or secrets.stored == secrets.declared
     before = state.client.status.client_secret_source_version
     return pushed.source if pushed is not None and pushed.source and settled else before
@@ -285,13 +287,15 @@ def _resolved_references(state: ClientState) -> dict[str, str]:
 
 
 def _logo(state: ClientState, side: Side, names: tuple[str, str]) -> JsonObject:
-    url, applied = logo_url(state, side), state.applied(side)
+    url = logo_url(state, side)
+    applied = state.applied(side)
     return {names[0]: applied, names[1]: None if not url else applied == url}
 
 
 def _scim(state: ClientState) -> JsonObject:
     """Clear the generation after a failed write, which may still have created a provider."""
-    scim, generation = state.scim, state.client.metadata.generation
+    scim = state.scim
+    generation = state.client.metadata.generation
     if not scim.queried:
         return {}
     return {

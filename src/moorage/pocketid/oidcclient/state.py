@@ -325,7 +325,8 @@ class ClientState:
     @property
     def move_record(self) -> MoveRecord | None:
         """The selected instance's entry in `status.moving`."""
-        instance, moving = self.instance, self.client.status.moving
+        instance = self.instance
+        moving = self.client.status.moving
         if instance is None or not moving:
             return None
         found = (item for item in moving if is_bound_to(item.instance, instance.key))
@@ -425,7 +426,9 @@ class ClientState:
         A declared ID can exist on two servers, so random secret IDs are compared too. A rogue server could fake either,
         so they count only if the previous instance trusts the new one's namespace.
         """
-        found, previous, selected = self.found, registration.info, self.instance
+        found = self.found
+        previous = registration.info
+        selected = self.instance
         if (
             found is None
             or previous is None

@@ -53,7 +53,8 @@ class Listing(Generic[T]):
         another's access or suffers from its errors.
         """
         async with self._lock:
-            fetched, failure = self._fetched.get(reader), self._failures.get(reader)
+            fetched = self._fetched.get(reader)
+            failure = self._failures.get(reader)
             if fetched is not None and -MAX_CLOCK_LEAD <= now - fetched < timedelta(seconds=max_age):
                 return self._items
             if failure is not None and now < failure[1]:
@@ -81,8 +82,10 @@ class Listing(Generic[T]):
             self._failures[reader] = (error, now + max(wait, FAILURE_TTL))
             raise
         finally:
-            noted, self._noted = self._noted or {}, None
-        self._items, self._named = {}, {}
+            noted = self._noted or {}
+            self._noted = None
+        self._items = {}
+        self._named = {}
         self._fetched = {who: then for who, then in self._fetched.items() if now - then < READER_TTL}
         if expiries == self._expiries:  # otherwise the response may predate a write with an unknown result
             self._fetched[reader] = now
@@ -106,7 +109,9 @@ class Listing(Generic[T]):
         self._expiries += 1
 
     def evict(self) -> None:
-        self._items, self._named, self._fetched = {}, {}, {}
+        self._items = {}
+        self._named = {}
+        self._fetched = {}
 
     def _put(self, id: str, item: T | None) -> None:
         before = self._items.get(id)

@@ -112,7 +112,9 @@ class Caller:
         observer: Observer = lambda _operation, _result, _seconds: None,
         scale: ServerUsage | None = None,
     ) -> None:
-        self._http, self._server, self._observer = http, server, observer
+        self._http = http
+        self._server = server
+        self._observer = observer
         self.scale = MemoryBudget().of(server.url) if scale is None else scale
         self._accepted = False
         self.calls: Counter[str] = Counter()

@@ -29,7 +29,8 @@ class ClientConflict:
 
 def claims(obj: JsonObject) -> Iterator[str]:
     """Index a resource by its client IDs, and by name until it has a client on its target instance."""
-    spec, known = obj["spec"], _known(obj)
+    spec = obj["spec"]
+    known = _known(obj)
     yield from (f"id:{id}" for id in sorted(_ids(obj)))
     if not spec.get("clientID") and (not known or _moving(obj)):
         yield f"name:{display_name(obj)}"
@@ -54,14 +55,16 @@ def find_conflict(
     Otherwise anyone who can create an instance could reserve names. Ignoring them all would let two administrators'
     instances keep adopting each other's clients.
     """
-    mine, instance = obj["metadata"].get("uid"), home_instance(obj, instances)
+    mine = obj["metadata"].get("uid")
+    instance = home_instance(obj, instances)
     if instance is None:
         return None
     conflicts = []
     for item in others:
         if item["metadata"].get("uid") == mine or is_terminating(item):
             continue
-        has, shared = has_client(item, instance, instances), _ids(obj) & _ids(item)
+        has = has_client(item, instance, instances)
+        shared = _ids(obj) & _ids(item)
         for there in _instances_of(item, instances):
             counts = accepts_claims_from(instance, there) and (has or there is instance or is_ready(there))
             if counts and same_server(instance, there, *shared):

@@ -121,7 +121,8 @@ def same_instance(one: JsonObject, other: JsonObject) -> bool:
 
     For admission, which cannot list instances.
     """
-    instance, other_instance = bound_key(one), bound_key(other)
+    instance = bound_key(one)
+    other_instance = bound_key(other)
     if instance is not None and other_instance is not None:
         return instance == other_instance
     return bool(one["spec"].get("instanceSelector") == other["spec"].get("instanceSelector"))
@@ -156,7 +157,8 @@ def same_server(instance: JsonObject, other_instance: JsonObject, *ids: str) -> 
         return True
     if not trusts(instance, key_of(other_instance).namespace):
         return False
-    issuer, other_issuer = _issuer(instance), _issuer(other_instance)
+    issuer = _issuer(instance)
+    other_issuer = _issuer(other_instance)
     if (_addresses(instance) | issuer) & (_addresses(other_instance) | other_issuer):
         return True
     differ = issuer and other_issuer and issuer != other_issuer

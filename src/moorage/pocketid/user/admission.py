@@ -35,7 +35,8 @@ def secrets(user: PocketIDUser, _review: Review) -> Iterator[Finding]:
         yield invalid("spec.userInfoSecretRef.name", data, "is the Secret that is written for this user")
     taken: dict[tuple[str, str], str] = {}
     for index, key in enumerate(user.spec.api_keys or ()):
-        path, ref = f"spec.apiKeys[{index}]", key.secret_ref
+        path = f"spec.apiKeys[{index}]"
+        ref = key.secret_ref
         name, entry = (ref.name, ref.key) if ref else (f"{user.metadata.name}-{key.name}-key", "token")
         if names.dns1123_subdomain(name):
             yield invalid(
@@ -84,10 +85,12 @@ def server_limits(user: PocketIDUser, review: Review) -> Iterator[Finding]:
 def siblings(user: PocketIDUser, review: Review) -> Iterator[Finding]:
     """Reject a second resource with the same user ID or username."""
     for other in same_instance_siblings(review):
-        name, user_id = other["metadata"]["name"], user.spec.user_id
+        name = other["metadata"]["name"]
+        user_id = user.spec.user_id
         if user_id is not None and other["spec"].get("userID") == user_id:
             yield duplicate("spec.userID", user_id, f"is already claimed by PocketIDUser {name}")
-        mine, theirs = _username(review.object), _username(other)
+        mine = _username(review.object)
+        theirs = _username(other)
         if mine is not None and theirs is not None and mine.lower() == theirs.lower():
             path = "spec.username.value" if user.spec.username else "metadata.name"
             yield duplicate(path, mine, f"is already claimed by PocketIDUser {name} (case-insensitive)")

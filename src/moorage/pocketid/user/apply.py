@@ -119,7 +119,8 @@ async def _find_existing(state: UserState, client: PocketID, plan: Create) -> Us
 
 
 async def _create_key(state: UserState, client: PocketID, plan: CreateKey) -> UserState:
-    key, mark = _declared(state, plan.name), state.resource.status.pending_api_key_mark
+    key = _declared(state, plan.name)
+    mark = state.resource.status.pending_api_key_mark
     assert mark, "decide has it written down first"
     result = await client.create_api_key_for_user(plan.id, key.name, expiry_of(key, state.now), described(key, mark))
     _counted(state, "created")

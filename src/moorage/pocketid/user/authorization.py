@@ -37,7 +37,8 @@ def was_created_here(state: UserState) -> bool:
 
 def weakened_settings(state: UserState) -> list[str]:
     """List the fields that block adoption, each with the value that keeps the server's setting."""
-    user, resource = state.found, state.resource
+    user = state.found
+    resource = state.resource
     # pocket-id-operator records the user ID but not the instance.
     first_adoption = state.owned is None or resource.status.instance is None
     if user is None or not first_adoption or state.created or was_created_here(state):

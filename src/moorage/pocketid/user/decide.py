@@ -148,7 +148,8 @@ def claims_are_exact(state: UserState) -> Decision[Plan]:
 
 
 def create_login_link(state: UserState) -> Decision[Plan]:
-    user, end = state.found, state.link_until
+    user = state.found
+    end = state.link_until
     if user is None or end is None or state.link is not None or user.id != state.desired_id or user.disabled:
         return None
     until = format_timestamp(end)

@@ -70,7 +70,8 @@ def token_location(user: PocketIDUser, key: ApiKey) -> tuple[str, str]:
 
 def parse_key_secret(secret: JsonObject, *, foreign: bool) -> KeySecret:
     """A malformed annotation counts as empty."""
-    name, data = secret["metadata"]["name"], secret.get("data") or {}
+    name = secret["metadata"]["name"]
+    data = secret.get("data") or {}
     if foreign:
         return KeySecret(name, exists=True, foreign=True)
     user, held = _read((secret["metadata"].get("annotations") or {}).get(RECORD, ""))
@@ -87,7 +88,8 @@ def with_inherited_keys(user: PocketIDUser, key_secret: KeySecret) -> KeySecret:
     for key in user.spec.api_keys or ():
         (name, entry), known = token_location(user, key), recorded.get(key.name)
         if name == key_secret.secret and key_secret.data.get(entry) and known is not None and known.id:
-            ends, created_at = _timestamp(known.expires_at), _timestamp(known.created_at)
+            ends = _timestamp(known.expires_at)
+            created_at = _timestamp(known.created_at)
             held.append(StoredKey(key.name, known.id, entry, ends, created_at, key.expires_at or ""))
     return replace(key_secret, user=user.status.user_id, held=tuple(held), inherited=True) if held else key_secret
 
@@ -102,7 +104,8 @@ def _timestamp(text: str | None) -> str:
 
 def supplies_tokens(user: PocketIDUser, secret: JsonObject) -> bool:
     """Whether a Secret that the operator did not write already holds every token that `secretRef` expects in it."""
-    meta, data = secret["metadata"], secret.get("data") or {}
+    meta = secret["metadata"]
+    data = secret.get("data") or {}
     if controlled_by(secret, user.metadata.uid) or RECORD in (meta.get("annotations") or {}):
         return False
     keys = (key for key in user.spec.api_keys or () if token_location(user, key)[0] == meta["name"])

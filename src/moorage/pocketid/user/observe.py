@@ -163,7 +163,8 @@ def _owned_key_secrets(ctx: ReconcileContext, user: PocketIDUser) -> list[JsonOb
 
 def _values(ctx: ReconcileContext, user: PocketIDUser) -> Values | str:
     """Resolve the profile fields, or return an error message."""
-    spec, info = user.spec, None
+    spec = user.spec
+    info = None
     if spec.user_info_secret_ref is not None:
         info = ctx.cache.get(SECRETS, Key(user.key.namespace, spec.user_info_secret_ref.name))
         if info is None:

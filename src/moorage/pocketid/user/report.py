@@ -38,7 +38,8 @@ def report(state: UserState, outcome: Outcome) -> Report:
 
 def _status(state: UserState) -> dict[str, Any]:
     """For a user that the namespace may not manage, report only the remaining keys."""
-    user, end = state.owned, state.link_until
+    user = state.owned
+    end = state.link_until
     if user is None:
         return {}
     if denial_reason(state):

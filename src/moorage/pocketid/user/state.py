@@ -220,7 +220,8 @@ class UserState(ExternalResourceState[PocketIDUser, User]):
 
     def desired_data(self) -> JsonObject:
         """Render the profile Secret, including the login link until it expires."""
-        user, end = self.found, self.link_until
+        user = self.found
+        end = self.link_until
         assert user is not None
         plain = [
             ("userID", user.id),

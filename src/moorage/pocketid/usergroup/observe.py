@@ -102,7 +102,9 @@ def _needs_refetch(state: GroupState) -> bool:
 
 def _with_clients(ctx: ReconcileContext, state: GroupState) -> GroupState:
     """Resolve the listed clients. A missing client does not make the group fail."""
-    ids, absent, disallowed = [], [], []
+    ids = []
+    absent = []
+    disallowed = []
     for ref in state.resource.spec.allowed_oidc_clients or ():
         key = key_in(ref, state.resource.metadata.namespace)
         obj = ctx.cache.get(CLIENT.resource, key)
@@ -165,7 +167,9 @@ async def _exists(ctx: ReconcileContext, client: PocketID, users: Mapping[str, U
 
 def _referred(ctx: ReconcileContext, state: GroupState) -> tuple[list[str], list[str]]:
     """Resolve `userRefs` to IDs and error messages."""
-    ids, wrong, binding = [], [], state.binding.instance
+    ids = []
+    wrong = []
+    binding = state.binding.instance
     declared = state.resource.spec.users
     for ref in (declared.user_refs if declared else None) or ():
         key = key_in(ref, state.resource.metadata.namespace)

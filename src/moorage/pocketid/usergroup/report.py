@@ -47,7 +47,8 @@ def report(state: GroupState, outcome: Outcome) -> Report:
 
 
 def _status(state: GroupState, outcome: Outcome) -> dict[str, Any]:
-    group, stored = state.found, state.resource.status
+    group = state.found
+    stored = state.resource.status
     assert group is not None
     narrowed = isinstance(outcome, Done) or (outcome.reason == "UserNotFound" and not state.unresolved_refs)
     settled = state.managed_members & state.members if narrowed else state.managed_members

@@ -38,7 +38,9 @@ class TargetClient(Client):
         lost: Callable[[], None],
     ) -> None:
         super().__init__(connection, limits=_LIMITS, watch_timing=management.watch_timing)
-        self._management, self._may_own, self._lost = management, may_own, lost
+        self._management = management
+        self._may_own = may_own
+        self._lost = lost
         self._own_groups = own_groups
 
     async def check_access(self, rt: ResourceType, namespace: str) -> None:

@@ -61,9 +61,11 @@ class Link:
     """`changed` is called whenever `state` changes."""
 
     def __init__(self, management: Management, cluster: str, namespace: str, changed: Callable[[Link], None]) -> None:
-        self.cluster, self.namespace = cluster, namespace
+        self.cluster = cluster
+        self.namespace = namespace
         self.state: ReconcileContext | Unavailable = Unavailable()
-        self._management, self._changed = management, changed
+        self._management = management
+        self._changed = changed
 
     async def run(self, connection: Connection) -> None:
         """Stay connected until cancelled. A lost connection counts as a problem only once reconnecting fails."""
@@ -87,7 +89,8 @@ class Link:
         return ""
 
     async def _serve(self, connection: Connection) -> None:
-        home, lost = self._management.ctx, asyncio.Event()
+        home = self._management.ctx
+        lost = asyncio.Event()
         own_groups = self._management.own_groups
         async with contextlib.AsyncExitStack() as stack:
             client = TargetClient(
@@ -113,7 +116,8 @@ class Link:
             self._set(Unavailable())
 
     def _reflectors(self, client: TargetClient) -> dict[ResourceType, Reflector]:
-        groups, retention = self._management.own_groups, self._management.retention
+        groups = self._management.own_groups
+        retention = self._management.retention
         found: dict[ResourceType, Reflector] = {
             rt: LazyReflector(client, rt, namespace=self.namespace, own_groups=groups, retention=retention)
             for rt in self._management.types

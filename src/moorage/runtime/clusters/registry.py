@@ -52,7 +52,9 @@ class Clusters:
     ) -> None:
         self.listeners: list[Callable[[ReconcileContext], None]] = []
         """Called with the context of each new connection, to subscribe to its caches."""
-        self._ctx, self._namespace, self._up = ctx, namespace, up
+        self._ctx = ctx
+        self._namespace = namespace
+        self._up = up
         self._management = Management(ctx, [spec for spec in specs if spec.placement], self._may_own, retention)
         self._registrations: Reflector | None = None
         self._unreadable = Unavailable()

@@ -22,7 +22,8 @@ Counted = Callable[[str, int], None]
 class _Refused(Exception):
     def __init__(self, status: int, message: str) -> None:
         super().__init__(message)
-        self.status, self.message = status, message
+        self.status = status
+        self.message = message
 
 
 def serve(

@@ -152,14 +152,16 @@ def validate(request: JsonObject, admission: Admission, siblings: Siblings, now:
 
 
 def _run_rules(request: JsonObject, admission: Admission, siblings: Siblings, now: datetime) -> Verdict:
-    obj, operation = request["object"], request["operation"]
+    obj = request["object"]
+    operation = request["operation"]
     old = request["oldObject"] if operation == "UPDATE" else None
     others = _others(obj, request, admission, siblings)
     return admission.judge(Review(operation, obj, old, others, now, _parent(obj, request, admission, siblings)))
 
 
 def _others(obj: JsonObject, request: JsonObject, admission: Admission, siblings: Siblings) -> tuple[JsonObject, ...]:
-    namespace, name = request.get("namespace", ""), request.get("name") or obj["metadata"].get("name", "")
+    namespace = request.get("namespace", "")
+    name = request.get("name") or obj["metadata"].get("name", "")
     shared = _shared(request, admission) if admission.meets else None
     found = siblings(admission.kind.resource, namespace, shared)
     return tuple([item for item in found if item["metadata"].get("name") != name])

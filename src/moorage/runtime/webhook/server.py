@@ -188,7 +188,8 @@ class AdmissionServer:
     """Serves webhooks over TLS and refreshes the certificate every `period` seconds."""
 
     def __init__(self, app: Handler, bind: str, source: CertificateSource, *, period: float = 10.0) -> None:
-        self._source, self._period = source, period
+        self._source = source
+        self._period = period
         self._served: Pair | None = None
         self._context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self._context.minimum_version = ssl.TLSVersion.TLSv1_2

@@ -67,7 +67,8 @@ def _visit_object(node: Node, place: _Location, traversal: _Traversal) -> None:
         if child is not None:
             path = f"{place.path}.{key}" if place.path else key
         elif node.additional is not None:
-            child, path = node.additional, f"{place.path}[{key}]"
+            child = node.additional
+            path = f"{place.path}[{key}]"
         else:
             continue
         _visit(child, _below(place, item, before.get(key, MISSING), path), traversal)

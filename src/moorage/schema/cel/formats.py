@@ -48,9 +48,11 @@ _CHECKS: Final[Mapping[str, Callable[[str], list[str]]]] = {
 
 def with_formats(source: str) -> str:
     """Rewrite `format.NAME().validate(x)` to `optional.ofNonZeroValue(__format('NAME', x))`."""
-    at, result = 0, []
+    at = 0
+    result = []
     while (found := _CALL.search(source, at)) is not None:
-        name, end = found[1] or found[3], _closing(source, found.end())
+        name = found[1] or found[3]
+        end = _closing(source, found.end())
         if name not in _CHECKS or end is None:
             result.append(source[at : found.end()])
             at = found.end()

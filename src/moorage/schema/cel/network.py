@@ -72,7 +72,8 @@ def _order(value: Tagged) -> Any:
 
 
 def _compare(one: Tagged, other: Tagged) -> int:
-    left, right = _order(one), _order(other)
+    left = _order(one)
+    right = _order(other)
     return int(left > right) - int(left < right)
 
 
@@ -117,7 +118,8 @@ def _contains_ip(value: Tagged, other: Any) -> bool:
 
 
 def _contains_cidr(value: Tagged, other: Any) -> bool:
-    outer, inner = _network(value), _network(other)
+    outer = _network(value)
+    inner = _network(other)
     return outer.version == inner.version and inner.subnet_of(outer)  # type: ignore[arg-type]
 
 

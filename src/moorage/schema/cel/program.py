@@ -77,7 +77,8 @@ def compiled_rules(node: Node, *, resource: bool = False) -> tuple[CompiledRule,
 def _compile(node: Node, rule: JsonObject, resource: bool) -> CompiledRule:
     text = str(rule.get("rule", "")).strip()
     message = str(rule.get("message") or "").strip()
-    uses_old, optional = names_old(text), bool(rule.get("optionalOldSelf"))
+    uses_old = names_old(text)
+    optional = bool(rule.get("optionalOldSelf"))
     with_old = without_old = message_program = message_without_old = None
     problem = ""
     try:

@@ -143,7 +143,8 @@ def _field(operand: _Inferred, name: str, at: int, traversal: _Traversal) -> _In
 
 def _format_error(source: str, at: int, text: str) -> str:
     before = source[: max(at, 0)]
-    line, column = before.count("\n") + 1, len(before) - (before.rfind("\n") + 1)
+    line = before.count("\n") + 1
+    column = len(before) - (before.rfind("\n") + 1)
     shown = source.split("\n")[line - 1]
     return f"ERROR: <input>:{line}:{column + 1}: {text}\n | {shown}\n | {'.' * column}^"
 
@@ -241,10 +242,12 @@ def _span(expr: Expr, source: str) -> tuple[int, int] | None:
             end = expr.at + len(expr.name)
             return (expr.at, end) if expr.at >= 0 and source[expr.at : end] == expr.name else None
         case Select():
-            inner, word = _span(expr.operand, source), _WORD.match(source, expr.at)
+            inner = _span(expr.operand, source)
+            word = _WORD.match(source, expr.at)
             return (inner[0], word.end()) if inner and word else None
         case Call(function="_[_]"):
-            inner, closed = _span(expr.arguments[0], source), _closing(source, expr.at)
+            inner = _span(expr.arguments[0], source)
+            closed = _closing(source, expr.at)
             return (inner[0], closed) if inner and closed else None
         case _:
             return None
@@ -269,7 +272,8 @@ def _inserted(source: str, inserts: Mapping[tuple[int, int], str]) -> str:
     opening = sorted(((start, -end, f"{call}(") for (start, end), call in inserts.items()))
     marks = [(start, 1, order, text) for order, (start, _, text) in enumerate(opening)]
     marks += [(end, 0, 0, ")") for _, end in inserts]
-    result, last = [], 0
+    result = []
+    last = 0
     for place, _, _, text in sorted(marks):
         result += [source[last:place], text]
         last = place

@@ -132,7 +132,8 @@ def _annotation_schema(annotation: Any) -> JsonObject:
         return {"x-kubernetes-int-or-string": True}
     if annotation is Any:
         return {"x-kubernetes-preserve-unknown-fields": True}
-    origin, args = get_origin(annotation), get_args(annotation)
+    origin = get_origin(annotation)
+    args = get_args(annotation)
     if origin is typing.Union and str in args and all(item in (str, bool) or _is_model(item) for item in args):
         return _alternatives_schema(args)
     if origin is typing.Literal:

@@ -100,7 +100,8 @@ def _rule(node: Node, rule: JsonObject, place: _Location) -> Iterator[FieldError
 
 
 def _message_errors(rule: JsonObject, text: str, path: str) -> Iterator[FieldError]:
-    message, expression = rule.get("message") or "", rule.get("messageExpression") or ""
+    message = rule.get("message") or ""
+    expression = rule.get("messageExpression") or ""
     if message and not message.strip():
         yield invalid(f"{path}.message", message, "must be non-empty if specified")
     elif "\n" in message.strip():

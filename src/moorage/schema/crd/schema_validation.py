@@ -91,7 +91,8 @@ def _schema_errors(at: _At, role: str) -> Iterator[FieldError]:
 
 
 def _type_errors(at: _At, role: str) -> Iterator[FieldError]:
-    kind, schema = at.schema.get("type"), at.schema
+    kind = at.schema.get("type")
+    schema = at.schema
     free = schema.get("x-kubernetes-int-or-string") or schema.get("x-kubernetes-preserve-unknown-fields")
     names = {"field": "object fields", "item": "array items", "value": "object fields"}
     if not kind:
@@ -162,7 +163,8 @@ def _embedded_errors(at: _At, *, preserve: bool) -> Iterator[FieldError]:
 
 def _list_errors(at: _At) -> Iterator[FieldError]:
     schema = at.schema
-    list_type, keys = schema.get("x-kubernetes-list-type"), schema.get("x-kubernetes-list-map-keys")
+    list_type = schema.get("x-kubernetes-list-type")
+    keys = schema.get("x-kubernetes-list-map-keys")
     if keys and list_type != "map":
         at_type = f"{at.path}.x-kubernetes-list-type"
         text = "must be map if x-kubernetes-list-map-keys is non-empty"

@@ -71,7 +71,8 @@ def _display_value(versions: Any) -> Any:
 
 
 def _group_errors(crd: JsonObject, spec: JsonObject, names: JsonObject) -> Iterator[FieldError]:
-    name, group = (crd.get("metadata") or {}).get("name", ""), spec.get("group") or ""
+    name = (crd.get("metadata") or {}).get("name", "")
+    group = spec.get("group") or ""
     if name != f"{names.get('plural', '')}.{group}":
         yield invalid("metadata.name", name, 'must be spec.names.plural+"."+spec.group')
     if not group:
@@ -126,7 +127,8 @@ def _version_errors(version: JsonObject) -> list[FieldError]:
 def _column_errors(column: JsonObject, path: str) -> Iterator[FieldError]:
     if not column.get("name"):
         yield required(f"{path}.name")
-    kind, json_path = column.get("type"), column.get("jsonPath")
+    kind = column.get("type")
+    json_path = column.get("jsonPath")
     if not kind:
         yield required(f"{path}.type", f"must be one of {','.join(_COLUMN_TYPES)}")
     elif kind not in _COLUMN_TYPES:
@@ -141,7 +143,8 @@ def _scale_errors(scale: Any) -> Iterator[FieldError]:
     if not isinstance(scale, dict):
         return
     for name, parent in (("specReplicasPath", ".spec"), ("statusReplicasPath", ".status")):
-        path, value = f"spec.subresources.scale.{name}", scale.get(name)
+        path = f"spec.subresources.scale.{name}"
+        value = scale.get(name)
         if not value:
             yield required(path)
         elif not str(value).startswith("."):
@@ -152,7 +155,8 @@ def _scale_errors(scale: Any) -> Iterator[FieldError]:
 
 def _selectable_errors(fields: Any, schema: JsonObject) -> Iterator[FieldError]:
     for at, field in enumerate(fields):
-        path, where = str(field.get("jsonPath", "")), f"spec.selectableFields[{at}].jsonPath"
+        path = str(field.get("jsonPath", ""))
+        where = f"spec.selectableFields[{at}].jsonPath"
         found: Any = schema
         for step in path.removeprefix(".").split("."):
             found = (found.get("properties") or {}).get(step) if isinstance(found, dict) else None

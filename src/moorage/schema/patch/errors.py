@@ -7,5 +7,7 @@ class PatchError(Exception):
     """Carries the HTTP code (400 or 422), reason and message of the Status response."""
 
     def __init__(self, code: int, reason: str, message: str) -> None:
-        self.code, self.reason, self.message = code, reason, message
+        self.code = code
+        self.reason = reason
+        self.message = message
         super().__init__(message)

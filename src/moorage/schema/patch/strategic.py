@@ -12,8 +12,10 @@ from moorage.core.meta import JsonObject
 from moorage.schema.patch.errors import PatchError
 from moorage.schema.patch.types import ANY, TypeNode
 
-_DIRECTIVE, _RETAIN = "$patch", "$retainKeys"
-_DELETE_ITEMS, _ORDER = "$deleteFromPrimitiveList/", "$setElementOrder/"
+_DIRECTIVE = "$patch"
+_RETAIN = "$retainKeys"
+_DELETE_ITEMS = "$deleteFromPrimitiveList/"
+_ORDER = "$setElementOrder/"
 
 
 def strategic_merge(

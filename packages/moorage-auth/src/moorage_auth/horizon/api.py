@@ -114,6 +114,7 @@ def service_names(delegation: Client, feature: str = "") -> dict[str, str]:
     names = {}
     for service in services:
         if not feature or service[feature]:
-            client_id, name = service["client_id"], service["display_name"]
+            client_id = service["client_id"]
+            name = service["display_name"]
             names[client_id] = name if name and uses[name] == 1 else f"{name or ''} ({client_id})".strip()
     return names

@@ -54,7 +54,8 @@ class GrantRow:
     @classmethod
     def of(cls, grant: Json, names: Mapping[str, str], *, revocable: bool = True) -> GrantRow:
         """`names` has the names that the session knows, which are more current than those in the grant."""
-        grantee, project = grant["grantee"], grant["target"]["project_id"]
+        grantee = grant["grantee"]
+        project = grant["target"]["project_id"]
         expires_at = parse_datetime(grant["expires_at"] or "")
         if client_id := grantee.get("client_id"):
             service = names.get(client_id) or grant.get("grantee_name") or client_id

@@ -28,7 +28,8 @@ class GrantsView(tables.DataTableView):
     page_title = _("Service Grants")
 
     def get_data(self) -> list[GrantRow]:
-        table, user = self.get_table(), self.request.user
+        table = self.get_table()
+        user = self.request.user
         names = {project.id: project.name for project in user.authorized_tenants} | {user.id: user.username}
         try:
             with api.client(self.request, for_domain=table.for_domain) as delegation:

@@ -59,7 +59,8 @@ class Validator:
 
     def _origin(self, token: str) -> tuple[str, Json] | None:
         header, claims = peek(token) or ({}, {})
-        issuer, prefix = claims.get("iss"), f"{self.public_endpoint.rstrip('/')}/v4/oauth2/"
+        issuer = claims.get("iss")
+        prefix = f"{self.public_endpoint.rstrip('/')}/v4/oauth2/"
         return (issuer[len(prefix) :], header) if isinstance(issuer, str) and issuer.startswith(prefix) else None
 
     def _decode(self, token: str, domain_id: str, key_id: str) -> Json:

@@ -95,7 +95,8 @@ class DelegationPlugin(BaseIdentityPlugin):
             status, body = transport.request("POST", self._path, form=self._form() | self._narrowing | assertion)
             if status != 200:
                 raise self._refusal(status, body)
-            token, lifetime = body.get("access_token"), body.get("expires_in")
+            token = body.get("access_token")
+            lifetime = body.get("expires_in")
             if not isinstance(token, str) or not isinstance(lifetime, int):
                 raise Unavailable("The token response lacks access_token or expires_in; check auth_url")
             description = transport.describe_token(token)
@@ -104,13 +105,15 @@ class DelegationPlugin(BaseIdentityPlugin):
             raise Unavailable("The delegated token was rejected right after it was issued; try again")
         # The server counts from the start of the current second.
         lifetime = max(lifetime - 1, lifetime / 2)
-        self._last_token, self._expires_at = token, started + lifetime
+        self._last_token = token
+        self._expires_at = started + lifetime
         self._failure, self._next_request_at = None, started + lifetime * _jitter(*RENEWAL_WINDOW)
         self.auth_ref = access.create(body=description, auth_token=token)
         return self.auth_ref
 
     def _refusal(self, status: int, body: Json) -> exceptions.HttpError:
-        code, description = body.get("error"), str(body.get("error_description", "check auth_url"))
+        code = body.get("error")
+        description = str(body.get("error_description", "check auth_url"))
         if not isinstance(code, str) or not OAUTH_ERROR_CODE.fullmatch(code):
             return Unavailable(f"{self.auth_url} did not answer as a token endpoint; check the URL", http_status=status)
         kind: type[exceptions.HttpError]

@@ -84,7 +84,8 @@ class TrusteeLoader(BaseLoader):  # type: ignore[type-arg]
         ]
 
     def load_from_options(self, **options: Any) -> BaseAuthPlugin:
-        url, identity_url = options.pop("delegation_url", None), options.pop("identity_url", None)
+        url = options.pop("delegation_url", None)
+        identity_url = options.pop("identity_url", None)
         svid = {option.dest: options.pop(option.dest, None) for option in (*_x509_options(), _assertion_option())}
         if not url:
             raise OptionError("delegation_url: required by v4trustee; set the URL of the internal listener")

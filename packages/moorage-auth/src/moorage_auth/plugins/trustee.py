@@ -20,7 +20,8 @@ MAX_REUSE_TIME = 300
 class StoredGrant(ServiceGrant):
     def __init__(self, auth_url: str, reference: GrantReference, identity_url: str | None, **svid: str | None) -> None:
         super().__init__(auth_url, grant_id=reference.grant_id, domain_id=reference.domain_id, **svid)
-        self.reference, self.identity_url = reference, identity_url
+        self.reference = reference
+        self.identity_url = identity_url
 
     def get_endpoint(self, session: Session, service_type: str | None = None, *args: Any, **options: Any) -> str | None:
         # Only the service's own path on the facade has the trust routes, and the catalog does not name it.
@@ -44,7 +45,8 @@ class SharedGrants:
     """Lets the steps of one operation share a plugin, and so a token, although each step loads its own."""
 
     def __init__(self, capacity: int) -> None:
-        self._capacity, self._lock = capacity, threading.Lock()
+        self._capacity = capacity
+        self._lock = threading.Lock()
         self._entries: dict[GrantReference, tuple[float, StoredGrant]] = {}
 
     def share(self, plugin: StoredGrant, seconds: int) -> StoredGrant:

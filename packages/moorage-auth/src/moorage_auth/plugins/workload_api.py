@@ -22,7 +22,9 @@ from moorage_auth.exceptions import Unavailable
 SECURITY_HEADER = (("workload.spiffe.io", "true"),)
 SVIDS = 1  # in both responses
 JWT = 2
-CHAIN, KEY, BUNDLE = 2, 3, 4
+CHAIN = 2
+KEY = 3
+BUNDLE = 4
 
 
 def jwt_svid(socket: str, audience: str, timeout: float) -> str:

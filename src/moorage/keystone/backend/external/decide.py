@@ -163,7 +163,8 @@ def _rejection_blocks(state: BackendState, directory: DirectoryState) -> bool:
     if state.rejection.reason not in ("DirectoryAnswers", *SETTINGS_FAULTS):
         return directory.stored != directory.desired.visible
 
-    stored, desired = (directory.stored or {}).get("ldap") or {}, directory.desired.visible["ldap"]
+    stored = (directory.stored or {}).get("ldap") or {}
+    desired = directory.desired.visible["ldap"]
     return "group_tree_dn" in stored and any(stored.get(name) != desired.get(name) for name in _GROUP_SEARCH)
 
 

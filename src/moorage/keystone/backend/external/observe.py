@@ -74,7 +74,8 @@ def _api_fault(keystone: ExternalKeystone) -> str:
 
 async def with_web_server(ctx: ReconcileContext, state: BackendState, keystone: ExternalKeystone) -> BackendState:
     """Add why the cloud cannot serve a federated backend's logins yet."""
-    document, desired = state.details.document, state.desired_objects
+    document = state.details.document
+    desired = state.desired_objects
     if state.terminating or desired is None or not isinstance(document, Document):
         return state
     tls = tls_of(ctx, keystone)
@@ -85,7 +86,8 @@ async def with_web_server(ctx: ReconcileContext, state: BackendState, keystone: 
 
 def declared_directory(ctx: ReconcileContext, state: BackendState, inputs: RenderInputs) -> DirectoryState:
     """Read an LDAP backend's declared settings. Do not await before this: the revisions must describe `inputs`."""
-    backend, desired = state.backend, None
+    backend = state.backend
+    desired = None
     via_api = inputs.external is not None and inputs.external.domain_config == "API"
     if backend.spec.ldap and via_api and isinstance(state.desired, Projected):
         config = api_config(validated_section(backend, inputs))
@@ -138,7 +140,8 @@ async def _read(
         directory = _merged(state, replace(directory, stored=await identity.directory.config(directory.domain)))
     if not _should_query(state, directory):
         return directory
-    known, key = caches_of(ctx).directory_users, state.backend.key
+    known = caches_of(ctx).directory_users
+    key = state.backend.key
     probed = state.directory.user if state.directory else ""
     # A list can be large, so it is used only to find SQL users at first, or a name that the probe cannot supply.
     may_list = not probed or not record.recorded(state).verified

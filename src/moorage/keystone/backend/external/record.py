@@ -56,7 +56,9 @@ def backoff(state: BackendState, directory: DirectoryState) -> LookupFailure | N
 
 def failure_after(state: BackendState, directory: DirectoryState) -> LookupFailure | None:
     """Return the failure to record after this reconcile."""
-    before, trial, lookup = last_failure(state, directory), directory.trial, directory.lookup
+    before = last_failure(state, directory)
+    trial = directory.trial
+    lookup = directory.lookup
     if trial is not None and not trial.found:
         return _failure(directory, trial, before)
     if directory.desired is not None and not is_current(state, directory):
@@ -86,7 +88,8 @@ def _failure(directory: DirectoryState, lookup: UserLookup, before: LookupFailur
 
 def record_after(state: BackendState, directory: DirectoryState, *, announce: bool) -> DomainConfigStatus:
     """Return the record to store. With `announce`, it permits the next reconcile to write."""
-    before, lookup = recorded(state), directory.lookup
+    before = recorded(state)
+    lookup = directory.lookup
     interrupted = before.writing is True and (state.failure is not None or bool(directory.trial_domain))
     writing = announce or interrupted
     revision = directory.desired.revision if directory.written and directory.desired else before.revision

@@ -66,7 +66,8 @@ def check_embedded(path: str, value: str | None) -> Iterator[FieldError]:
 
 def check_protocol(path: str, protocol: str, *, allowed: str = "") -> Iterator[Finding]:
     """A protocolID becomes both a section of keystone.conf and an authentication method."""
-    plain, usable = protocol.lower(), f"use one of {', '.join(sorted(STOCK_PROTOCOLS))}"
+    plain = protocol.lower()
+    usable = f"use one of {', '.join(sorted(STOCK_PROTOCOLS))}"
     if plain in OWNED_SECTIONS - {allowed}:
         yield invalid(path, protocol, "collides with a keystone.conf section that the operator owns")
     elif plain in LOCAL_METHODS:

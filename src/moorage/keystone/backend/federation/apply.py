@@ -124,7 +124,8 @@ def _ignored(plan: ObjectPlan, result: IdentityProvider) -> str:
 
 
 async def _resolve_conflict(state: BackendState, identity: Identity, plan: ObjectPlan, id: str) -> BackendState:
-    desired, objects = state.desired_objects, _objects(state)
+    desired = state.desired_objects
+    objects = _objects(state)
     present = await identity.federation.provider(id)
     if present is not None and isinstance(plan, CreateProvider):
         protocols = {**objects.protocols, id: await identity.federation.protocols(id)}

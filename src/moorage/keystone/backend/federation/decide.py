@@ -118,7 +118,8 @@ def provider_is_current(state: BackendState) -> RuleResult:
     """Repair the description and remote IDs. A previous remote ID stays until the rollout completes."""
     if (pair := desired_and_observed(state)) is None:
         return None
-    desired, provider = pair[0], pair[1].providers[pair[0].provider]
+    desired = pair[0]
+    provider = pair[1].providers[pair[0].provider]
     changes: dict[str, Any] = {}
     if provider.description != description_of(state):
         changes["description"] = description_of(state)
@@ -261,7 +262,8 @@ def teardown(
 
     A mapping or provider that a foreign protocol uses is retained, because its users would otherwise be locked out.
     """
-    objects, record = state.objects, recorded_provider(state.backend, provider)
+    objects = state.objects
+    record = recorded_provider(state.backend, provider)
     if objects is None:
         return None
     found = objects.providers.get(provider)

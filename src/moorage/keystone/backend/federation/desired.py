@@ -44,7 +44,8 @@ class DesiredObjects:
 
 def desired_objects_of(backend: KeystoneIdentityBackend) -> DesiredObjects | None:
     """Return the desired objects, or None if the backend is not federated."""
-    block, provider = federated(backend), provider_name(backend)
+    block = federated(backend)
+    provider = provider_name(backend)
     if block is None or backend.spec.type not in ("OIDC", "SAML"):
         return None
     adopted = adoption_of(backend)
@@ -70,7 +71,8 @@ def rules_of(spec: Spec, adopted: AdoptedProvider | None = None) -> list[JsonObj
 
     The added entries come last and give no value, so placeholders keep their meaning.
     """
-    rules, block = keystone_rules(spec.mappings, spec.domain.name), spec.oidc or spec.saml
+    rules = keystone_rules(spec.mappings, spec.domain.name)
+    block = spec.oidc or spec.saml
     external = spec.keystone_ref.is_external
     if external and (block is None or any(native_claims.check_rules(spec))):
         return []

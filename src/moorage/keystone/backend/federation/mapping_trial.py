@@ -186,7 +186,8 @@ def _native(spec: Spec, claims: Mapping[str, Any]) -> tuple[dict[str, str], list
 def _claims(claims: Mapping[str, Any]) -> tuple[dict[str, str], list[str]]:
     """Return what mod_auth_openidc passes on, with notes. REMOTE_USER does not cross the proxy."""
     arrived = environ(claims, OIDC)
-    values, notes = dict(arrived.values), [*arrived.lost]
+    values = dict(arrived.values)
+    notes = [*arrived.lost]
     if values.pop("REMOTE_USER", None) is not None:
         notes.append(f"REMOTE_USER does not arrive: use {suggested_key('REMOTE_USER', OIDC)}")
     return values, notes

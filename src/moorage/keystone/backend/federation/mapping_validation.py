@@ -154,7 +154,8 @@ def _is_anchored(pattern: str) -> bool:
 
 def _has_top_level_alternation(pattern: str) -> bool:
     """Whether a top-level `|` limits each anchor to one alternative."""
-    depth, plain = 0, re.sub(r"\\.|\[\^?\]?[^\]]*\]", "", pattern, flags=re.DOTALL)
+    depth = 0
+    plain = re.sub(r"\\.|\[\^?\]?[^\]]*\]", "", pattern, flags=re.DOTALL)
     for char in plain:
         depth += (char == "(") - (char == ")")
         if char == "|" and depth == 0:

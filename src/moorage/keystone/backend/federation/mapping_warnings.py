@@ -111,7 +111,8 @@ def _refused_groups(path: str, spec: Spec, rule: MappingRule) -> Iterator[str]:
 
 
 def _local(spec: Spec, local: MappingLocal) -> Iterator[str]:
-    user, group = local.user, local.group
+    user = local.user
+    group = local.group
     if user and user.type == "local" and user.domain is None:
         yield "user.domain: a user of type local needs its domain, or Keystone answers 400 at login"
     if group and group.name and "{" in group.name.replace("{{", ""):

@@ -99,7 +99,8 @@ def _oidc(oidc: Oidc, secrets: Mapping[str, Data | None]) -> Source | Document |
 
 
 def _saml(saml: Saml, secrets: Mapping[str, Data | None], now: datetime) -> Source | Document | Fault:
-    source, entity = saml.idp_metadata, saml.idp_entity_id
+    source = saml.idp_metadata
+    entity = saml.idp_entity_id
     if source.inline:
         return _named("spec.saml.idpMetadata.inline", metadata_saml.parse(source.inline, entity, now=now))
     if source.secret_ref is not None:

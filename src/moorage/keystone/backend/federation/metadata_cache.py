@@ -142,7 +142,9 @@ class MetadataCache:
     def _store(self, entry: _Entry, found: Document, now: datetime) -> None:
         if entry.good is not None and entry.source.is_same(entry.good.content, found.content):
             found = replace(found, content=entry.good.content)
-        entry.good, entry.failure, entry.failures = found, None, 0
+        entry.good = found
+        entry.failure = None
+        entry.failures = 0
         entry.fetched = True
         spans = [
             TTL,

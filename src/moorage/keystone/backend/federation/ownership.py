@@ -47,7 +47,8 @@ def _adopts(state: BackendState) -> bool:
     if state.is_external or why_held(state, mapping_changes(state)):
         return False
 
-    desired, objects = state.desired_objects, state.objects
+    desired = state.desired_objects
+    objects = state.objects
     contested = desired is not None and objects is not None and desired.mapping in objects.users
     return may_adopt(state.backend) and not contested
 

@@ -112,9 +112,11 @@ def base_of(url: str) -> PublicUrl | None:
     if base_fault(url):
         return None
     parts = urlsplit(url)
-    host, port = parts.hostname or "", parts.port
+    host = parts.hostname or ""
+    port = parts.port
     own = port is None or port == {"http": 80, "https": 443}[parts.scheme]
-    origin, prefix = f"{parts.scheme}://{host}" + ("" if own else f":{port}"), parts.path.rstrip("/")
+    origin = f"{parts.scheme}://{host}" + ("" if own else f":{port}")
+    prefix = parts.path.rstrip("/")
     return PublicUrl(origin + prefix, parts.scheme, host, None if own else port, prefix)
 
 

@@ -27,7 +27,8 @@ def mounted_config(domain: str, mounted: Data, desired: Data) -> MountedConfig |
 
     Comments come from `desired`: they count domain renewals, which must restart the pods even while a change is held.
     """
-    key, ca = conf_key(domain), mounted.get(ca_key(domain))
+    key = conf_key(domain)
+    ca = mounted.get(ca_key(domain))
     try:
         lines = [line for line in mounted[key].splitlines(keepends=True) if not line.startswith(b"#")]
         pairs = (line.decode().partition("=") for line in lines)

@@ -164,7 +164,8 @@ class _Entry:
         return now - self.at < (fresh if self.result.responds else FRESH_FAILURE)
 
     def record(self, result: ProbeResult, at: datetime) -> None:
-        self.result, self.at = result, at
+        self.result = result
+        self.at = at
         self.unreachable_since = (self.unreachable_since or at) if result.reason == "AddressUnreachable" else None
         if result.impact:
             self.rejection = result
@@ -201,7 +202,8 @@ class Probes:
         if entry is not None and not entry.retried:
             if entry.account.rejection == entry.result:
                 entry.account.rejection = None
-            entry.retried, entry.at = True, None
+            entry.retried = True
+            entry.at = None
 
     def expire_success(self, key: Key, target: Target, revision: str) -> None:
         """Drop a success that predates `revision` of the backend, even if the probed settings are the same."""

@@ -95,7 +95,8 @@ def candidate_of(
         return ProbeResult("Unknown", "ProbeNotPossible", why)
     ca = inputs.secrets.get(ldap.tls.ca_bundle_secret_ref.name) if ldap.tls else None
     target = target_of(ldap, backend.spec.extra_options or {}, bind, (ca or {}).get("ca.crt"))
-    annotations, revision = backend.metadata.annotations or {}, revision_of(ctx, backend)
+    annotations = backend.metadata.annotations or {}
+    revision = revision_of(ctx, backend)
     forced = annotations.get(FORCE_ROLLOUT) in (revision, "true")
     target = replace(target, probe_at=annotations.get(PROBE_AT, ""))
     if forced or (inputs.external is not None and inputs.external.domain_config == "API"):
@@ -107,7 +108,8 @@ def candidate_of(
 
 async def start(ctx: ReconcileContext, candidate: Candidate) -> Target:
     """Start probing in the background, unless a recent result or a recorded backoff applies."""
-    probes, key = caches_of(ctx).probes, candidate.backend.key
+    probes = caches_of(ctx).probes
+    key = candidate.backend.key
     target = await _resolved(ctx, candidate.target)
     stored = candidate.backend.status.directory_rejection
     if stored is not None and stored.revision == candidate.revision:
@@ -120,7 +122,8 @@ async def start(ctx: ReconcileContext, candidate: Candidate) -> Target:
 
 async def evaluate(ctx: ReconcileContext, candidate: Candidate, target: Target) -> Verdict:
     """Wait briefly for the probe of the target that `start` returned, and decide whether to hold the change."""
-    caches, key = caches_of(ctx), candidate.backend.key
+    caches = caches_of(ctx)
+    key = candidate.backend.key
     result, rejection = await _probe(ctx, caches.probes, candidate, target)
     hold = None
     if candidate.replaces is None:

@@ -155,7 +155,8 @@ def _names(connection: Connection, target: Target, tree: Tree, query: str) -> li
 
 
 def _failure(connection: Connection, target: Target, tree: Tree) -> ProbeResult:
-    code, field = connection.result["result"], f"spec.ldap.{tree.kind}.treeDN"
+    code = connection.result["result"]
+    field = f"spec.ldap.{tree.kind}.treeDN"
     impact = Impact.REJECTED if code in DEFINITE_RESULTS else Impact.NONE
     if code == results.RESULT_REFERRAL:
         return referral(connection.result["referrals"] or [], target, field)

@@ -51,7 +51,8 @@ class TypedOption(NamedTuple):
 
 def _options(model: type[Model], attributes: tuple[str, ...], path: str) -> Iterator[TypedOption]:
     for name, info in model.model_fields.items():
-        attribute_path, where = (*attributes, name), f"{path}.{info.alias}"
+        attribute_path = (*attributes, name)
+        where = f"{path}.{info.alias}"
         for mark in info.metadata:
             if isinstance(mark, Option):
                 yield TypedOption(attribute_path, where, mark.name)
@@ -137,7 +138,8 @@ def secrets(backend: KeystoneIdentityBackend) -> tuple[str, ...]:
 
 
 def render(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Rendered:
-    ldap, domain = backend.spec.ldap, backend.spec.domain.name
+    ldap = backend.spec.ldap
+    domain = backend.spec.domain.name
     files: dict[str, bytes] = {}
     if ldap and ldap.tls and not backend.spec.keystone_ref.is_external:
         bundle = RequiredSecret("CA Secret", ldap.tls.ca_bundle_secret_ref.name, "CABundleUnavailable")
@@ -150,7 +152,9 @@ def render(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Rendered:
 
 def validated_section(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> dict[str, str]:
     """Return the backend's unescaped `[ldap]` section, or raise Skip."""
-    ldap, extra, reference = backend.spec.ldap, backend.spec.extra_options or {}, backend.spec.keystone_ref
+    ldap = backend.spec.ldap
+    extra = backend.spec.extra_options or {}
+    reference = backend.spec.keystone_ref
     if ldap is None:
         raise Skip("UnsupportedType", "spec.ldap is missing")
     _refuse_denied(ldap, extra)
@@ -256,7 +260,8 @@ def _address_warning(address: str) -> str:
         return "contains whitespace: separate addresses with commas"
     try:
         parts = urlsplit(address)
-        host, _ = parts.hostname, parts.port
+        host = parts.hostname
+        _ = parts.port
     except ValueError:
         return "has no port between 0 and 65535, or a host that cannot be read"
     if "@" in parts.netloc:

@@ -206,13 +206,16 @@ def render(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Rendered:
     if oidc is None:
         raise Skip("UnsupportedType", "spec.oidc is missing")
     require_safe_names(backend, _check_text(oidc))
-    base, found = require_public_url(backend, inputs), document(inputs)
+    base = require_public_url(backend, inputs)
+    found = document(inputs)
     _check_issuer(oidc, found)
     secret = _client_secret(oidc, inputs)
     ca_bundle = _ca_bundle(oidc, inputs)
     files = _documents(backend, oidc, found, secret)
-    introspection, locations = tuple(_introspection(oidc, found, secret)), _locations(backend, oidc, base)
-    external, attribute = backend.spec.keystone_ref.is_external, native_claims.remote_id_key(backend.spec)
+    introspection = tuple(_introspection(oidc, found, secret))
+    locations = _locations(backend, oidc, base)
+    external = backend.spec.keystone_ref.is_external
+    attribute = native_claims.remote_id_key(backend.spec)
     return Rendered(
         files,
         SidecarPart(

@@ -96,7 +96,8 @@ def _check_attributes(names: tuple[str, ...]) -> Iterator[FieldError]:
 
 def _check_aliases(saml: Saml) -> Iterator[FieldError]:
     """mod_auth_mellon renames an attribute, so each can have only one name."""
-    aliases, plain = saml.attribute_aliases or {}, saml.forward_attributes or ()
+    aliases = saml.attribute_aliases or {}
+    plain = saml.forward_attributes or ()
     headers = {name.upper() for name in plain if name not in aliases} | _OWN_HEADERS
     sources = {name for name in plain if name not in aliases} | _OWN_HEADERS
     for name, source in sorted(aliases.items()):
@@ -199,10 +200,12 @@ def render(backend: KeystoneIdentityBackend, inputs: RenderInputs) -> Rendered:
     key = federation.data_key(backend, "idp-metadata.xml")
     if backend.spec.keystone_ref.is_external:
         document_name = IDP_METADATA
-        fragment, alone = _native_directives(backend, saml, base, inputs.directory), apache.Lines()
+        fragment = _native_directives(backend, saml, base, inputs.directory)
+        alone = apache.Lines()
     else:
         document_name = key
-        fragment, alone = _directives(backend, saml, base, key), _global_websso(backend, saml, base)
+        fragment = _directives(backend, saml, base, key)
+        alone = _global_websso(backend, saml, base)
     part = SidecarPart(
         type="SAML",
         provider=federation.provider_name(backend),
@@ -233,7 +236,8 @@ def _check_entity(saml: Saml, found: Document) -> None:
 
 
 def _directives(backend: KeystoneIdentityBackend, saml: Saml, base: PublicUrl, key: str) -> apache.Lines:
-    provider, protocol = federation.provider_name(backend), saml.protocol_id
+    provider = federation.provider_name(backend)
+    protocol = saml.protocol_id
     endpoints = base.prefix + federation.mellon_path(provider, protocol)
     files = (f"{FOLDER}/mellon/{name}" for name in ("sp-key.pem", "sp-cert.pem", "sp-metadata.xml", key))
     module = apache.section("Location", f"{base.prefix}/v3", _module(saml, base, endpoints, *files))
@@ -247,7 +251,8 @@ def _directives(backend: KeystoneIdentityBackend, saml: Saml, base: PublicUrl, k
 
 def _native_directives(backend: KeystoneIdentityBackend, saml: Saml, base: PublicUrl, folder: str) -> apache.Lines:
     """Configure only this provider's paths, with a cookie of their own, since the cloud may use the module too."""
-    provider, protocol = federation.provider_name(backend), saml.protocol_id
+    provider = federation.provider_name(backend)
+    protocol = saml.protocol_id
     files = (f"{folder}/{name}" for name in (SP_KEY, SP_CERTIFICATE, SP_METADATA, IDP_METADATA))
     module = _module(saml, base, base.prefix + federation.mellon_path(provider, protocol), *files)
     lines = (*module, apache.directive("MellonVariable", "moorage"), *_require_login())

@@ -67,7 +67,8 @@ def _rollover(state: KeystoneState) -> Plan | None:
     """Return the next idempotent step of the rollover that the annotation requests."""
     active = _saml(state) if state.desired.federation.needs_pair else []
     requested = {(item.backend.metadata.annotations or {}).get(ROLLOVER, "") for item in active[:1]}
-    present, staged = state.inputs.pair, state.inputs.staged
+    present = state.inputs.pair
+    staged = state.inputs.staged
     if staged is None:
         return (
             Plan("FederationSecrets", (GeneratePair(f"{state.name}{STAGED_SECRET}"),)) if STAGE in requested else None
@@ -88,7 +89,8 @@ def _foreign(state: KeystoneState, secret: JsonObject) -> bool:
 
 def exported(state: KeystoneState) -> Satisfied | Plan | Waiting:
     """Publish the SP metadata as soon as possible, and remove it with the last SAML backend."""
-    name, desired = f"{state.name}{METADATA_SUFFIX}", state.desired.federation.sp
+    name = f"{state.name}{METADATA_SUFFIX}"
+    desired = state.desired.federation.sp
     live = state.child(SECRET, name)
     if live is not None and not state.owns(live):
         why = (

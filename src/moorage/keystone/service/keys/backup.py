@@ -33,7 +33,8 @@ Live = Mapping[tuple[str, str], JsonObject]
 
 def key_backup_feature(keystone: Keystone, live: Live) -> Feature:
     """Describe the PushSecrets. Until the key Secrets are among `live`, their paths end with a placeholder."""
-    store, name = keystone.spec.secret_store_ref, keystone.metadata.name
+    store = keystone.spec.secret_store_ref
+    name = keystone.metadata.name
     if store is None:
         unwanted = tuple((PUSH_SECRET, f"{name}-{keys}-backup") for keys in _REPOSITORIES)
         return Feature("KeyBackupReady", "spec.secretStoreRef", unwanted=unwanted)
@@ -45,8 +46,10 @@ def key_backup_feature(keystone: Keystone, live: Live) -> Feature:
 
 def _path(keystone: Keystone, keys: str, live: Live) -> str:
     """A backup that was set up without the UID keeps its path for as long as it has the same Secret."""
-    name, plain = f"{keystone.metadata.name}-{keys}", f"openstack/keystone/{keystone.key}/{keys}"
-    secret, push = live.get((SECRET.kind, name)), live.get((PUSH_SECRET.kind, f"{name}-backup"))
+    name = f"{keystone.metadata.name}-{keys}"
+    plain = f"openstack/keystone/{keystone.key}/{keys}"
+    secret = live.get((SECRET.kind, name))
+    push = live.get((PUSH_SECRET.kind, f"{name}-backup"))
     if secret is None:
         return f"{plain}-<uid>"
     if push is not None and created_at(secret) <= created_at(push):

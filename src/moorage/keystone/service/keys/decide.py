@@ -64,7 +64,8 @@ _STEPS: Final[dict[str, Step]] = {"Fernet": "FernetKeys", "Credential": "Credent
 
 def _repository(state: KeystoneState, key_type: str) -> _Repository:
     secret = f"{state.name}-{key_type.lower()}-keys"
-    spec, live = state.keystone.spec, state.child(SECRET, secret)
+    spec = state.keystone.spec
+    live = state.child(SECRET, secret)
     return _Repository(
         key_type=key_type,
         step=_STEPS[key_type],

@@ -161,7 +161,8 @@ def staged_step(repository: JsonObject, staging: JsonObject, max_keys: int) -> C
     origin = (staging["metadata"].get("annotations") or {}).get(ROTATES)
     if origin != version_of(repository):
         return Discard("it belongs to another version of the repository")
-    staged, present = keys_of(staging), keys_of(repository)
+    staged = keys_of(staging)
+    present = keys_of(repository)
     if why := problem(staged, max_keys):
         return Discard(why)
     if present[str(primary(present))] not in staged.values():

@@ -31,7 +31,8 @@ def release_fault(keystone: Keystone, installed: str | None) -> tuple[str, str] 
 
 def check_image_change(keystone: Keystone, review: Review) -> Verdict:
     """Compare with the installed release, not the previous spec, so that an unfinished upgrade can be abandoned."""
-    image, installed = keystone.spec.image, text_at(review.old, "status", "installedRelease")
+    image = keystone.spec.image
+    installed = text_at(review.old, "status", "installedRelease")
     if review.old is None or review.old["spec"].get("image") == image.to_wire():
         return Verdict()
     if fault := release_fault(keystone, installed):

@@ -35,14 +35,14 @@ def schema(state: KeystoneState) -> Satisfied | Plan | Waiting | Stalled:
         return Stalled(fault[0], f"spec.image.tag: {fault[1]}")
     if progress.current_job(state, CONTRACT):
         return _SYNCED
-    keystone, config = state.keystone, state.desired.mounts.config
+    keystone = state.keystone
+    config = state.desired.mounts.config
     if progress.phase(state) is None:
-        job, reasons = manifests.db_sync(keystone, config), JobReasons("DBSyncInProgress", "DBSyncFailed", 30)
+        job = manifests.db_sync(keystone, config)
+        reasons = JobReasons("DBSyncInProgress", "DBSyncFailed", 30)
     else:
-        job, reasons = (
-            manifests.db_phase(keystone, config, "expand"),
-            JobReasons("ExpandInProgress", "ExpandFailed", 30),
-        )
+        job = manifests.db_phase(keystone, config, "expand")
+        reasons = JobReasons("ExpandInProgress", "ExpandFailed", 30)
     return state.job_step("Database", job, reasons) or _SYNCED
 
 

@@ -86,7 +86,8 @@ def fault(state: KeystoneState) -> tuple[str, str] | None:
 
     The Jobs count because the status may lag behind them, and the status counts because Jobs can be deleted.
     """
-    sync, contract = owned(state, JOB, SYNC), owned(state, JOB, CONTRACT)
+    sync = owned(state, JOB, SYNC)
+    contract = owned(state, JOB, CONTRACT)
     records = [job for job in (contract, sync if job_state(sync) == "complete" else None) if job]
     tags = [_tag_of(_image_of(job["spec"]["template"])) for job in records]
     if not any(_is_declared(state, job["spec"]["template"]) for job in records):
@@ -96,8 +97,10 @@ def fault(state: KeystoneState) -> tuple[str, str] | None:
 
 def status(state: KeystoneState) -> JsonObject:
     """Build the status fields. A release counts as installed once there is no way back."""
-    stored, live = state.keystone.status, owned(state, DEPLOYMENT)
-    target, refused = state.keystone.spec.image.tag, fault(state)
+    stored = state.keystone.status
+    live = owned(state, DEPLOYMENT)
+    target = state.keystone.spec.image.tag
+    refused = fault(state)
     now = None if refused else phase(state)
     applied = live is not None and _is_declared(state, live["spec"]["template"])
     done = not refused and (now == "Contracting" or (now is None and applied and rolled_out(live)))

@@ -211,7 +211,8 @@ def _changed(instance: PocketIDInstance, review: Review) -> Iterator[Finding]:
         before = Spec.model_validate(review.old["spec"])
     except ValidationError:
         return  # this update repairs an unparseable stored object
-    spec, old = instance.spec, instance.model_copy(update={"spec": before})
+    spec = instance.spec
+    old = instance.model_copy(update={"spec": before})
     yield from held_warnings(identity_edits(desired_env(old), instance), instance.metadata.annotations)
     yield from risky_edits(old, instance)
     yield from _volume_changed(spec.volume, before.volume)

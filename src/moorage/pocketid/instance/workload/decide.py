@@ -114,7 +114,8 @@ def _first_key(state: InstanceState, deployed: WorkloadState) -> Decision:
 
 
 def _lost(state: InstanceState) -> str:
-    name, claim = name_of(state.instance, ENCRYPTION_KEY), name_of(state.instance, DATA)
+    name = name_of(state.instance, ENCRYPTION_KEY)
+    claim = name_of(state.instance, DATA)
     return (
         f'Secret "{name}" with the generated encryption key is missing, and the data cannot be read without'
         " it: restore the Secret from a backup; to start without the data, delete this PocketIDInstance and"
@@ -181,7 +182,8 @@ def _secrets(state: InstanceState, deployed: WorkloadState) -> dict[str, str]:
 
 def ensure_volume(state: InstanceState, deployed: WorkloadState) -> Decision:
     """Create or grow the claim, or check that `existingClaim` exists. Claims are never deleted here."""
-    desired, claim = render.volume_claim(state.instance), state.instance.spec.volume.existing_claim
+    desired = render.volume_claim(state.instance)
+    claim = state.instance.spec.volume.existing_claim
     if desired is None:
         if not state.instance.spec.volume.enabled or claim is None:
             return None
@@ -199,7 +201,9 @@ def ensure_volume(state: InstanceState, deployed: WorkloadState) -> Decision:
 
 
 def _immutable_changes(desired: JsonObject, live: JsonObject) -> Iterator[str]:
-    name, want, have = live["metadata"]["name"], desired["spec"], live["spec"]
+    name = live["metadata"]["name"]
+    want = desired["spec"]
+    have = live["spec"]
     way = (
         f'PersistentVolumeClaim "{name}" does not allow this change; revert it, or copy the data to your own'
         " claim and set existingClaim"
@@ -227,7 +231,8 @@ def ensure_workload(state: InstanceState, deployed: WorkloadState) -> Decision:
 
 
 def _keys(state: InstanceState, deployed: WorkloadState) -> pods.Keys:
-    instance, tls = state.instance, state.instance.spec.tls
+    instance = state.instance
+    tls = state.instance.spec.tls
     encryption = text_of(deployed.child("Secret", name_of(instance, ENCRYPTION_KEY)), KEY_TOKEN)
     api = text_of(deployed.child("Secret", name_of(instance, KEY_SUFFIX)), KEY_TOKEN)
     names = (CERTIFICATE, PRIVATE_KEY) if tls is not None else ()
@@ -254,7 +259,8 @@ def server_was_probed(state: InstanceState, _deployed: WorkloadState) -> Decisio
 
 
 def ensure_route(state: InstanceState, deployed: WorkloadState) -> Decision:
-    desired, before = render.route_name(state.instance), state.instance.status.route_name
+    desired = render.route_name(state.instance)
+    before = state.instance.status.route_name
     former = deployed.child("HTTPRoute", before) if before and before != desired else None
     if former is not None and state.owns(former) and not is_terminating(former):
         return _remove("Route", former)
@@ -264,7 +270,8 @@ def ensure_route(state: InstanceState, deployed: WorkloadState) -> Decision:
 def encryption_key_is_unchanged(state: InstanceState, deployed: WorkloadState) -> Decision:
     """Report a changed key without applying it, because the server could not read its data."""
     name = name_of(state.instance, ENCRYPTION_KEY)
-    held, declared = text_of(deployed.child("Secret", name), KEY_TOKEN), declared_key(state, deployed)
+    held = text_of(deployed.child("Secret", name), KEY_TOKEN)
+    declared = declared_key(state, deployed)
     if held and _pod_reads_key(state):
         message = (
             f'spec.encryptionKey.valueFrom cannot be compared with the key in Secret "{name}", which is still in use:'
@@ -302,7 +309,8 @@ def _ensure_once(deployed: WorkloadState, step: Step, build: Callable[[], JsonOb
 
 def _not_ours(state: InstanceState, live: JsonObject) -> Outcome | None:
     """Check that a retained object belongs to this instance and is not about to be garbage collected."""
-    kind, name = live["kind"], live["metadata"]["name"]
+    kind = live["kind"]
+    name = live["metadata"]["name"]
     if not is_retained_by(live, state.instance):
         return _foreign(kind, live)
     if is_being_collected(live, state.instance):

@@ -42,7 +42,8 @@ def risky_edits(old: PocketIDInstance, new: PocketIDInstance) -> Iterator[str]:
     yield from map(str, _volume_edits(old.spec.volume, new.spec.volume))
     if _database(old) != _database(new):
         yield f"{_path(new, _DATABASE)}: unless this is the same database, {_DATA_STAYS}"
-    before, after = _locations(old), _locations(new)
+    before = _locations(old)
+    after = _locations(new)
     effects = {"APP_URL": "passkeys are bound to the host name, so users cannot log in until they register new ones"}
     for name, value in after.items():
         if before[name] != value and (name == "FILE_BACKEND" or (before[name] and value)):

@@ -66,7 +66,8 @@ def variables(spec: Spec) -> list[Variable]:
 
 def _annotated_variables(path: str, node: Model) -> Iterator[Variable]:
     for name, info in type(node).model_fields.items():
-        value, below = getattr(node, name), f"{path}.{info.alias}"
+        value = getattr(node, name)
+        below = f"{path}.{info.alias}"
         mark = next((item for item in info.metadata if isinstance(item, Env)), None)
         if value is None:
             continue
@@ -169,7 +170,8 @@ def env(instance: PocketIDInstance, secret: Collection[str], *, key_is_stored: b
         secret: names of the sensitive variables that have a value.
         key_is_stored: False if the pod reads the encryption key from a source other than a Secret.
     """
-    name, spec = instance.metadata.name, instance.spec
+    name = instance.metadata.name
+    spec = instance.spec
     found: list[JsonObject] = [
         {"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}},
         {"name": "HOST", "value": ALL_ADDRESSES},

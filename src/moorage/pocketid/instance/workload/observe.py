@@ -36,7 +36,8 @@ _MIN_REDACTED_LENGTH: Final = 4
 
 
 async def children(ctx: ReconcileContext, instance: PocketIDInstance) -> WorkloadState:
-    namespace, live = instance.metadata.namespace, dict[tuple[str, str], JsonObject]()
+    namespace = instance.metadata.namespace
+    live = dict[tuple[str, str], JsonObject]()
     for rt, name in _names(instance):
         found = await _found(ctx, rt, Key(namespace, name))
         if found is not None:

@@ -46,7 +46,8 @@ class Keys:
 
 def template(instance: PocketIDInstance, image: str, keys: Keys) -> JsonObject:
     """Render the template and merge `podTemplate` into it, which may raise `TemplateError`."""
-    spec, name = instance.spec, instance.metadata.name
+    spec = instance.spec
+    name = instance.metadata.name
     pod: JsonObject = {
         "automountServiceAccountToken": False,
         "enableServiceLinks": False,

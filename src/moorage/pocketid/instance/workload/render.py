@@ -79,7 +79,8 @@ def service(instance: PocketIDInstance) -> JsonObject:
 
 def workload(instance: PocketIDInstance, image: str, keys: pods.Keys) -> JsonObject:
     """Render one replica. Two servers on one SQLite file, or two versions on one database, would corrupt the data."""
-    kind, chosen = instance.spec.deployment_type, selector(instance.metadata.name)
+    kind = instance.spec.deployment_type
+    chosen = selector(instance.metadata.name)
     spec: JsonObject = {
         "replicas": 1,
         "revisionHistoryLimit": 3,
@@ -119,7 +120,8 @@ def route(instance: PocketIDInstance, name: str) -> JsonObject:
 
 def _restore_identity(base: JsonObject, result: JsonObject) -> JsonObject:
     """Restore the kind, name, owner and labels, which a template must not override."""
-    ours, found = base["metadata"], result["metadata"]
+    ours = base["metadata"]
+    found = result["metadata"]
     meta = {**found, "labels": {**(found.get("labels") or {}), **ours["labels"]}}
     meta |= {name: ours[name] for name in ("name", "namespace", "ownerReferences")}
     return {**result, "apiVersion": base["apiVersion"], "kind": base["kind"], "metadata": meta}

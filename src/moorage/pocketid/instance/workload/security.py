@@ -40,7 +40,8 @@ def pod_context(instance: PocketIDInstance) -> JsonObject:
 
 def container_context(instance: PocketIDInstance) -> JsonObject:
     """Relax only the defaults with which Kubernetes would refuse the declared fields, or the image could not start."""
-    declared, defaults = instance.spec.container_security_context or {}, dict(_CONTAINER)
+    declared = instance.spec.container_security_context or {}
+    defaults = dict(_CONTAINER)
     if _is_root(declared):
         defaults["runAsNonRoot"] = False
     if _is_root({**pod_context(instance), **declared}):

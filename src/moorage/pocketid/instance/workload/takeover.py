@@ -37,7 +37,8 @@ def running_image(state: InstanceState, deployed: WorkloadState) -> str:
 
 def is_takeover(state: InstanceState, deployed: WorkloadState) -> bool:
     """Whether another operator was the last to deploy this instance."""
-    live, status = _workload(state, deployed), state.instance.status
+    live = _workload(state, deployed)
+    status = state.instance.status
     if live is not None:
         return APPLIED not in (live["metadata"].get("annotations") or {})
     return bool(status.version or status.static_api_key_secret_name) and not status.encryption_key_secret_name
@@ -59,7 +60,9 @@ def inherited_settings(state: InstanceState, deployed: WorkloadState) -> tuple[s
 
 
 def _running_defaults(state: InstanceState, deployed: WorkloadState) -> Iterator[str]:
-    spec, env, live = state.instance.spec, _running_env(state, deployed), _workload(state, deployed)
+    spec = state.instance.spec
+    env = _running_env(state, deployed)
+    live = _workload(state, deployed)
     if not spec.declares_settings and env.get("UI_CONFIG_DISABLED") != "true":
         yield "AdminPage"
     if spec.ldap is not None and not spec.ldap.soft_delete_users and env.get("LDAP_SOFT_DELETE_USERS") != "false":
@@ -91,7 +94,8 @@ def with_live_selector(state: InstanceState, deployed: WorkloadState, manifest: 
     live = _workload(state, deployed)
     if live is None:
         return manifest
-    selector, template = live["spec"]["selector"], manifest["spec"]["template"]
+    selector = live["spec"]["selector"]
+    template = manifest["spec"]["template"]
     labels = {**(selector.get("matchLabels") or {}), **template["metadata"]["labels"]}
     template = {**template, "metadata": {**template["metadata"], "labels": labels}}
     return {**manifest, "spec": {**manifest["spec"], "selector": selector, "template": template}}
@@ -113,7 +117,8 @@ def inherited_settings_are_recorded(state: InstanceState, deployed: WorkloadStat
 
 def data_stays_mounted(state: InstanceState, deployed: WorkloadState) -> Outcome | None:
     """Do not restart another operator's server on an empty volume."""
-    live, spec = _workload(state, deployed), state.instance.spec
+    live = _workload(state, deployed)
+    spec = state.instance.spec
     if live is None or not is_takeover(state, deployed):
         return None
     workload = f'{live["kind"]} "{name_of(state.instance)}"'

@@ -21,7 +21,8 @@ def image_to_run(state: InstanceState, deployed: WorkloadState) -> str:
 
 def default_is_held_back(state: InstanceState, deployed: WorkloadState) -> bool:
     """Whether the operator's default image would upgrade an instance that names no image."""
-    data, default = _data_version(state), _image_version(deployed.image)
+    data = _data_version(state)
+    default = _image_version(deployed.image)
     if state.instance.spec.image or not data or not default:
         return False
     return default > data and default != _image_version(running_image(state, deployed))
@@ -54,10 +55,12 @@ def default_does_not_upgrade(state: InstanceState, deployed: WorkloadState) -> O
 
 
 def image_does_not_downgrade(state: InstanceState, deployed: WorkloadState) -> Outcome | None:
-    data, desired = _data_version(state), _image_version(deployed.image)
+    data = _data_version(state)
+    desired = _image_version(deployed.image)
     if not data or not desired or desired >= data or state.instance.metadata.annotations.get(DOWNGRADE) == "true":
         return None
-    tag, migrated = Version.of_image(deployed.image).text, state.instance.status.version
+    tag = Version.of_image(deployed.image).text
+    migrated = state.instance.status.version
     if state.instance.spec.image:
         message = (
             f"spec.image: Pocket-ID {tag} is older than {migrated}, which has migrated the data:"

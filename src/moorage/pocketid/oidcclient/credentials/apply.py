@@ -65,7 +65,8 @@ async def _change_server_secrets(ctx: ReconcileContext, state: ClientState, plan
     assert state.remote is not None
     assert state.found is not None
     assert state.secrets is not None
-    remote, id = state.remote, state.found.id
+    remote = state.remote
+    id = state.found.id
     cache = server_cache(ctx, remote.url)
     if isinstance(plan.step, Delete | Discard):
         await confirm_stored(ctx, state)

@@ -81,7 +81,8 @@ def lock_scheduled_rotation(state: ClientState) -> Decision:
 
 
 def next_secret_step(state: ClientState) -> Decision:
-    client, secrets = state.found, state.secrets
+    client = state.found
+    secrets = state.secrets
     if client is None or secrets is None or client.is_public:
         return None
     match step(secrets):

@@ -22,7 +22,9 @@ from .state import Mode, Secrets, mode_of, stores
 
 def with_secrets(state: ClientState, client: Client, server_now: datetime) -> ClientState:
     """Compare three sources: the credentials Secret, the secrets on the server, and `status.clientSecret`."""
-    resource, declared, mode = state.client, state.declared, mode_of(state.client)
+    resource = state.client
+    declared = state.declared
+    mode = mode_of(state.client)
     found = stored(resource, state.credentials.live, state.credentials.former)
 
     # A value that the server does not know belongs to another client if this one is new or has moved.

@@ -36,7 +36,8 @@ async def recheck_rotation(ctx: ReconcileContext, state: ClientState) -> ClientS
     """Lock the instance for the rest of the reconcile, and evaluate the schedule against its latest rotation."""
     assert state.instance is not None
     assert state.secrets is not None
-    instance, secrets = state.instance.key, state.secrets
+    instance = state.instance.key
+    secrets = state.secrets
     await ctx.locks.acquire((INSTANCE.resource, instance))
     last = await _last_rotation(ctx, instance)
     state = replace(state, now=ctx.now())  # the window may have closed meanwhile
@@ -92,7 +93,8 @@ def _newest_secret_time(obj: JsonObject) -> datetime:
 
 def _is_due(obj: JsonObject, state: ClientState) -> bool:
     """Count only Ready, up-to-date clients, since others may never use their slot."""
-    status, meta = obj["status"], obj["metadata"]
+    status = obj["status"]
+    meta = obj["metadata"]
     if is_terminating(obj) or status.get("observedGeneration") != meta["generation"] or not conditions.is_ready(obj):
         return False
     try:

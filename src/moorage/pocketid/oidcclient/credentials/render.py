@@ -103,7 +103,8 @@ def owned(secret: JsonObject, client: PocketIDOIDCClient) -> bool:
 
 def _has_lost_owner(secret: JsonObject, client: PocketIDOIDCClient) -> bool:
     """Recognize the last written Secret after a restore or edit removed its owner reference."""
-    recorded, id = client.status.credentials, client.status.client_id
+    recorded = client.status.credentials
+    id = client.status.client_id
     if owners_of(secret) or not _is_labelled(secret) or recorded is None or id is None:
         return False
     known = _decoded((secret.get("data") or {}).get(client.spec.credentials.key_names.client_id))
@@ -169,7 +170,8 @@ def render(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject | 
 def differs(live: JsonObject | None, desired: JsonObject) -> bool:
     if live is None:
         return True
-    mine, theirs = desired["metadata"], live["metadata"]
+    mine = desired["metadata"]
+    theirs = live["metadata"]
     parts = ("labels", "annotations", "ownerReferences")
     return (live.get("data") or {}) != desired["data"] or any(
         (theirs.get(part) or {}) != (mine[part] or {}) for part in parts
@@ -246,7 +248,8 @@ def _contents(client: PocketIDOIDCClient, inputs: RenderInputs, live: JsonObject
 
 
 def _base_entries(client: PocketIDOIDCClient, inputs: RenderInputs) -> Iterator[tuple[str, str]]:
-    spec, keys = client.spec, client.spec.credentials.key_names
+    spec = client.spec
+    keys = client.spec.credentials.key_names
     yield keys.client_id, inputs.client_id
     if inputs.value:
         yield keys.client_secret, inputs.value.reveal()

@@ -177,7 +177,8 @@ def opening(now: datetime, rotation: Rotation | None, zone: tzinfo) -> Opening |
         return None
     if window is None:
         return None
-    upcoming, opened_at = window.schedule.next(now), window.current(now)
+    upcoming = window.schedule.next(now)
+    opened_at = window.current(now)
     return Opening(opened_at is not None, upcoming, (opened_at or upcoming) + window.length)
 
 

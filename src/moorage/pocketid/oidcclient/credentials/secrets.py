@@ -202,7 +202,8 @@ def retirement_plan(
 
     Without an overlap, and for secrets newer than the current one, the clock is ignored.
     """
-    times, at_once = retirements(current, server_secrets, overlap), overlap <= _ZERO
+    times = retirements(current, server_secrets, overlap)
+    at_once = overlap <= _ZERO
     ids = tuple(
         secret.id
         for secret in oldest_first(server_secrets)

@@ -19,14 +19,16 @@ GENERATED_LENGTH: Final = 32
 
 def status_mark(state: ClientState) -> ClientSecretMark | None:
     """Return the new `status.clientSecret`. A declared secret counts once pushed, a generated one once stored."""
-    secrets, before = state.secrets, state.client.status.client_secret
+    secrets = state.secrets
+    before = state.client.status.client_secret
     if secrets is None:
         return before
     match secrets:
         case Secrets(mode=Mode.NONE):
             return None
         case Secrets(mode=Mode.DECLARED, new_secret=NewSecret() as created):
-            first, version = secrets.first_pushed, state.declared.version if state.declared else None
+            first = secrets.first_pushed
+            version = state.declared.version if state.declared else None
             return ClientSecretMark(id=created.id, source=version, first=first.id if first is not None else None)
         case Secrets(mode=Mode.MANAGED, stored=SecretText() as value, current=ClientSecret() as current) if (
             value == secrets.valid_value

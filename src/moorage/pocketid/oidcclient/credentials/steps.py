@@ -160,7 +160,8 @@ def store_declared_value(secrets: Secrets) -> Decision:
 
 def retire_duplicates(secrets: Secrets) -> Decision:
     """Delete copies of a repeated push. Keep the first while an older secret's overlap depends on its date."""
-    first, created = secrets.first_pushed, secrets.new_secret
+    first = secrets.first_pushed
+    created = secrets.new_secret
     if first is None or created is None:
         return None
     dates_overlap = any(row.created_at < first.created_at for row in secrets.server_secrets)
@@ -184,11 +185,9 @@ def finish_earlier_overlaps(secrets: Secrets) -> Decision:
 
     Newer secrets belong to others, and any that could be the stored value are kept.
     """
-    last, stored, now = (
-        secrets.active_secret(secrets.recorded_id),
-        None if secrets.verified_id else secrets.stored,
-        secrets.server_now,
-    )
+    last = secrets.active_secret(secrets.recorded_id)
+    stored = None if secrets.verified_id else secrets.stored
+    now = secrets.server_now
     if last is None:
         return None
     before = [

@@ -31,7 +31,8 @@ NARROWED_FOR: Final = timedelta(hours=1)
 async def perform(ctx: ReconcileContext, state: ClientState, plan: FeaturePlan) -> ClientState:
     assert state.remote is not None
     assert state.found is not None
-    remote, id = state.remote, state.found.id
+    remote = state.remote
+    id = state.found.id
     match plan:
         case PushLogo():
             return await _push(ctx, state, remote, plan)
@@ -97,15 +98,18 @@ async def _grant(
     ctx: ReconcileContext, state: ClientState, remote: PocketID, plan: SetGrant | RemoveGrant
 ) -> ClientState:
     """Record the grant that the server applied, which may be narrower than requested."""
-    grants, found = state.apis.grants, state.found
+    grants = state.apis.grants
+    found = state.found
     assert isinstance(grants, tuple)
     assert found is not None
-    id, narrowed = found.id, server_cache(ctx, remote.url).narrowed
+    id = found.id
+    narrowed = server_cache(ctx, remote.url).narrowed
     narrowed.pop((id, plan.api_id), None)
     if isinstance(plan, RemoveGrant):
         with contextlib.suppress(NotFound):
             await remote.remove_api_client_grant(plan.api_id, id)
-        applied, event = Access(), Event("Normal", "AccessRevoked", f"revoked access to API {plan.api_id}")
+        applied = Access()
+        event = Event("Normal", "AccessRevoked", f"revoked access to API {plan.api_id}")
     else:
         applied = await remote.set_api_client_grant(plan.api_id, id, plan.access)
         event = Event("Normal", "AccessGranted", f"granted access to API {plan.api_id}")

@@ -36,7 +36,8 @@ def scim_is_known(state: ClientState) -> Decision:
 
 def scim_is_as_declared(state: ClientState) -> Decision:
     """Create, update or delete the provider, including one that an interrupted reconcile left unrecorded."""
-    scim, desired = state.scim, state.client.spec.scim
+    scim = state.scim
+    desired = state.client.spec.scim
     if state.found is None or not scim.queried:
         return None
     if desired is None:
@@ -131,7 +132,8 @@ _NAME_PLACEHOLDER: Final = "{{name}}"
 
 def logo_url(state: ClientState, side: Side) -> str:
     """Use the deprecated field, then the resource's template, then the operator's. Empty if none is set."""
-    spec, logo = state.client.spec, state.client.spec.logo or _LOGO
+    spec = state.client.spec
+    logo = state.client.spec.logo or _LOGO
     as_is, own, default = {
         "light": (spec.logo_url, logo.logo_url, state.settings.light_logo),
         "dark": (spec.dark_logo_url, logo.dark_logo_url, state.settings.dark_logo),
@@ -163,7 +165,8 @@ def logos_are_current(state: ClientState) -> Decision:
 
 
 def _logo_plan(state: ClientState, client: Client, side: Side) -> PushLogo | DeleteLogo | None:
-    url, applied = logo_url(state, side), state.applied(side) or ""
+    url = logo_url(state, side)
+    applied = state.applied(side) or ""
     if not url or (url in state.refused_logos and applied != url):
         return DeleteLogo(side) if applied else None
     if url == applied and (_has_logo(client, side) or url in state.refused_logos):

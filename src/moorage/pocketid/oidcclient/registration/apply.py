@@ -61,7 +61,8 @@ async def perform(ctx: ReconcileContext, state: ClientState, plan: ClientPlan) -
     if isinstance(plan, LeaveInstance | FindAtInstance):
         return await _perform_at_instance(ctx, state, plan)
     assert state.remote is not None, "decide plans nothing without a client"
-    remote, cache = state.remote, server_cache(ctx, state.remote.url)
+    remote = state.remote
+    cache = server_cache(ctx, state.remote.url)
     try:
         match plan:
             case FetchClient():
@@ -142,7 +143,8 @@ async def _create(ctx: ReconcileContext, state: ClientState, remote: PocketID, p
 
 def _lost(state: ClientState, remote: PocketID) -> ClientState:
     """Report whether the client was deleted externally or the instance now points elsewhere."""
-    id, bound = state.client.status.client_id, state.client.status.instance
+    id = state.client.status.client_id
+    bound = state.client.status.instance
     if bound is not None and bound.url not in ("", remote.url):
         message = (
             f"client {id} does not exist at the instance's new address {remote.url}; it remains at {bound.url}"
@@ -161,7 +163,8 @@ def _with_first_secret(state: ClientState, created: CreatedSecret | None) -> Cli
 
 
 async def _update(state: ClientState, remote: PocketID, cache: ServerCache, plan: UpdateClient) -> ClientState:
-    before, client = state.found, await remote.update_oidc_client(_id(state), plan.body)
+    before = state.found
+    client = await remote.update_oidc_client(_id(state), plan.body)
     cache.clients.note(client)
     metrics.record_operation(KIND.kind, "updated")
     state = _record_unsupported(state, cache, plan, client).with_client(client, dirty=True)

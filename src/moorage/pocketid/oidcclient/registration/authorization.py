@@ -49,7 +49,8 @@ def was_replaced(state: ClientState) -> bool:
     This requires both unrecognized secrets and a changed name or URLs, since users also change either on an owned
     client. If the ID is unproven, anything without proof counts as replaced: the namespace chose the name and URLs.
     """
-    found, status = state.found, state.client.status
+    found = state.found
+    status = state.client.status
     if found is None or state.client.spec.client_id is None or is_proven(state, found, home=not state.moved):
         return False
     if state.is_unproven:

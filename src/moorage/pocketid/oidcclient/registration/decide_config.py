@@ -78,7 +78,8 @@ def settings_are_current(state: ClientState) -> Decision:
 
 
 def _without_groups(state: ClientState) -> bool:
-    client, groups = state.found, state.groups
+    client = state.found
+    groups = state.groups
     return client is not None and bool(groups.restricted) and client.group_ids != frozenset(groups.ids)
 
 

@@ -56,10 +56,8 @@ def orphaned(state: ClientState) -> list[Event]:
     found = []
     for registration in state.registrations:
         if isinstance(registration.lookup, Ambiguous):
-            what, reason = (
-                ", ".join(registration.lookup.ids),
-                "its owner is uncertain; delete it manually if it was created for this resource",
-            )
+            what = ", ".join(registration.lookup.ids)
+            reason = "its owner is uncertain; delete it manually if it was created for this resource"
         elif registration.info is None and not registration.home:
             what = registration.id or state.client.spec.client_id or ""
             reason = "its PocketIDInstance is gone or now points to another server"

@@ -67,7 +67,8 @@ async def fetch(remote: PocketID, cache: ServerCache, id: str) -> Client:
 
 async def _find(state: ClientState, remote: PocketID, cache: ServerCache) -> Lookup:
     listed = await cache.clients.get(remote.reader, remote.outline_oidc_clients, state.now, state.settings.resync)
-    known, declared = state.known_id, state.client.spec.client_id
+    known = state.known_id
+    declared = state.client.spec.client_id
     lost = False
     move_id = state.move_record.client_id if state.move_record is not None else None
     for id in dict.fromkeys(item for item in (known or move_id or own_id(state), declared) if item):

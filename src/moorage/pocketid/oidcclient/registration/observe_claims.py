@@ -31,11 +31,14 @@ def with_claims(ctx: ReconcileContext, state: ClientState, obj: JsonObject) -> C
 
 
 def _with_other_registrations(ctx: ReconcileContext, state: ClientState, target: Key) -> ClientState:
-    status, instances, selected = state.client.status, state.binding.instances, state.binding.obj
+    status = state.client.status
+    instances = state.binding.instances
+    selected = state.binding.obj
     recorded = [(item.instance, item.client_id or "", bool(item.unproven), False) for item in status.moving or ()]
     if status.instance is not None:
         recorded.insert(0, (status.instance, status.client_id or "", bool(status.unproven), True))
-    registrations, other_clients = [], {}
+    registrations = []
+    other_clients = {}
     for bound, id, unproven, home in recorded:
         if is_bound_to(bound, target):
             continue

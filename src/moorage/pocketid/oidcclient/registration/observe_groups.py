@@ -69,7 +69,8 @@ async def groups_of(ctx: ReconcileContext, state: ClientState, cache: ServerCach
 
     Pass `fresh` before a write, because a group may have been recreated under the same name.
     """
-    refs, listing = state.client.spec.allowed_user_groups or (), state.groups.listed_by
+    refs = state.client.spec.allowed_user_groups or ()
+    listing = state.groups.listed_by
     if not refs and not listing:
         return replace(state.groups, opens_in=wait) if (wait := _opens_in(state, cache)) else state.groups
     assert state.remote is not None
@@ -142,7 +143,9 @@ class _GroupLookup:
     """Looks up groups in the shared list, and asks the server on a miss."""
 
     def __init__(self, remote: PocketID, known: dict[str, Group], cache: ServerCache) -> None:
-        self._remote, self._known, self._cache = remote, known, cache
+        self._remote = remote
+        self._known = known
+        self._cache = cache
 
     async def has(self, id: str) -> bool:
         if id not in self._known:
