@@ -93,7 +93,8 @@ class Build:
         requirements = self.work / "requirements.txt"
         requirements.write_text(self.recipe.requirements)
         command = [
-            _uv(), "pip", "install", "--target", str(target), "--python", sys.executable, "--python-version", part.version,
+            _uv(), "pip", "install", "--target", str(target), "--python", sys.executable,
+            "--python-version", part.version,
             "--only-binary", ":all:", "--require-hashes", "--no-deps", "--no-config", "-r", str(requirements),
         ]  # fmt: skip
         await self._tool_run(command)
@@ -105,7 +106,8 @@ class Build:
     async def _compile(self) -> None:
         part = _python_part(self.recipe)
         command = [
-            _tool("bwrap", "apt-get install bubblewrap"), "--bind", str(self.root), "/", "--proc", "/proc", "--dev", "/dev",
+            _tool("bwrap", "apt-get install bubblewrap"), "--bind", str(self.root), "/",
+            "--proc", "/proc", "--dev", "/dev",
             "--tmpfs", "/tmp", "--unshare-pid", "--die-with-parent", "--",  # noqa: S108 - of the sandbox
             "/usr/bin/python3", "-m", "compileall", "-q", "-j", str(os.cpu_count() or 1), part.target,
         ]  # fmt: skip
