@@ -100,7 +100,7 @@ spec:
                 - rule: self.size() <= 128 || self.startsWith('https://')
                   message: may have at most 128 characters unless it is the https URL of a metadata document
                 - rule: self.matches('[^.]')
-                  message: 'must not be dots alone: in an address they are a way up'
+                  message: must not consist only of dots
               callbackUrls:
                 type: array
                 items:

@@ -32,12 +32,12 @@ def precedence(backend: KeystoneIdentityBackend) -> Precedence:
 
 def serving_rank(backend: KeystoneIdentityBackend) -> int:
     """Return SERVED, EDITED or NEW. A terminating backend may have mounted files, whatever its status."""
-    found = EDITED if backend.metadata.deletion_timestamp else NEW
+    rank = EDITED if backend.metadata.deletion_timestamp else NEW
     generation = backend.metadata.generation
     for item in backend.status.conditions:
         if item.type == CONFIG_PROJECTED and (item.status == "True" or item.reason == "WaitingForRollout"):
             current = (item.observed_generation or 0) >= generation
-            found = min(found, SERVED if current else EDITED)
+            rank = min(rank, SERVED if current else EDITED)
         elif item.reason == CHANGE_HELD_BACK or (item.type == FEDERATION_OBJECTS_READY and item.status == "True"):
-            found = min(found, EDITED)
-    return found
+            rank = min(rank, EDITED)
+    return rank

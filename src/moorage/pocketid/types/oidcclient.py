@@ -149,7 +149,7 @@ class Spec(Model):
                 "self.size() <= 128 || self.startsWith('https://')",
                 "may have at most 128 characters unless it is the https URL of a metadata document",
             ),
-            Rule("self.matches('[^.]')", "must not be dots alone: in an address they are a way up"),
+            Rule("self.matches('[^.]')", "must not consist only of dots"),
         ),
     )
     callback_urls: tuple[Annotated[str, _URL], ...] | None = field(

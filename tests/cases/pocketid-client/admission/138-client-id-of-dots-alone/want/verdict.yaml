@@ -1,4 +1,4 @@
 refusedBy: rules
 errors:
-- 'spec.clientID: Invalid value: "..": must not be dots alone: in an address they are a way up'
+- 'spec.clientID: Invalid value: "..": must not consist only of dots'
 warnings: []
