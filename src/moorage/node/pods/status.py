@@ -32,7 +32,12 @@ class ContainerStatus:
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """The inputs of the status. `failed` is (reason, message) if the node terminated the pod."""
+    """The inputs of the status.
+
+    Attributes:
+        failed: (reason, message) if the node terminated the pod.
+        unobserved: the state of the containers that are not in `containers`.
+    """
 
     containers: Mapping[str, ContainerStatus]
     pod_ip: str
@@ -40,6 +45,7 @@ class View:
     now: str
     failed: tuple[str, str] | None = None
     notes: Sequence[JsonObject] = ()
+    unobserved: JsonObject = field(default_factory=lambda: CREATING)
 
 
 CREATING: JsonObject = {"waiting": {"reason": "ContainerCreating"}}
@@ -121,7 +127,7 @@ def _never_ran(observed: ContainerStatus | None) -> bool:
 
 def _statuses(containers: Sequence[JsonObject], view: View) -> list[JsonObject]:
     return [
-        _status(container, view.containers.get(container["name"]) or ContainerStatus(CREATING))
+        _status(container, view.containers.get(container["name"]) or ContainerStatus(view.unobserved))
         for container in containers
     ]
 

@@ -66,6 +66,7 @@ class Worker:
         """Whether the pod's status comes from this node, and not from an earlier one."""
         self._sync_requested, self._forget, self._next_sync = asyncio.Event(), forget, 0.0
         self._recovered = False
+        self._next_failure_report = 0.0
         self._peers = peers
         self.admitted = False
         """Whether the pod no longer waits for one that it excludes."""
@@ -93,9 +94,11 @@ class Worker:
                     break
             except (MoorageError, OSError) as error:
                 _log.warning("pod sync failed", pod=self._name, error=str(error))
+                await self._report_failure(str(error))
                 self.sync_at(loop.time() + _RETRY_DELAY)
-            except Exception:  # noqa: BLE001  a bug in one sync must not leave the pod unmanaged
+            except Exception as error:  # noqa: BLE001  a bug in one sync must not leave the pod unmanaged
                 _log.exception("unexpected error in a pod sync", pod=self._name)
+                await self._report_failure(f"{type(error).__name__}: {error}")
                 self.sync_at(loop.time() + _RETRY_DELAY)
             await self._sleep()
         self._forget()
@@ -360,15 +363,40 @@ class Worker:
         self.host.addresses.release(self.uid)
         self.host.cgroups.remove(self.uid)
 
-    async def _report(self) -> None:
+    async def _report(self, view: status.View | None = None) -> None:
         if self._finished:  # without local records, as after a restore, the pod would turn Pending and run again
             return
         try:
-            await self.host.api.set_status(PODS, self.pod, status.pod_status(self.pod, self._view()))
+            await self.host.api.set_status(PODS, self.pod, status.pod_status(self.pod, view or self._view()))
             self.reported = True
         except NotFound:
             self.gone = True
             self.request_sync()
+
+    async def _report_failure(self, message: str) -> None:
+        """Report a failed sync in an event, and as the state of each container that has no process.
+
+        Running containers stay ready while their probes pass, so that a full disk does not also stop their traffic.
+        """
+        now = asyncio.get_running_loop().time()
+        if now < self._next_failure_report:  # a new status triggers a sync, whose error may read differently
+            return
+        self._next_failure_report = now + _RETRY_DELAY
+
+        waiting = {"waiting": {"reason": "RunContainerError", "message": message}}
+        try:
+            self.warn("FailedSync", message)
+
+            records = self.records.items()
+            observed = {name: self._container_status(replace(record, waiting=waiting)) for name, record in records}
+            view = replace(self._view(), containers=observed, unobserved=waiting)
+
+            # Live containers must first be adopted, and a pod must not finish before they have stopped.
+            premature = not self._recovered or status.phase_of(self.pod, view) in ("Succeeded", "Failed")
+            if not (premature and live_runs(self.folder)):
+                await self._report(view)
+        except Exception as error:  # noqa: BLE001  the next sync tries again
+            _log.warning("pod status not reported", pod=self._name, error=str(error))
 
     def _view(self) -> status.View:
         observed = {name: self._container_status(record) for name, record in self.records.items()}
